@@ -6,7 +6,6 @@ const SAFE_HIGH_MAX = 0x1f_ffff;
 /** A shared buffer for 64-bit numbers: creating a DataView for each number is slower than copying its bytes. */
 const LONG = new DataView(new ArrayBuffer(8));
 
-/** Thrown by `ByteReader` and caught by `decode`. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
@@ -34,7 +33,7 @@ export class ByteReader {
     return this.#bytes[this.#take(1)] as number;
   }
 
-  /** Peeks at the next byte without consuming it. */
+  /** Peeks at the next byte. */
   get next(): number | undefined {
     return this.#bytes[this.#offset];
   }
@@ -98,7 +97,6 @@ export class ByteReader {
     return text;
   }
 
-  /** `length` bytes as lower-case hexadecimal. */
   hex(length: number): string {
     const at = this.#take(length);
     return toHex(this.#bytes.subarray(at, at + length));

@@ -109,7 +109,6 @@ export function copyOnRead(codec: Codec<Uint8Array>): Codec<Uint8Array> {
   };
 }
 
-/** A codec for a branded number or text, such as a term or a hash. */
 export function brandedCodec<T extends number | string>(
   codec: Codec<T extends number ? number : string>,
 ): Codec<T> {
@@ -158,7 +157,7 @@ export function optional<T, C>(codec: Codec<T, C>): Codec<T | null, C> {
 export interface ListBounds {
   readonly min: number;
   readonly max: number;
-  /** The name of the items, in the plural, for error messages. */
+  /** A plural noun, for error messages. */
   readonly what: string;
 }
 
@@ -203,7 +202,6 @@ export function struct<T extends object, C = unknown>(fields: Fields<T, C>): Cod
   };
 }
 
-/** The fields of two objects, one after the other. */
 export function mergeStructs<A extends object, B extends object, C>(
   first: Codec<A, C>,
   second: Codec<B, C>,
@@ -256,7 +254,6 @@ export function union<T extends object, Tag extends keyof T, C = unknown>(
   };
 }
 
-/** A codec for values that are converted to and from those of `codec`. */
 export function mapCodec<T, U, C>(
   codec: Codec<U, C>,
   toLayout: (value: T) => U,

@@ -29,10 +29,7 @@ export class FairQueue<Key, Item> {
   #length = 0;
   #bytes = 0;
 
-  /**
-   * Both bounds include the overhead of each item; `bytesMax` is for all lanes together. `onDropped` receives each item
-   * that `push` drops.
-   */
+  /** Both bounds include the overhead of each item; `bytesMax` is for all lanes together. */
   constructor(
     options: { readonly laneBytesMax: number; readonly bytesMax: number },
     onDropped: (item: Item) => void = () => undefined,
@@ -142,7 +139,7 @@ export class FairQueue<Key, Item> {
     return fullest;
   }
 
-  /** Drops the newest items of a lane until `cost` fits or the lane holds no more than `wanted`. Returns how many. */
+  /** Drops a lane's newest items until `cost` fits or the lane is down to `floor` bytes. Returns how many. */
   #evict(key: Key, lane: Lane<Item>, wanted: number, cost: number): number {
     let lost = 0;
     while (lane.bytes > wanted && this.#bytes + cost > this.#bytesMax) {

@@ -11,7 +11,7 @@ export class JsonError extends Error {
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
-/** The fields of an object; no fields for any other value. */
+/** Values other than objects have no fields. */
 export function toJsonFields(value: unknown): JsonFields {
   return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
 }
@@ -46,7 +46,6 @@ function lineAt(text: string, offset: number): string {
   return ` (line ${text.slice(0, offset).split(/\r\n?|\n/u).length})`;
 }
 
-/** Describes a syntax error by the JavaScript engine's message, which may quote the text, and by its line. */
 function syntaxFault(text: string, error: Error, lineOf: (offset: number) => string): string {
   if (text === '') return 'it is empty';
   // Newer engines add a line and column, which are wrong here because the engine parsed the trimmed text.
@@ -57,7 +56,7 @@ function syntaxFault(text: string, error: Error, lineOf: (offset: number) => str
   return sanitize(message) + (position === undefined ? '' : lineOf(Number(position)));
 }
 
-/** The second of two fields with the same name in one object. `text` is valid JSON. */
+/** `text` must be valid JSON. */
 function findRepeatedField(text: string): { name: string; offset: number } | null {
   /** The field names of each open object, the innermost last. */
   const open: Set<string>[] = [];

@@ -20,7 +20,6 @@ export function isOfLaterRelease(reason: string): boolean {
 export const LATER_RELEASE_ADVICE =
   'Nothing is damaged: start the later release again, and delete nothing';
 
-/** The advice for an unreadable file: `otherwise`, unless a later release wrote it. */
 export function unreadableFileAdvice(reason: string, otherwise: string): string {
   return isOfLaterRelease(reason) ? LATER_RELEASE_ADVICE : otherwise;
 }

@@ -57,7 +57,7 @@ function nodeOf<Value>(path: Uint8Array): Node<Value> {
   return { path: new Uint8Array(path), children: new Map(), value: undefined };
 }
 
-/** The length of the common prefix of two keys, whose first `from` bytes are known to be equal. */
+/** The first `from` bytes are known to be equal. */
 function sharedLength(a: Uint8Array, b: Uint8Array, from: number): number {
   const end = Math.min(a.length, b.length);
   let length = from;
@@ -86,7 +86,7 @@ function branch<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<V
   return node;
 }
 
-/** Removes a node that has no value and fewer than two children. Its child takes its place. */
+/** Replaces a node that has no value and fewer than two children with its child, if any. */
 function prune<Value>({ path, children, value }: Node<Value>, parent: Node<Value>): void {
   if (value !== undefined || children.size > 1) return;
   const byte = path[parent.path.length] as number;

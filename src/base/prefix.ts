@@ -4,7 +4,7 @@
  * it seldom covers the intended keys.
  */
 const PATTERN = /[*?%\\[]|(?<=\/)[#+]|(?<=[./])>|\.{3}$|…$/u;
-/** Matches quotes left over from an environment file, and the anchors of a regular expression. */
+/** Quotes may be left over from an environment file, and anchors from a regular expression. */
 const FRAME = /^["'^]+|["'$]+$/gu;
 
 /** The part before the pattern, if a key or a prefix looks like a pattern; otherwise null. */
@@ -24,10 +24,7 @@ export function patternWarning(prefix: string): string | null {
   return `${prefix} is taken literally, not as a pattern: ${meant}`;
 }
 
-/**
- * Like `patternWarning`, for a prefix that separates tenants. Also warns if the prefix ends within a word, because it
- * then covers longer words, too.
- */
+/** Like `patternWarning`, but also warns if a tenant's prefix ends within a word, and so covers longer words. */
 export function prefixWarning(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);
   const open = `${prefix} also covers ${prefix}2: end it with a / to exclude such keys`;

@@ -25,7 +25,6 @@ export class Random {
     return low + this.below(high - low + 1);
   }
 
-  /** True with probability numerator / denominator. */
   chance(numerator: number, denominator: number): boolean {
     return this.below(denominator) < numerator;
   }

@@ -53,12 +53,12 @@ export function findDuty(role: string): RoleDuty | undefined {
   return ROLE_DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
 }
 
-/** Whether a role includes a duty. `admin` includes all of them. */
+/** `admin` includes all duties. */
 export function hasDuty(role: string, duty: RoleDuty): boolean {
   return role === 'admin' || findDuty(role) === duty;
 }
 
-/** Returns why `text` is not a valid role, or null if it is valid. */
+/** Returns null for a valid role. */
 export function roleProblem(text: string): string | null {
   if (isPlainRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
@@ -107,7 +107,6 @@ export function mayWrite(role: string): boolean {
   return role === 'admin' || permittedPrefixes(role, 'write').length > 0;
 }
 
-/** All keys that begin with a prefix; all keys if the prefix is empty. */
 export function keysUnder(prefix: string): KeyInterval {
   return prefixRange(utf8(prefix));
 }

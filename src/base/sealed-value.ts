@@ -23,7 +23,7 @@ export interface SealedValue {
   readonly box: Uint8Array;
 }
 
-/** Whether a value has the form of a sealed one. Only a holder of its key can tell whether it is authentic. */
+/** Checks only the form. Verifying that the value is authentic needs its key. */
 export function isSealed(value: Uint8Array): boolean {
   const whole = value.length - HEAD_BYTES - NONCE_BYTES - TAG_BYTES;
   return (

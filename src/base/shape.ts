@@ -39,7 +39,7 @@ export function textInFormat(form: string, fits: (value: string) => boolean): Sh
   };
 }
 
-/** Also permits null and undefined, for options and for fields of an answer. */
+/** Also permits undefined. */
 export function nullable(shape: ValueShape): ShapeCheck {
   const check = compileShape(shape);
   return (value) => (value === undefined || value === null ? null : check(value));
@@ -53,7 +53,7 @@ export function textOr(shape: ValueShape): ShapeCheck {
   };
 }
 
-/** Applies all shapes, and returns the first problem that any of them finds. */
+/** Returns the first problem that any of the shapes finds. */
 export function allOf(...shapes: readonly ValueShape[]): ShapeCheck {
   const checks = shapes.map(compileShape);
   return (value) => {
@@ -65,7 +65,7 @@ export function allOf(...shapes: readonly ValueShape[]): ShapeCheck {
   };
 }
 
-/** Checks that an object has these fields. It may have further fields and methods. */
+/** The object may have further fields and methods. */
 export function objectWith(shapes: FieldShapes): ShapeCheck {
   const checks = compileFields(shapes);
   return (value) => {

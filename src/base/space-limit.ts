@@ -16,14 +16,13 @@ export interface UsedSpace {
   readonly isCounted: boolean;
 }
 
-/** A limit counts as full when less than this share of it is free. */
 const FREE_SHARE_MIN = 0.05;
 
 export function isSpaceLimitFull(used: number, bytes: number): boolean {
   return used >= (1 - FREE_SHARE_MIN) * bytes;
 }
 
-/** Whether a prefix has a limit and the limit is full. Calls `sums` only if there is a limit. */
+/** Calls `sums` only if the prefix has a limit. */
 export function isPrefixFull(
   wanted: string,
   all: readonly SpaceLimit[],
@@ -35,14 +34,13 @@ export function isPrefixFull(
 }
 
 const PREFIX = /^[^\s,=\p{Cc}]*$/u;
-/** Describes valid prefixes in error messages. */
 export const PREFIX_SYNTAX: string = `up to ${limits.roleBytesMax} bytes without spaces, commas and =`;
 
 export function isValidPrefix(text: string): boolean {
   return PREFIX.test(text) && utf8(text).length <= limits.roleBytesMax;
 }
 
-/** Returns null if a configuration may have these limits, otherwise the reason. */
+/** Returns null if a configuration may have these limits. */
 export function spaceLimitsProblem(all: readonly SpaceLimit[]): string | null {
   if (all.length > limits.spaceLimitsMax)
     return `${all.length} of them, where ${limits.spaceLimitsMax} are allowed`;

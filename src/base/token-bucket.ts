@@ -14,12 +14,12 @@ export class TokenBucket {
     this.#left = options.max;
   }
 
-  /** Whether the bucket has tokens at `nowMs` (monotonic milliseconds). */
+  /** `nowMs` is a time of the monotonic clock. */
   has(nowMs: number): boolean {
     return this.left(nowMs) > 0;
   }
 
-  /** The number of tokens. It is negative while the bucket is overdrawn. */
+  /** Negative while the bucket is overdrawn. */
   left(nowMs: number): number {
     const { max, perSecond } = this.#options;
     const passedMs = Math.max(0, nowMs - (this.#atMs ?? nowMs));

@@ -129,7 +129,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** Raw bytes; the reader has to know their length. */
+  /** Writes no length prefix. */
   raw(bytes: Uint8Array): this {
     const at = this.#reserve(bytes.length);
     this.#bytes.set(bytes, at);
@@ -153,7 +153,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** Hexadecimal text as raw bytes; the reader has to know the length. */
+  /** Writes the decoded bytes, without a length prefix. */
   hex(text: string): this {
     const at = this.#reserve(text.length >> 1);
     const bytes = this.#bytes;

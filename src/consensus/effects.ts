@@ -31,7 +31,7 @@ export class CoreState<M> {
   readonly isVoter: boolean;
   readonly eagerEntries: number;
   now: CurrentTime;
-  /** The effects of the present step. */
+  /** The effects of the current step. */
   effects: Effect<M>[] = [];
   /** The core ignores further inputs, because the epoch has ended (G6) or too many nodes are faulty. */
   halted = false;
@@ -82,7 +82,7 @@ export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): Writ
   return s.ticket;
 }
 
-/** N3, Raft's figure 2: a message is sent only after the write `after`, which stores what the message promises. */
+/** N3, Raft's figure 2: the message waits for the write `after`, which stores what the message promises. */
 export function send<M>(
   s: CoreState<M>,
   to: NodeId | 'all',

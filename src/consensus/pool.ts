@@ -45,12 +45,11 @@ export class RequestPool {
     return this.#bytes;
   }
 
-  /** How many clients have requests that are in no entry of this term yet. */
   get clientsWaiting(): number {
     return this.#unordered.clients;
   }
 
-  /** Sizes for checkers: the requests, their bytes, and all indexes over them. */
+  /** For the simulator's memory checker. */
   get sizes(): Readonly<Record<string, number>> {
     return {
       requests: this.#byDigest.size,
@@ -102,7 +101,6 @@ export class RequestPool {
     return this.#executedNumbers.has(statement);
   }
 
-  /** Whether the request is neither waiting here nor executed. */
   isNew(request: ClientRequest): boolean {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
   }
@@ -185,7 +183,7 @@ export class RequestPool {
     return batch.map(({ request }) => request);
   }
 
-  /** A new term begins: requests that were ordered in another term have to be ordered again. */
+  /** In a new term, requests that were ordered in another term must be ordered again. */
   #enter(term: Term): void {
     if (term === this.#term) return;
     this.#term = term;
@@ -203,10 +201,7 @@ export class RequestPool {
     this.#unordered.delete(pending);
   }
 
-  /**
-   * Takes requests of this node's own clients that were not forwarded since `sinceMs`, as many as fit a message, and
-   * notes that they are forwarded now.
-   */
+  /** Takes own clients' requests that were not forwarded since `sinceMs`, and marks them as forwarded. */
   nextForward(
     sinceMs: number,
     nowMs: number,

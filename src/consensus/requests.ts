@@ -37,7 +37,7 @@ export function onApplied<M>(
   if (first !== undefined) s.batches.executed(first.requestDigest, s.now.monotonicMs);
 }
 
-/** Forwards all requests again, because the leader changed, or its link was down. */
+/** Called when the leader changes, or its link was down. */
 export function forwardAllRequestsAgain<M>(s: CoreState<M>): void {
   s.pool.forgetForwards();
   s.forwarding = true;

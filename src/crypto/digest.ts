@@ -1,7 +1,6 @@
-/** SHA-256 in JavaScript, for browsers and tests. */
+/** SHA-256 (FIPS 180-4) in JavaScript, for browsers and tests. */
 import { sha256 } from '@noble/hashes/sha2.js';
 import { toHex } from '../base/bytes.ts';
 import type { HashFunction, Hash } from '../consensus/model/ids.ts';
 
-/** SHA-256 (FIPS 180-4) of `bytes`, 64 lower-case hexadecimal digits. */
 export const portableDigest: HashFunction = (bytes) => toHex(sha256(bytes)) as Hash;

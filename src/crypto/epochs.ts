@@ -99,7 +99,7 @@ export class EpochHistory {
     for (const proof of proofs ?? []) this.add(proof);
   }
 
-  /** Returns a copy that ends with the epoch `last`. Advancing the copy does not change the original. */
+  /** The copy ends with the epoch `last`. */
   copy(last: Epoch = this.configuration.epoch): EpochHistory {
     const copy = new EpochHistory(this.#genesis);
     for (const proof of this.#proofs.slice(0, last)) copy.add(proof);
@@ -115,7 +115,7 @@ export class EpochHistory {
     return configurationIn(this.current);
   }
 
-  /** The configurations of all epochs, the newest last. */
+  /** The newest last. */
   get #configurations(): readonly Configuration[] {
     return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationIn);
   }
@@ -151,7 +151,7 @@ export class EpochHistory {
     return this.#proofs.slice(epoch);
   }
 
-  /** The proofs of all epochs later than `epoch` that had begun by the entry at `index`. */
+  /** The proofs of all epochs later than `epoch` that began at or before `index`. */
   passedAt(index: LogIndex, epoch: Epoch): readonly EpochProof[] {
     return this.proofsAfter(epoch).filter(({ entry }) => entry.header.index <= index);
   }
@@ -242,7 +242,7 @@ export class EpochHistory {
     return findReplacingStandby(this.#configurations, id);
   }
 
-  /** The last known address of a node. */
+  /** The last known address. */
   addressOf(id: NodeId): string | null {
     const members = this.#configurations.flatMap((each) => each.members);
     return members.findLast((member) => member.id === id)?.address ?? null;

@@ -17,13 +17,12 @@ import type { BoundHandshakeStatement, HandshakeStatement } from '../consensus/m
 import type { HandshakeEpochs } from './epochs.ts';
 
 export interface HandshakeDeps extends HandshakeEpochs {
-  /** Signs with this side's Ed25519 key. */
   readonly sign: (message: Uint8Array) => Signature;
 }
 
 export interface HandshakeOptions {
   readonly clusterId: ClusterId;
-  /** A new nonce for every link: `NONCE_BYTES` in hexadecimal. */
+  /** A new nonce for every link: `LINK_NONCE_BYTES` in hexadecimal. */
   readonly nonce: string;
   /** The exporter value of the TLS channel, hexadecimal; null (the default) without TLS, and in browsers. */
   readonly channel?: string | null;

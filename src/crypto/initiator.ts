@@ -23,7 +23,6 @@ export interface InitiatorOptions extends HandshakeOptions {
   readonly role: LinkRole;
   /** The id of this node or client. */
   readonly id: string;
-  /** The node that was dialed. */
   readonly acceptor: NodeId;
 }
 
@@ -48,7 +47,7 @@ export class HandshakeInitiator {
   readonly #deps: HandshakeDeps;
   readonly #reader: EpochFrameReader;
   #challenge: ChallengeFrame | null = null;
-  /** The acceptor is in an earlier epoch, and this side has asked it to sign first. */
+  /** Set if the acceptor is in an earlier epoch, until it has signed. */
   #hasTurned = false;
   #ended = false;
 

@@ -71,7 +71,7 @@ function checkKind({ kind, signed }: PeerMessage | NodeReply): VerificationFailu
     : invalidFailure(`a ${kind} message under the statement of another kind`);
 }
 
-/** Checks everything in a message besides its own statement. */
+/** Checks everything in a message except its own statement. */
 function checkContent(
   message: PeerMessage,
   signatures: SignatureChecker,
@@ -135,7 +135,7 @@ function checkTermRequested(
   const { term } = signed.statement;
   if (suspicion !== null) return checkSuspicionCertificate(suspicion, term, signatures);
   return term > signatures.keyring.firstTerm
-    ? invalidFailure('a term without proof that a quorum wants it')
+    ? invalidFailure('a term without proof that a quorum asked for it')
     : null;
 }
 

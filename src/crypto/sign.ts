@@ -47,7 +47,6 @@ export interface SignerDeps {
   readonly ed25519: Ed25519 | null;
   /** `encodeBody` of `wire/body.ts`. */
   readonly encodeBody: (body: DigestSignedBody) => Uint8Array;
-  /** Called with each statement that was signed. */
   readonly onSigned?: ((signed: Signed) => void) | undefined;
 }
 
@@ -58,7 +57,7 @@ export interface NodeSigner {
   readonly signSuccession: (body: EpochProof) => SuccessionMessage;
 }
 
-/** Creates a node's signer. Ed25519 is deterministic, so equal statements get equal signatures. */
+/** Ed25519 is deterministic, so equal statements get equal signatures. */
 export function makeSigner(options: SignerOptions, deps: SignerDeps): NodeSigner {
   const { self, digest, secretKey, readyKey = secretKey } = options;
   const { ed25519, encodeBody, onSigned } = deps;
@@ -84,7 +83,7 @@ export function makeSigner(options: SignerOptions, deps: SignerDeps): NodeSigner
   };
 }
 
-/** Creates a client's signer, for requests, reads and configuration changes (C1, C5, G3). */
+/** Signs requests, reads and configuration changes (C1, C5, G3). */
 export function makeClientSigner(
   options: KeyOwner<ClientId>,
   { ed25519 }: Pick<SignerDeps, 'ed25519'>,

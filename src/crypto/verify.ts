@@ -35,10 +35,7 @@ export class MessageVerifier {
     return this.signatures.checked;
   }
 
-  /**
-   * Verifies a message between nodes with everything in it. Its signer may be another node than its sender. `proven`:
-   * see `Core.proven`.
-   */
+  /** The message's signer may differ from its sender. For `proven`, see `Core.proven`. */
   peerMessage(
     message: PeerMessage,
     proven: readonly Position[] = [],

@@ -38,7 +38,7 @@ const NO_EXPIRY: CommandProblem = {
 /** A time in 1973. Any timestamp in seconds is lower, and a put with it would expire its key at once. */
 const EXPIRES_AT_MS_MIN = 100_000_000_000;
 
-/** Returns an error if the time is too small to be in milliseconds, or null. */
+/** Returns an error if the time is too small to be in milliseconds. */
 export function expiryUnitProblem(expiresAtMs: number): string | null {
   return expiresAtMs < EXPIRES_AT_MS_MIN
     ? `expiresAtMs counts milliseconds since 1970, and ${expiresAtMs} is before 1974: if it counts seconds, multiply it by 1000; for a duration, use ttlMs`
@@ -96,10 +96,7 @@ function sizeOf(item: KeyValueOperation | TransactionCompare): number {
   return item.key.length + value + 16;
 }
 
-/**
- * Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. `edition`
- * is the cluster's format version.
- */
+/** Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. */
 export function commandProblem(
   command: KeyValueCommand,
   edition: FormatVersion = 2,

@@ -34,7 +34,6 @@ export const itemRecordCodec = {
   },
 };
 
-/** The bytes of a revision, which come before the value. */
 const REVISION_BYTES = 12;
 
 /** X2: when a record expires; null for never. */
@@ -59,7 +58,6 @@ export class ItemStore {
   readonly #context: RawContext;
   readonly #arena: ByteWriter;
 
-  /** Records are encoded into `arena`. */
   constructor(context: RawContext, arena: ByteWriter) {
     this.#context = context;
     this.#arena = arena;

@@ -22,7 +22,7 @@ import { findForbiddenRange, valuesWrittenBy } from './permission.ts';
 import {
   maxEncodedValueBytes,
   encodeResult,
-  resultCodec as resultLayout,
+  resultCodec,
   type KeyValueResult,
   type ScanResult,
 } from './result.ts';
@@ -34,7 +34,7 @@ const ARENA_BYTES = 65_536;
 /** The buffer is replaced when it has less free space than this, which is enough for most commands. */
 const COMMAND_BYTES = 2_048;
 
-/** What a command costs of the request's budget of operations, and of the entry's budget of reads. */
+/** Operations count against the request's budget, and reads against the entry's. */
 function costOf(
   command: KeyValueCommand,
   { scanReads }: RawQueryContext,
@@ -57,7 +57,7 @@ function costOf(
 
 type Answer = KeyValueResult | Promise<KeyValueResult>;
 
-/** Executes a command that only reads. Also used for local reads. */
+/** Also used for local reads. */
 function read(command: GetCommand | ScanCommand, context: RawQueryContext): Answer {
   if (command.type === 'scan') return scan(command, context);
   const result: KeyValueResult = { type: 'get', found: getItem(context, command.key) };
@@ -125,7 +125,7 @@ class KeyValueMachine implements RawMachine {
   #encoded(answer: Answer): Uint8Array | Promise<Uint8Array> {
     if (answer instanceof Promise) return answer.then((result) => encodeResult(result));
     const start = this.#arena.length;
-    resultLayout.write(this.#arena, answer);
+    resultCodec.write(this.#arena, answer);
     return this.#arena.since(start);
   }
 }

@@ -22,7 +22,7 @@ function add(items: ItemStore, key: Uint8Array, by: bigint): OperationResult | E
   return { type: 'increment', value, revision: items.put(key, { value, expiresAtMs }) };
 }
 
-/** Executes an operation. If it returns an error, it has changed nothing. */
+/** An operation that returns an error has changed nothing. */
 export function executeOperation(
   operation: KeyValueOperation,
   items: ItemStore,

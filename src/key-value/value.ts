@@ -18,7 +18,7 @@ export interface Revision {
 }
 
 /**
- * Determines which commands the state machine executes. The genesis fixes it as `edition`, because all nodes must
+ * Determines which commands the state machine executes. `GenesisDocument.edition` fixes it, because all nodes must
  * execute the same commands. Earlier releases know only version 1, in which no value expires.
  */
 export type FormatVersion = 1 | 2;
@@ -29,7 +29,7 @@ export interface ExpiringValue {
   readonly expiresAtMs?: number | undefined;
 }
 
-/** The value of a put. `ttlMs` is the time from the write until the value expires. */
+/** `ttlMs` counts from the write. */
 export interface ValueWithTtl extends ExpiringValue {
   readonly ttlMs?: number | undefined;
 }
@@ -50,7 +50,7 @@ export function compareRevisions(a: Revision, b: Revision): number {
   return a.index !== b.index ? a.index - b.index : a.order - b.order;
 }
 
-/** Compares two byte strings or two counters; null if the kinds differ. */
+/** Returns null if one value is bytes and the other a counter. */
 export function compareValues(a: Value, b: Value): number | null {
   if (typeof a === 'bigint') return typeof b === 'bigint' ? (a < b ? -1 : a > b ? 1 : 0) : null;
   return typeof b === 'bigint' ? null : compareBytes(a, b);
@@ -75,7 +75,7 @@ export const COUNTER_FLAG = 1;
 /** The next bits of that byte: whether an expiry time or a TTL follows. */
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
-/** A value with an optional expiry time or TTL. `content` encodes values that are bytes. */
+/** `content` encodes values that are bytes. */
 function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVersion> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {

@@ -85,7 +85,6 @@ export function encodeBody({ kind, body }: DigestSignedBody): Uint8Array {
   return encode(BODY_CODECS[kind] as Codec<typeof body, WireContext>, body);
 }
 
-/** A message whose sender signed the digest of its body. */
 export function signedBodyCodec<K extends DigestSignedBody['kind'], B, C extends ClientWireContext>(
   kind: K,
   body: Codec<B, C>,

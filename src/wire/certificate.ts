@@ -73,7 +73,7 @@ function only<P extends Phase>(phase: P): Codec<P> {
   ) as unknown as Codec<P>;
 }
 
-/** A certificate of either phase. `crypto/` checks its quorum and chain. */
+/** `crypto/` checks the quorum and the chain. */
 export const certificateCodec: Codec<Certificate, ClientWireContext> = certificateWith(anyPhase);
 export const commitCertificateCodec: Codec<CommitCertificate, ClientWireContext> = certificateWith(
   only('commit'),

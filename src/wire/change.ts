@@ -53,7 +53,6 @@ export const changeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCod
   },
 );
 
-/** A configuration after the first one, and the reason that justifies it. */
 export interface NextConfiguration {
   readonly configuration: Configuration;
   readonly reason: Exclude<ChangeReason, { type: 'genesis' }>;

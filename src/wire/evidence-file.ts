@@ -29,7 +29,6 @@ export interface EvidenceLine {
 
 type FieldValue = string | readonly (string | null)[];
 
-/** The readable fields of a piece of evidence. */
 function describeEvidence(
   clusterId: ClusterId,
   body: EvidenceBody,
@@ -63,7 +62,6 @@ export function formatEvidenceLine(
   return line;
 }
 
-/** Returns the line's content, or an error that names the invalid field. */
 export function parseEvidenceLine(
   text: string,
   digest: HashFunction,

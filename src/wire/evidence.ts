@@ -14,7 +14,7 @@ import { signedCodec } from './signed.ts';
 
 const headers = list(headerLayout, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
 
-const testimonyKind = oneOf(['append-entries', 'append-entries-response'], 'kind of testimony');
+const testimonyKind = oneOf(['append-entries', 'append-entries-response'], 'kind of statement');
 const testimonies = {
   'append-entries': struct({ signed: signedCodec('append-entries'), headers }),
   'append-entries-response': struct({ signed: signedCodec('append-entries-response'), headers }),

@@ -13,7 +13,6 @@ import { entriesCodec } from './entry.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 import { signedCodec } from './signed.ts';
 
-/** A message whose statement is its only field. */
 function alone<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<{ readonly kind: K; readonly signed: Signed<NodeStatement & StatementOf<K>> }> {

@@ -50,7 +50,6 @@ export function proofLineHeader(
   return { tangaroa: name, version: VERSION, clusterId };
 }
 
-/** Parses a line with `read`. Returns the result, or an error that names the invalid field. */
 export function parseProofLine<T>(
   text: string,
   format: ProofFormat,

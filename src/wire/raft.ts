@@ -74,7 +74,7 @@ const messages: Codec<RaftMessage, WireContext> = union(
         last: indexAndTerm,
       }),
       ({ isPreVote, isTransfer }) =>
-        isPreVote && isTransfer ? 'a node that was told to campaign sends no pre-vote' : null,
+        isPreVote && isTransfer ? 'a leadership transfer has no pre-vote' : null,
     ),
     vote: struct({ kind: constant('vote'), term: termCodec, isPreVote: flag, granted: flag }),
     'transfer-leadership': struct({ kind: constant('transfer-leadership'), term: termCodec }),

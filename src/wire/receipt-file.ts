@@ -23,7 +23,7 @@
  * value follows: a 0, its length 4 and its bytes; or a 1 and a counter 8. A result begins with the code of its command,
  * or with a 0 if nothing was done. That of a get (code 2) continues with a 0 if the key is missing, and otherwise with a
  * 1, the revision 12, and the value as in a put. If a value expires, its first byte is higher by 2, and the time in
- * milliseconds 8 follows the value. In a put that byte may be higher by 4 instead, and then a duration follows.
+ * milliseconds 8 follows that byte. In a put that byte may be higher by 4 instead, and then a duration follows.
  */
 import { toBase64 } from '../base/base64.ts';
 import { limits } from '../base/limits.ts';

@@ -75,7 +75,6 @@ export interface Receipt extends RequestExecution {
   readonly signatures: readonly ReceiptSignature[];
 }
 
-/** Puts a 32-bit length before the bytes of `inner`. */
 function framed<T>(inner: Codec<T>, max: number): Codec<T> {
   return {
     write: (writer, value) => {

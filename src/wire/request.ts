@@ -79,7 +79,7 @@ export function decodeRequest(
   return decode(encoded, (reader) => readRequest(reader, encoded, context));
 }
 
-/** A request within a larger message. `container` reads and writes its bytes. */
+/** `container` reads and writes the request's bytes. */
 export function embeddedRequestCodec(
   container: Codec<Uint8Array>,
 ): Codec<ClientRequest, ClientWireContext> {

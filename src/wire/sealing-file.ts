@@ -56,7 +56,7 @@ function ranked(files: readonly SealingKeys[]): readonly Line[] {
   return lines.sort((a, b) => a.rankMs - b.rankMs || (a.key.id < b.key.id ? -1 : 1));
 }
 
-/** The keys in the files of one prefix, the newest last. */
+/** The newest key comes last. All files must be for the same prefix. */
 export function sortSealingKeys(files: readonly SealingKeys[]): readonly SealingKey[] {
   return ranked(files).map(({ key }) => key);
 }

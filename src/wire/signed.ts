@@ -2,7 +2,7 @@
 import { DecodeError } from '../base/binary.ts';
 import type { Codec } from '../base/codec.ts';
 import type { Hash } from '../consensus/model/ids.ts';
-import { nodeIdCodec, signatureCodec as signatureLayout } from '../consensus/model/layout.ts';
+import { nodeIdCodec, signatureCodec } from '../consensus/model/layout.ts';
 import { STATEMENT_CODECS } from '../consensus/model/signing.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
 import type { ClientWireContext } from './context.ts';
@@ -20,7 +20,7 @@ export function signedCodec<K extends NodeStatement['kind']>(
     read: (reader, context) => ({
       signer: nodeIdCodec.read(reader, context),
       statement: statementLayout.read(reader, context),
-      signature: signatureLayout.read(reader, context),
+      signature: signatureCodec.read(reader, context),
     }),
   };
 }

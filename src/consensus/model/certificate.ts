@@ -39,7 +39,7 @@ export function bySigner(a: { readonly signer: NodeId }, b: { readonly signer: N
   return a.signer < b.signer ? -1 : 1;
 }
 
-/** S2: a quorum's Suspects, each wanting a term ≥ the entered one; sorted by signer. */
+/** S2: a quorum's Suspects, each of which asks for the entered term or a later one; sorted by signer. */
 export interface SuspicionCertificate {
   readonly suspects: readonly Signed<SuspectStatement>[];
 }

@@ -39,7 +39,7 @@ export interface HelloFrame {
   readonly role: LinkRole;
   /** A node id or a client id. It is only a claim until the Answer proves it. */
   readonly id: string;
-  /** `NONCE_BYTES`, hexadecimal. */
+  /** `LINK_NONCE_BYTES`, hexadecimal. */
   readonly nonce: string;
   readonly epoch: Epoch;
 }

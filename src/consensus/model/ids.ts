@@ -32,7 +32,7 @@ export function isNodeId(text: string): text is NodeId {
   return NODE_ID.test(text);
 }
 
-/** Compares (epoch, term) lexicographically: negative, zero or positive (section 1). */
+/** Compares lexicographically (section 1). */
 export function compareEpochTerm(
   a: { readonly epoch: number; readonly term: number },
   b: { readonly epoch: number; readonly term: number },

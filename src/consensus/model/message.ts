@@ -130,7 +130,7 @@ export type PeerMessage =
   | EvidenceMessage;
 
 type Unsigned<M> = M extends unknown ? Omit<M, 'signed'> : never;
-/** The bodies that a node signs by their digest. The core hands them to the host, which signs and sends them. */
+/** The bodies that a node signs by their digest. */
 export type PeerMessageBody = Unsigned<
   | FetchEntries
   | EntriesMessage
@@ -171,7 +171,7 @@ export interface ReadReply {
   readonly signed: SignedOf<'read-reply'>;
   readonly result: Uint8Array;
 }
-/** node → client: this node does not accept a request now. Other nodes may still accept it. */
+/** The node does not accept a client's request now. Other nodes may still accept it. */
 export type Refusal = BodyMessage<'refusal', RefusalBody>;
 export const REFUSAL_REASONS = {
   overloaded: 'this node already holds as many requests as its share allows (S4)',

@@ -15,7 +15,6 @@ export function samePosition(a: Position, b: Position): boolean {
   return a.index === b.index && a.hash === b.hash;
 }
 
-/** Compared lexicographically by (epoch, term, index). */
 export interface CertificateRank {
   readonly epoch: Epoch;
   readonly term: Term;

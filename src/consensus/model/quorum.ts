@@ -24,7 +24,6 @@ export function blockingSetSize(voters: number, faults: FaultModel = faultsToler
   return faults(voters) + 1;
 }
 
-/** Whether the signers, each counted once, form a quorum. */
 export function isQuorum(
   voters: readonly NodeId[],
   signers: ReadonlySet<NodeId>,

@@ -123,7 +123,7 @@ export function writeStatement(writer: ByteWriter, statement: Statement): ByteWr
   return writer;
 }
 
-/** The bytes under a signature (M1). `signer` is a node id or a client id. */
+/** M1: `signer` is a node id or a client id. */
 export function signingBytes(
   clusterId: ClusterId,
   signer: string,

@@ -165,8 +165,8 @@ export const STATEMENT_KINDS = {
   change: { code: 19, signer: 'client', fields: { configurationDigest: 'hash' } },
   'forward-change': { code: 20, signer: 'node', fields: { bodyDigest: 'hash' } },
   /**
-   * G7: a learner, or a node of the target, says that it durably holds the committed log up to `committed` and has
-   * links to a quorum of the target. The statement also asks for entries that it lacks (M5).
+   * G7: a learner, or a node of the target, reports that it durably holds the committed log up to `committed` and has
+   * links to a quorum of the target. The statement also asks for the entries that it lacks (M5).
    */
   ready: {
     code: 21,

@@ -1,4 +1,4 @@
-/** A standby takes the place of a voter that is dead (G9) or convicted (G10). */
+/** A standby replaces a voter that is dead (G9) or convicted (G10). */
 import type { VoterReplacement } from './change.ts';
 import { whyNotReady } from './change.ts';
 import type { Configuration } from './configuration.ts';
@@ -12,8 +12,8 @@ export function replacedVoterOf(exchange: VoterReplacement): NodeId | undefined 
 }
 
 /**
- * Returns the configuration after a replacement. A dead voter becomes a standby, so that it is useful again when it
- * returns. A convicted voter does not: otherwise it could vote again as soon as another voter is silent.
+ * A dead voter becomes a standby, so that it is useful again when it returns. A convicted voter does not: otherwise it
+ * could vote again as soon as another voter is silent.
  */
 export function applyReplacement(
   present: Configuration,

@@ -26,7 +26,6 @@ export class BatchScheduler {
   /** Since when requests have waited for the next entry; null if none waits. */
   #sinceMs: number | null = null;
 
-  /** Sizes for checkers. */
   get sizes(): Readonly<Record<string, number>> {
     const clients = this.#recent.map((each) => each.clients.size);
     return { recent: this.#recent.length, clients: Math.max(0, ...clients) };
@@ -49,8 +48,8 @@ export class BatchScheduler {
   }
 
   /**
-   * Whether the leader should propose the next entry even if it is small. `waiting` is the number of clients with
-   * unordered requests. `isEager` says whether few enough entries are in flight.
+   * Whether the next entry is due even if it is small. `waiting` counts the clients with unordered requests. `isEager`
+   * is true if few enough entries are in flight.
    */
   isDue(
     waiting: number,
@@ -71,7 +70,6 @@ export class BatchScheduler {
     return (isEager && isHalf) || nowMs - this.#sinceMs >= longestMs;
   }
 
-  /** The clients of the recent entries have stopped writing. */
   #forget(): void {
     this.#recent = [];
     this.#clients = 0;

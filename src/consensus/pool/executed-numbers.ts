@@ -18,7 +18,6 @@ export class ExecutedSequenceNumbers {
   /** Least recently used first. */
   readonly #sessions = new Map<string, Session>();
 
-  /** For checkers: the number of sessions, and of sequence numbers in all of them. */
   get sizes(): Readonly<Record<'sessions' | 'numbers', number>> {
     let numbers = 0;
     for (const { used } of this.#sessions.values()) numbers += used.size;

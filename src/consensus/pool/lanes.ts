@@ -12,7 +12,7 @@ export interface PendingRequest {
   orderedIn: Term | null;
 }
 
-/** The bytes of a request in a batch, with its length prefix. */
+/** Includes the length prefix. */
 function batchedBytes({ request }: PendingRequest): number {
   return request.bytes.length + 4;
 }
@@ -55,7 +55,6 @@ export class UnorderedRequests {
     this.#bytes = 0;
   }
 
-  /** Whether the requests total less than `bytesMin` bytes and do not fill a batch. */
   isBelow(bytesMin: number): boolean {
     const fits = this.#bytes <= limits.batchBytesTarget;
     return this.#bytes < bytesMin && fits && this.#requests < limits.requestsPerBatchTarget;

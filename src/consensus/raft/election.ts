@@ -42,7 +42,7 @@ function requestVotes(
   send(s, 'all', request, s.termTicket);
 }
 
-/** Counts votes. The candidate's own vote counts once it is durable. */
+/** The candidate's own vote counts once it is durable. */
 export function countVotes(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'candidate') return;
@@ -74,7 +74,6 @@ function isUpToDate(candidate: IndexAndTerm, own: IndexAndTerm): boolean {
   return candidate.term !== own.term ? candidate.term > own.term : candidate.index >= own.index;
 }
 
-/** Whether this node is the leader, or received a message from its leader within the minimum election timeout. */
 function hasLiveLeader(s: RaftState): boolean {
   if (s.role.type === 'leader') return true;
   const { electionTimeoutMs } = s.configuration.parameters;

@@ -78,7 +78,7 @@ export function checkQuorum(s: RaftState): void {
   s.verified = null;
 }
 
-/** Hands over the leadership, because the operator stops this node. */
+/** Called when the operator stops this node. */
 export function resign(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;

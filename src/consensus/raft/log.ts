@@ -74,7 +74,6 @@ export class RaftLog {
     return entryIdOf(this.#slot(this.#committed) as Slot);
   }
 
-  /** The timestamp of the last committed entry. */
   get timeMs(): number {
     return (this.#slot(this.#committed) as Slot).header.timestamp;
   }
@@ -84,7 +83,6 @@ export class RaftLog {
     return this.#durable;
   }
 
-  /** Sizes for checkers: ids, cached committed entries with their bytes, and uncommitted entries. */
   get sizes(): Readonly<Record<string, number>> {
     return {
       slots: this.#slots.length,
@@ -109,7 +107,7 @@ export class RaftLog {
     return slot === undefined ? null : entryIdOf(slot);
   }
 
-  /** The entry at an index; null if it is unknown or on disk only. */
+  /** Null if the entry is unknown or on disk only. */
   entryAt(index: LogIndex): Entry | null {
     return this.#slot(index)?.entry ?? null;
   }
@@ -183,7 +181,7 @@ export class RaftLog {
     }
   }
 
-  /** Drops the oldest ids in batches. */
+  /** Drops ids in batches. */
   #forget(): void {
     const surplus = this.#committed - this.#first - limits.recentHeaders;
     if (surplus < limits.recentHeaders) return;

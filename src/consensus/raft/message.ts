@@ -7,7 +7,6 @@ import type { LogIndex, Term } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
 import type { ClientRequest } from '../model/request.ts';
 
-/** Sent by the leader of `term`. */
 export interface RaftAppendEntries {
   readonly kind: 'append-entries';
   readonly term: Term;

@@ -3,7 +3,7 @@ import type { EntryHasher } from '../model/entry.ts';
 import { ZERO_HASH } from '../model/ids.ts';
 import type { Hash, LogIndex, Term } from '../model/ids.ts';
 
-/** Takes the place of a 32-byte hash: zeros, then the index and the term, each big-endian in 8 bytes. */
+/** A substitute for a 32-byte hash: zeros, then the index and the term, each big-endian in 8 bytes. */
 export function raftEntryHash(index: LogIndex, term: Term): Hash {
   return (index.toString(16).padStart(48, '0') + term.toString(16).padStart(16, '0')) as Hash;
 }

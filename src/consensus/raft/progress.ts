@@ -30,10 +30,9 @@ export class FollowerProgress {
   next: LogIndex;
   /** The entry before `next`; null until its term has been loaded. */
   previous: RaftEntryId | null;
-  /** When the leader last sent to the follower, and last received from it, in monotonic milliseconds. */
+  /** In monotonic milliseconds. */
   sentAtMs: number = -Infinity;
   heardAtMs: number;
-  /** The highest leaderCommit that the follower was sent. */
   toldCommitted = 0 as LogIndex;
   /** In `probe`: entries were sent, and their answer has not arrived. */
   #isProbeSent = false;
@@ -48,7 +47,6 @@ export class FollowerProgress {
     this.heardAtMs = nowMs;
   }
 
-  /** Sizes for checkers. */
   get sizes(): Readonly<Record<'inFlight' | 'inFlightBytes', number>> {
     return { inFlight: this.#inFlight.length, inFlightBytes: this.#inFlightBytes };
   }
@@ -57,7 +55,7 @@ export class FollowerProgress {
     return this.state === 'probe' ? !this.#isProbeSent : this.#inFlightBytes < IN_FLIGHT_BYTES_MAX;
   }
 
-  /** Notes that entries from `next` on were sent. */
+  /** `entries` begin at `next`. */
   sent(entries: readonly Entry[]): void {
     if (this.state === 'probe') {
       this.#isProbeSent = true;
@@ -72,7 +70,7 @@ export class FollowerProgress {
     this.#inFlightBytes += bytes;
   }
 
-  /** "If successful: update nextIndex and matchIndex for follower." `mark` identifies that entry, if known. */
+  /** "If successful: update nextIndex and matchIndex for follower." `entryId` is null if it is unknown. */
   matched(matched: LogIndex, mark: RaftEntryId | null): void {
     if (matched > this.match) this.match = matched;
     if (this.state === 'replicate') return this.#freeAcknowledged();

@@ -102,7 +102,7 @@ export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'):
   role.waitingForCommit.clear();
 }
 
-/** Sends an empty AppendEntries to the followers that `wants` selects. Returns whether there are any. */
+/** Returns whether `selects` chose any follower. */
 function sendEmpty(
   s: RaftState,
   role: LeaderRole,
@@ -120,7 +120,6 @@ function knownPrevious(log: RaftLog, progress: FollowerProgress): RaftEntryId {
   return progress.previous ?? log.idAt(progress.match) ?? log.genesis;
 }
 
-/** The leader's handler for AppendEntriesResponse. */
 export function updateFollowerProgress(
   s: RaftState,
   role: LeaderRole,

@@ -78,7 +78,7 @@ export class RaftState extends CoreState<RaftMessage> {
   owesResponse = false;
   /** matchIndex: how much of the leader's log each voter holds, on nodes that receive Responses. */
   readonly matched: Map<NodeId, Position> = new Map();
-  /** Loads that have not finished, with the first index wanted. */
+  /** The first index of each load in progress. */
   readonly loads: Map<NodeId, LogIndex> = new Map();
 
   constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: CurrentTime) {

@@ -13,7 +13,6 @@ import type { RaftState } from './state.ts';
 import { resetElectionTimer } from './state.ts';
 import { report, store } from '../effects.ts';
 
-/** Enters the term as a follower. `votedFor` is this node's vote in that term, or null. */
 export function enterTerm(s: RaftState, term: Term, votedFor: NodeId | null): void {
   assert(term > s.term, 'terms only grow');
   s.term = term;
@@ -69,7 +68,6 @@ function voteRecord(s: RaftState): StoreRecord {
   return { type: 'vote', record: { term, votedFor, committed: { index, hash } } };
 }
 
-/** The commit index is stored now and then, together with entries. */
 function isCommitWorthRecording(s: RaftState): boolean {
   return (
     s.log.committed.index - s.recordedCommit >= limits.certificateSpacing ||

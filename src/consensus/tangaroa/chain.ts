@@ -61,7 +61,6 @@ export class EntryTree {
     return this.#recent[this.#recent.length - 1 - (this.#committed.index - index)] ?? null;
   }
 
-  /** Whether the position lies on the node's own chain. */
   onPath(position: Position): boolean {
     return position.index > 0 && this.headerAt(position.index)?.hash === position.hash;
   }
@@ -86,10 +85,7 @@ export class EntryTree {
     return this.linked(position) !== null;
   }
 
-  /**
-   * The header at a position whose prefix the node holds; null if the node lacks it, or no longer has the header in
-   * memory.
-   */
+  /** Null if the node does not hold the position's prefix, or no longer has the header in memory. */
   linked({ index, hash }: Position): HashedHeader | null {
     const linked = this.#held.get(hash)?.entry ?? this.#recentAt(index);
     return linked?.hash === hash && linked.header.index === index ? linked : null;
@@ -100,7 +96,7 @@ export class EntryTree {
     return this.#held.get(position.hash)?.ticket ?? 0;
   }
 
-  /** Adds an entry whose parent is held. Returns whether it is new. */
+  /** The entry's parent must be held. Returns whether the entry is new. */
   insert(entry: Entry, ticket: WriteTicket): boolean {
     if (this.#held.has(entry.hash)) return false;
     this.#held.set(entry.hash, { entry, ticket });
@@ -182,7 +178,6 @@ export class EntryTree {
     return count;
   }
 
-  /** Memory use, for checkers: held entries with their payload bytes, and headers of committed ones. */
   get sizes(): Readonly<Record<'held' | 'heldBytes' | 'path' | 'pathBytes' | 'recent', number>> {
     return {
       held: this.#held.size,

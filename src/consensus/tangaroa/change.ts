@@ -72,10 +72,7 @@ function mustSendReady({ self, isVoter, configuration }: TangaroaState): boolean
   return !isVoter || configuration.target?.includes(self) === true;
 }
 
-/**
- * G7: sends a Ready, once per heartbeat interval: it says how much of the log this node holds, and so asks for the
- * missing entries.
- */
+/** G7: a Ready, sent once per heartbeat interval, reports this node's commit index, and so asks for later entries. */
 export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
   if (!mustSendReady(s)) return;
   const { target, voters } = s.configuration;
@@ -91,7 +88,6 @@ export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
   send(s, to, { kind: 'ready', signed });
 }
 
-/** How much of the log each learner holds, according to its last Ready. */
 export function learnerProgress({
   readies,
   configuration,

@@ -17,7 +17,7 @@ export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): vo
   s.dueCheckpoint = { checkpoints: due.checkpoints, sinceMs };
 }
 
-/** Returns the content of the due checkpoint entry, once in a term; otherwise null. */
+/** Returns each due checkpoint entry only once in a term. */
 export function takeDueCheckpoint(
   { dueCheckpoint }: TangaroaState,
   role: LeaderRole,

@@ -87,7 +87,7 @@ export class EquivocationDetector {
     return null;
   }
 
-  /** Remembers a verified statement that contradicts nothing. */
+  /** The statement must be verified, and must contradict nothing. */
   remember(signed: SignedLogStatement, claims: ClaimedHashes): void {
     const key = keyOf(signed);
     const memory: ClaimedHashes = this.#memories.get(key) ?? new Map();
@@ -103,7 +103,6 @@ export class EquivocationDetector {
     }
   }
 
-  /** Sizes for checkers: the number of signers, and the most indexes remembered of any one signer. */
   get sizes(): Readonly<Record<'signers' | 'indexes', number>> {
     const indexes = [...this.#memories.values()].map((memory) => memory.size);
     return { signers: this.#memories.size, indexes: Math.max(0, ...indexes) };

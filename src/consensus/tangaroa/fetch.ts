@@ -139,12 +139,11 @@ function keyOf({ proof, peer }: FetchTarget, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
 }
 
-/** Where the next fetch for the same target from this peer starts. */
 function startAfter({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): FetchStart {
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
-/** Records where the next fetch from this peer continues: a position if the peer's answer was useful. */
+/** `next` is a position if the peer's answer was useful. */
 function noteAnswer({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
   fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
@@ -221,7 +220,6 @@ function hasNewData(s: TangaroaState, body: EntriesBody): boolean {
   return first.header.index <= highestIndex(proofsOf(s, body));
 }
 
-/** Stores the proven entries of an answer. */
 export function onEntries(
   s: TangaroaState,
   from: NodeId,
@@ -273,7 +271,6 @@ function leaderOf(
   return leader.statement.epoch === s.epoch && leader.statement.term === s.term ? leader : null;
 }
 
-/** A proof for one of the positions in an answer. */
 type ProvenTarget = Omit<FetchTarget, 'peer'>;
 
 function proofsOf(s: TangaroaState, body: EntriesBody): readonly ProvenTarget[] {

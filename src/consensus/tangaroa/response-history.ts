@@ -17,7 +17,6 @@ export class ResponseHistory {
    * first one here. If this is empty, the node has entered no term of this epoch and has signed nothing in it.
    */
   readonly named: Map<Term, LogIndex> = new Map();
-  /** By signer: the Response that names the highest positions. */
   readonly heard: Map<NodeId, AppendEntriesResponse> = new Map();
   /**
    * When the link to each other voter came up after this node started. The node withholds its promises until these
@@ -44,7 +43,7 @@ export class ResponseHistory {
     if (this.named.size > TERMS_MAX && oldest !== undefined) this.named.delete(oldest);
   }
 
-  /** Whether the statement, which this node signed, names more than the node remembers. */
+  /** This node must have signed the statement. */
   lacks(statement: ResponseStatement): boolean {
     const { term } = statement;
     const [oldest = 0] = this.named.keys();
@@ -66,7 +65,7 @@ function highestIn({ accepted, prepared }: ResponseStatement): number {
   return Math.max(accepted.index, prepared.index);
 }
 
-/** Whether the first Response is of a later term than the other, or names higher positions in the same term. */
+/** Compares by term, then by the highest index named. */
 export function isLaterResponse(one: AppendEntriesResponse, other: AppendEntriesResponse): boolean {
   const [a, b] = [one.signed.statement, other.signed.statement];
   return a.term > b.term || (a.term === b.term && highestIn(a) > highestIn(b));

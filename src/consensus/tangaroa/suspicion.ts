@@ -52,7 +52,7 @@ export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string
   suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
-/** S2: keeps the highest wanted term of each signer, so that each voter counts once. */
+/** S2: keeps the highest requested term of each signer, so that each voter counts once. */
 export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<SuspectMessage>): void {
   const { signer, statement } = message.signed;
   if (statement.epoch !== s.epoch) return;

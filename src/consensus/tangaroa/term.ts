@@ -73,7 +73,7 @@ function certified(certificate: Certificate | null): readonly TermProof[] {
 export function provenTerm(s: TangaroaState, proof: TermProof): Term {
   if (proof.type === 'genesis') return 0 as Term;
   if (proof.type === 'suspicion') {
-    // S2: a suspicion certificate opens the q-th highest wanted term.
+    // S2: a suspicion certificate opens the q-th highest requested term.
     const wanted = new Map<NodeId, Term>();
     for (const { signer, statement } of proof.certificate.suspects)
       if (statement.epoch === s.epoch) wanted.set(signer, statement.wanted);
@@ -173,10 +173,8 @@ function hasServed(s: TangaroaState): boolean {
   return oldestMs === null || s.now.monotonicMs - oldestMs < requestTimeoutMs;
 }
 
-/** A statement that names the term in which it was made. */
 export type TermStatement = Extract<NodeStatement, { readonly term: Term }>;
 
-/** Statements that only the candidate of a term may sign. */
 const OF_CANDIDATE: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
 
 /**

@@ -80,7 +80,7 @@ describe('G3: changes that administrators may make', () => {
           { ...itemAt(present.clients, 0), id: 'ee'.repeat(32) as never },
         ],
       },
-      /alice is said to have been listed in epoch 0/u,
+      /alice is wrongly marked as listed in epoch 0/u,
     ],
   ])('not %s', (_, fields, reason) => {
     expect(faultOf(fields)).toMatch(reason);

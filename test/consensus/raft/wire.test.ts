@@ -121,7 +121,7 @@ test.each<readonly [string, Uint8Array, string]>([
   [
     'one reason to ask for votes',
     begin(66).u53(3).u8(1).u8(1).u53(5).u53(2).finish(),
-    'a node that was told to campaign sends no pre-vote',
+    'a leadership transfer has no pre-vote',
   ],
   ['requests', begin(69).u32(0).finish(), '0 requests, where 1 to 512 are allowed'],
   [

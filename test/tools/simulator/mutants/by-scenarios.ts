@@ -160,12 +160,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     name: 'suspicion-kept-whole',
     rule: 'S2',
     why: "a traitor's Suspect beside the proof of a term does not spoil a candidate's certificate",
-    edits: [
-      [
-        'certificate.suspects.filter(({ statement }) => statement.wanted >= term)',
-        'certificate.suspects.filter(({ statement }) => statement.wanted > 0)',
-      ],
-    ],
+    edits: [['wanted >= term)', 'wanted > 0)']],
   },
   {
     name: 'no-rotation',
