@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { formatAge, groupDigits } from '../../src/base/text.ts';
 import { ChangeProgressPrinter } from '../../src/cli/output/change-progress.ts';
 import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
-import { age, pluralize, grouped, perSecondRate } from '../../src/cli/output/text.ts';
+import { pluralize, perSecondRate } from '../../src/cli/output/text.ts';
 import { RecordProgressBar } from '../../src/cli/output/progress.ts';
 import { plainStyle, chooseTextStyler, visibleLength } from '../../src/cli/output/style.ts';
 import { formatTable, leftColumn, rightColumn } from '../../src/cli/output/table.ts';
@@ -39,15 +40,15 @@ describe('style', () => {
 
 describe('numbers', () => {
   test('digits are grouped in threes, for any size and sign', () => {
-    expect(grouped(0)).toBe('0');
-    expect(grouped(63666)).toBe('63,666');
-    expect(grouped(-1234567n)).toBe('-1,234,567');
-    expect(grouped(-123)).toBe('-123');
+    expect(groupDigits(0)).toBe('0');
+    expect(groupDigits(63666)).toBe('63,666');
+    expect(groupDigits(-1234567n)).toBe('-1,234,567');
+    expect(groupDigits(-123)).toBe('-123');
     expect(pluralize(1, 'record')).toBe('1 record');
     expect(pluralize(1000, 'record')).toBe('1,000 records');
     expect(perSecondRate(5, 0)).toBe(0);
-    expect(age(349.6)).toBe('350 ms');
-    expect(age(61_000)).toBe('1 min');
+    expect(formatAge(349.6)).toBe('350 ms');
+    expect(formatAge(61_000)).toBe('1 min');
   });
 });
 

@@ -16,7 +16,7 @@ import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
 import { withoutRemovedLimits } from '../../base/space-limit.ts';
-import { shellQuote, formatList, sanitizeRemoteText } from '../../base/text.ts';
+import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
@@ -35,7 +35,7 @@ import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
 import type { CliContext } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
-import { inBytes, joinLines } from '../output/text.ts';
+import { joinLines } from '../output/text.ts';
 import { withProgramName } from '../printed-commands.ts';
 import { displayPath } from './files.ts';
 import {
@@ -106,7 +106,7 @@ export async function restoreFromRequests(
   const entry = buildFoundingEntry(genesis, origin.last, genesis.document.createdMs, reason);
   const founding = await writeRestoredState(target, { genesis, entry }, origin, {
     laterMs: TIME_MARGIN_MS,
-    onProgress: (bytes) => void line.draw(() => `${inBytes(bytes)} of the state`),
+    onProgress: (bytes) => void line.draw(() => `${formatBytes(bytes)} of the state`),
   });
   await line.clear();
 

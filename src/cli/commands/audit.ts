@@ -8,7 +8,7 @@ import type { NodeAudit } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
 import { clusterName } from '../../backup/proven-snapshot.ts';
 import { UNSIGNED_MACHINE_WARNING } from '../../backup/special-files.ts';
-import { formatList, sanitizeRemoteText } from '../../base/text.ts';
+import { formatBytes, formatList, groupDigits, sanitizeRemoteText } from '../../base/text.ts';
 import { temporaryName } from '../../platform/make-directory.ts';
 import { createHostedMachine } from '../../server/hosted-machine.ts';
 import { customMachineName } from '../../storage/data-directory.ts';
@@ -18,7 +18,7 @@ import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import type { JsonObject } from '../output/encode.ts';
 import { ProgressLine } from '../output/progress.ts';
-import { pluralize, grouped, inBytes, joinLines, printResult } from '../output/text.ts';
+import { pluralize, joinLines, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Checks every signature in a backup, or in the log of a stopped node. For a node, it also executes
@@ -40,7 +40,7 @@ function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Bac
   const signers = checkpoints.map(({ signer }) => signer);
   const { voters } = epochs.configurationOf(epoch as never);
   const fields = { index: `${header.index}`, time, bytes, parts: parts.length, signers };
-  const held = `holds: the state after entry ${header.index}, of ${time}, ${inBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
+  const held = `holds: the state after entry ${header.index}, of ${time}, ${formatBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
   const own = customMachineName(genesis.document.service, machine);
   const made =
@@ -107,7 +107,7 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
         machineOf: (genesis) =>
           createHostedMachine(undefined, genesis.document, { log: () => undefined }),
         onProgress: (did, index, last) =>
-          void line.draw(() => `${did} ${grouped(index)} of ${grouped(last)} entries`),
+          void line.draw(() => `${did} ${groupDigits(index)} of ${groupDigits(last)} entries`),
       })
     : await auditBackup(target);
   await line.clear();

@@ -1,6 +1,7 @@
 /** `tangaroa backup`. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { formatBytes } from '../../base/text.ts';
 import { refuseSpecialFiles } from '../../backup/special-files.ts';
 import { takeBackup } from '../../backup/take-backup.ts';
 import type { TakeBackupOptions } from '../../backup/take-backup.ts';
@@ -13,7 +14,7 @@ import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
 import { readSealingStatus, sealingNotes } from '../output/sealing.ts';
-import { inBytes, printResult } from '../output/text.ts';
+import { printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 A backup shows the state at one moment, and contains signatures of the nodes that prove it. The
@@ -48,8 +49,8 @@ async function backup(session: CliSession, directory: string): Promise<void> {
   const onProgress: TakeBackupOptions['onProgress'] = ({ bytes, total }) =>
     void line.draw(() =>
       total === null
-        ? `the nodes read their states: ${inBytes(bytes)} so far`
-        : `${inBytes(bytes)} of ${inBytes(total)}`,
+        ? `the nodes read their states: ${formatBytes(bytes)} so far`
+        : `${formatBytes(bytes)} of ${formatBytes(total)}`,
     );
   try {
     const options = { ...call, check, onProgress };
@@ -64,7 +65,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const { index, timestamp, bytes, newBytes } = taken;
     const time = new Date(timestamp).toISOString().replace(/\.\d+/u, '');
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
-    const text = `the state after entry ${index}, of ${time}: ${inBytes(bytes)}, of which ${inBytes(newBytes)} are new\n`;
+    const text = `the state after entry ${index}, of ${time}: ${formatBytes(bytes)}, of which ${formatBytes(newBytes)} are new\n`;
     const sealing = readSealingStatus(cluster, client.known);
     await printResult(session, fields, text, sealingNotes(sealing));
   } finally {

@@ -1,7 +1,7 @@
 /** `tangaroa dev`: runs a whole cluster on this machine, with a process for each node. */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shellQuote } from '../../base/text.ts';
+import { groupDigits, shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { describeStateDifferences } from '../../monitoring/health/cluster-view.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
@@ -31,7 +31,7 @@ import type { CliContext, CliCommand } from '../command.ts';
 import { openInput } from '../input/source.ts';
 import type { InputSource } from '../input/source.ts';
 import { integerParser } from '../input/values.ts';
-import { grouped, joinLines, printResult } from '../output/text.ts';
+import { joinLines, printResult } from '../output/text.ts';
 import { faultToleranceWarnings, statusJson, statusNotes, statusTable } from '../output/status.ts';
 import { formatTable, rightColumn } from '../output/table.ts';
 import { messageWithHint } from '../report-error.ts';
@@ -157,7 +157,7 @@ async function importAll(
   const { records, elapsedMs, recordsPerSecond } = summary;
   const { style } = running.out;
   const columns = [rightColumn('records'), rightColumn('seconds'), rightColumn('records/s')];
-  const row = [grouped(records), (elapsedMs / 1_000).toFixed(1), grouped(recordsPerSecond)];
+  const row = [groupDigits(records), (elapsedMs / 1_000).toFixed(1), groupDigits(recordsPerSecond)];
   const text = `${formatTable(columns, [row], style)}\n${statusTable(view, style)}`;
   await printResult(running, { ...summary, ...statusJson(view) }, text);
   if (describeStateDifferences(view).length === 0) return;

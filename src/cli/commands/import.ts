@@ -1,4 +1,5 @@
 /** `tangaroa import`. */
+import { groupDigits } from '../../base/text.ts';
 import type { TangaroaClient } from '../../client/client.ts';
 import { CliError } from '../cli-error.ts';
 import { withClient } from '../cluster/session.ts';
@@ -11,7 +12,7 @@ import { openInput } from '../input/source.ts';
 import type { InputSource } from '../input/source.ts';
 import { integerParser } from '../input/values.ts';
 import { toKnownError } from '../known-error.ts';
-import { pluralize, grouped, perSecondRate, printResult, formatSeconds } from '../output/text.ts';
+import { pluralize, perSecondRate, printResult, formatSeconds } from '../output/text.ts';
 import { RecordProgressBar } from '../output/progress.ts';
 import type { CliRuntime } from '../runtime.ts';
 
@@ -85,7 +86,7 @@ async function runImport(cli: CliContext, file: string): Promise<void> {
   await withClient(cli, 'ordered', async ({ client }) => {
     const summary = await importSource(cli, client, source, cli.flags.fromLine);
     const { records, elapsedMs, recordsPerSecond } = summary;
-    const speed = `${formatSeconds(elapsedMs)}: ${grouped(recordsPerSecond)} records/s`;
+    const speed = `${formatSeconds(elapsedMs)}: ${groupDigits(recordsPerSecond)} records/s`;
     await printResult(cli, summary, '', [`imported ${pluralize(records, 'record')} in ${speed}`]);
   });
 }

@@ -5,7 +5,7 @@ import { utf8 } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { prefixWarning } from '../../base/prefix.ts';
 import { isValidPrefix, PREFIX_SYNTAX } from '../../base/space-limit.ts';
-import { shellQuote } from '../../base/text.ts';
+import { groupDigits, shellQuote } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import { NO_ANSWER_YET } from '../../client/connection/link.ts';
 import { bytesAsJsonField } from '../../client/readable.ts';
@@ -33,7 +33,7 @@ import { toKnownError } from '../known-error.ts';
 import { expandCommands } from '../printed-commands.ts';
 import { displayBytes } from '../output/encode.ts';
 import { RecordProgressBar } from '../output/progress.ts';
-import { pluralize, grouped, printResult } from '../output/text.ts';
+import { pluralize, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
 Nodes store sealed values, but only programs on machines with the sealing key can read them. All
@@ -236,7 +236,7 @@ async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
 const OBSTACLES: Readonly<Record<SealFailureReason, string>> = {
   changed: 'a program without the newest sealing key keeps writing it',
   counters: 'a counter cannot be sealed: move it to another prefix, or store it as text',
-  tooLarge: `with its seal, it would exceed ${grouped(limits.valueBytesMax)} bytes`,
+  tooLarge: `with its seal, it would exceed ${groupDigits(limits.valueBytesMax)} bytes`,
   noSpace: 'its seal would exceed the limit of its prefix: see tangaroa status',
   unopened: 'this machine has no sealing key that fits',
 };
@@ -289,10 +289,10 @@ async function values(cli: CliContext & SealCli, given: string | undefined): Pro
   const summary = await sealAll(cli, cluster.directory, prefix);
   const { found, sealed, left, reason } = summary;
   const keys = summary.named.map(({ key, why }) => ({ ...bytesAsJsonField('key', key), why }));
-  const text = `sealed ${grouped(sealed)} of ${pluralize(found, 'value')}\n`;
+  const text = `sealed ${groupDigits(sealed)} of ${pluralize(found, 'value')}\n`;
   await printResult(cli, { ...summary, named: keys }, text, [
     ...summary.named.map(({ key, why }) => `left ${displayBytes(key, 'text')}: ${OBSTACLES[why]}`),
-    ...(left > keys.length ? [`and ${grouped(left - keys.length)} more`] : []),
+    ...(left > keys.length ? [`and ${groupDigits(left - keys.length)} more`] : []),
     ...(reason === null ? [] : [reason]),
     ...(sealed > 0 ? [OLD_COPIES_NOTE] : []),
   ]);

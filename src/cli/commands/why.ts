@@ -1,6 +1,7 @@
 /** `tangaroa why`: explains a problem in a sentence, from the reports of all nodes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
+import { groupDigits } from '../../base/text.ts';
 import type { Diagnosis } from '../../monitoring/health/diagnosis.ts';
 import {
   confirmedCommitIndex,
@@ -27,7 +28,7 @@ import type { CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';
 import { STATUS_FLAGS, durationFlag } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
-import { pluralize, grouped, joinLines, printResult } from '../output/text.ts';
+import { pluralize, joinLines, printResult } from '../output/text.ts';
 import { expandCommands } from '../printed-commands.ts';
 
 const OBSERVE_MS = 1_000;
@@ -76,7 +77,7 @@ function answerTo(
         ...differences,
       ];
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
-      const healthy = `nothing is stalled: the log is committed up to index ${grouped(confirmedCommitIndex(view))}, and ${led} term ${grouped(term)}`;
+      const healthy = `nothing is stalled: the log is committed up to index ${groupDigits(confirmedCommitIndex(view))}, and ${led} term ${groupDigits(term)}`;
       const cause = diagnoseStall(view, earlier);
       const ahead = diagnoseLogClockSkew(view);
       const noted = ahead && { ...ahead, text: [ahead.text, ...notes].join('; ') };

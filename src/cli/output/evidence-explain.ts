@@ -3,6 +3,7 @@
  * index, and the rules that forbid signing both.
  */
 import { toHex } from '../../base/bytes.ts';
+import { groupDigits } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import { hashHeader } from '../../consensus/model/header.ts';
@@ -14,7 +15,7 @@ import type { Position } from '../../consensus/model/position.ts';
 import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import { fingerprint } from '../cluster/members.ts';
-import { pluralize, grouped, joinLines, wrapText } from './text.ts';
+import { pluralize, joinLines, wrapText } from './text.ts';
 import type { TextStyler } from './style.ts';
 import { formatTable, leftColumn, rightColumn } from './table.ts';
 
@@ -71,8 +72,8 @@ function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
     ({ signed }) => signed.statement as unknown as Readonly<Record<string, Position | number>>,
   );
   const cellOf = (value: Position | number | undefined): string => {
-    if (typeof value !== 'object') return grouped(value ?? 0);
-    return value.index === 0 ? 'none' : `${grouped(value.index)}  ${hashText(value.hash)}`;
+    if (typeof value !== 'object') return groupDigits(value ?? 0);
+    return value.index === 0 ? 'none' : `${groupDigits(value.index)}  ${hashText(value.hash)}`;
   };
   const fields = FIELDS[kind].map((name) => {
     const values = statements.map((statement) => statement[name]);
@@ -87,7 +88,7 @@ function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
     style('bold', row('', 'first statement', 'second statement')),
     both('statement', EVIDENCE_KIND_NAMES[kind]),
     both('signed by', culprit),
-    both('epoch, term', `${epoch}, ${grouped(term)}`),
+    both('epoch, term', `${epoch}, ${groupDigits(term)}`),
     ...fields,
     row('at the index', hashText(hashes[0]), hashText(hashes[1]), true),
     row('signature', first, second),
@@ -108,7 +109,7 @@ function chainTable(headers: readonly EntryHeader[], top: string, style: TextSty
     // A faulty leader may sign any number as its clock, even one that is not a valid date.
     const clock = timestamp < YEAR_10000 ? new Date(timestamp).toISOString() : `${timestamp} ms`;
     const hash = headers[at + 1]?.parent ?? top;
-    return [grouped(index), kind, clock, hashText(hash), hashText(parent)];
+    return [groupDigits(index), kind, clock, hashText(hash), hashText(parent)];
   });
   const hidden = rows.length - 2 * SHOWN_HEADERS;
   const shown =
@@ -142,12 +143,12 @@ function linkText(
 ): string {
   const { headers } = testimony;
   const last = headers.at(-1);
-  const at = grouped(index);
+  const at = groupDigits(index);
   if (last === undefined)
     return `The ${which} names index ${at} itself, as ${fieldOf(testimony, index, hash)}.\n`;
   const top = hashHeader(last, nativeDigest);
   const field = fieldOf(testimony, last.index, top);
-  const text = `The ${which} signed its ${field} at ${grouped(last.index)}. An entry’s hash covers the hash of the entry before it, so ${pluralize(headers.length, 'header')} from ${at} on show which entry the signature stands for at ${at}:`;
+  const text = `The ${which} signed its ${field} at ${groupDigits(last.index)}. An entry’s hash covers the hash of the entry before it, so ${pluralize(headers.length, 'header')} from ${at} on show which entry the signature stands for at ${at}:`;
   return `${wrapText(text, WIDTH)}${chainTable(headers, top, style)}`;
 }
 

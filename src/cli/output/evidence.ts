@@ -1,5 +1,6 @@
 /** Formats evidence as JSON, and as tables that separate proofs from unproven claims. */
 import { toHex } from '../../base/bytes.ts';
+import { groupDigits } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
@@ -10,7 +11,6 @@ import { fingerprint } from '../cluster/members.ts';
 import type { EvidenceView } from '../cluster/evidence.ts';
 import type { JsonObject } from './encode.ts';
 import { RULES_BY_EVIDENCE_KIND } from './evidence-explain.ts';
-import { grouped } from './text.ts';
 import type { TextStyler } from './style.ts';
 import { collectSuspicions } from './suspicions.ts';
 import type { UnprovenSuspicion } from './suspicions.ts';
@@ -22,7 +22,7 @@ const PROOF: readonly ItemColumn<HeldEvidence>[] = [
   [leftColumn('culprit'), ({ culprit }) => culprit],
   [rightColumn('epoch'), ({ epoch }) => String(epoch)],
   [rightColumn('term'), ({ term }) => String(term)],
-  [rightColumn('index'), ({ index }) => grouped(index)],
+  [rightColumn('index'), ({ index }) => groupDigits(index)],
   [leftColumn('signed twice'), ({ kind }) => EVIDENCE_KIND_NAMES[kind]],
   [leftColumn('held by'), ({ heldBy }) => heldBy.join(', ')],
 ];

@@ -1,5 +1,5 @@
 /** Formats the output of `member list` and `client list`. */
-import { formatList } from '../../base/text.ts';
+import { formatAge, formatList, groupDigits } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { whyCannotSuspend } from '../../consensus/model/voter-replacement.ts';
 import { evidenceAgainst, describeNodeFaults } from '../../monitoring/health/cluster-view.ts';
@@ -15,7 +15,6 @@ import {
 import type { TextStyler } from './style.ts';
 import { leftColumn, rightColumn, formatItemTable } from './table.ts';
 import type { ItemColumn } from './table.ts';
-import { age, grouped } from './text.ts';
 
 const MEMBERS: readonly ItemColumn<NodeStatusRow & Pick<ClusterStatus, 'leader'>>[] = [
   [leftColumn('node'), ({ id }) => id],
@@ -26,7 +25,7 @@ const MEMBERS: readonly ItemColumn<NodeStatusRow & Pick<ClusterStatus, 'leader'>
   ],
   [rightColumn('joined', 1), formatJoinedEpoch],
   [leftColumn('key', 3), formatMemberKey],
-  [rightColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : grouped(lag))],
+  [rightColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : groupDigits(lag))],
   [rightColumn('last heard', 0), formatLastContact],
   [leftColumn('health'), formatHealth],
   [leftColumn('removable', 5), formatRemovable],
@@ -53,7 +52,7 @@ export function memberNotes(cluster: ClusterStatus): readonly string[] {
     .filter(({ member, health }) => member.standing === 'standby' && health.state === 'up')
     .map(({ id }) => id);
   const whose = [
-    ...(deadAfterMs === null ? [] : [`is silent for ${age(deadAfterMs)}`]),
+    ...(deadAfterMs === null ? [] : [`is silent for ${formatAge(deadAfterMs)}`]),
     ...(whyCannotSuspend(configuration) === null ? ['is convicted'] : []),
   ];
   const isReady = whose.length > 0 && standbys.length > 0;

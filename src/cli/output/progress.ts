@@ -1,8 +1,9 @@
 /** Shows progress on a terminal, in a line that is redrawn at most ten times a second. Other outputs get nothing. */
 import { concatBytes, utf8 } from '../../base/bytes.ts';
+import { groupDigits } from '../../base/text.ts';
 import type { OutputSink } from '../runtime.ts';
 import { CLEAR_LINE } from './terminal.ts';
-import { grouped, perSecondRate, formatSeconds } from './text.ts';
+import { perSecondRate, formatSeconds } from './text.ts';
 
 const REDRAW_MS = 100;
 const BAR_WIDTH = 24;
@@ -45,8 +46,8 @@ export class RecordProgressBar extends ProgressLine {
   update(records: number, share: number | null = null): Promise<void> {
     return this.draw(() => {
       const elapsedMs = this.nowMs() - this.#startedMs;
-      const speed = `${grouped(perSecondRate(records, elapsedMs))}/s  ${formatSeconds(elapsedMs)}`;
-      const text = `${grouped(records)} records  ${speed}`;
+      const speed = `${groupDigits(perSecondRate(records, elapsedMs))}/s  ${formatSeconds(elapsedMs)}`;
+      const text = `${groupDigits(records)} records  ${speed}`;
       if (share === null) return text;
       // The file may grow during the import.
       const known = Math.min(1, share);

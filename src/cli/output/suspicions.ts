@@ -1,8 +1,8 @@
 /** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
+import { formatAge, groupDigits } from '../../base/text.ts';
 import { hasLiveLink, isConfirmed } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import type { JsonObject } from './encode.ts';
-import { age, grouped } from './text.ts';
 
 export interface UnprovenSuspicion {
   readonly about: string;
@@ -44,7 +44,7 @@ function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspi
     return {
       about,
       by: newest.map(({ reporter }) => reporter),
-      text: `asks for term ${grouped(wanted)}: ${REASONS.get(reason) ?? reason}`,
+      text: `asks for term ${groupDigits(wanted)}: ${REASONS.get(reason) ?? reason}`,
       detail: { type: 'wants-term', wanted, reason },
     };
   });
@@ -79,13 +79,13 @@ function silence(
   if (reporters.length === 0) return [];
   const agoMs = Math.min(...reporters.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
   const isNever = agoMs === Infinity;
-  const when = isNever ? 'no message since they started' : `last message ${age(agoMs)} ago`;
+  const when = isNever ? 'no message since they started' : `last message ${formatAge(agoMs)} ago`;
   const detail = { type: 'silent', lastHeardAgoMs: isNever ? null : agoMs };
   return [{ about: id, by: reporters.map(({ by }) => by), text: `is silent: ${when}`, detail }];
 }
 
 export function describeLag(entries: number): string {
-  return `lags ${grouped(entries)} log ${entries === 1 ? 'entry' : 'entries'} behind`;
+  return `lags ${groupDigits(entries)} log ${entries === 1 ? 'entry' : 'entries'} behind`;
 }
 
 /** Reports a node that has not applied all entries that f+1 nodes report as committed. */

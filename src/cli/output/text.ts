@@ -5,12 +5,6 @@ import { expandCommands } from '../printed-commands.ts';
 import { toJson } from './encode.ts';
 import type { JsonObject } from './encode.ts';
 
-export {
-  formatAge as age,
-  groupDigits as grouped,
-  formatBytes as inBytes,
-} from '../../base/text.ts';
-
 /** Ends every line with a newline, including the last. */
 export function joinLines(texts: readonly string[]): string {
   return texts.map((text) => `${text}\n`).join('');

@@ -48,7 +48,7 @@ export type EtcdServices = Readonly<Record<string, object>>;
 
 const TRIES_MAX = 3;
 
-/** W11. `answer` must not throw `ViewLostError` once it has sent a part of the response. */
+/** W11: `answer` must not throw `ViewLostError` once it has sent a part of the response. */
 export function retryOnLostView(
   caller: Pick<EtcdCaller, 'writes'>,
   answer: () => Promise<void>,

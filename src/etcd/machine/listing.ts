@@ -152,11 +152,11 @@ function writeOf(
   newest: NewestWrite,
   withValue: boolean,
   state: RawReader,
-  portion: PageBudget,
+  budget: PageBudget,
 ): KeyWrite {
   const { revision, place, created, version, lease } = newest;
   if (!withValue)
     return { revision, place, key, value: NO_VALUE, created, version, lease, previous: null };
-  portion.lookUp(newest.bytes);
+  budget.lookUp(newest.bytes);
   return readLiveWrite(state, newest);
 }
