@@ -1,17 +1,21 @@
 /**
- * Verifies the checksums of LevelDB's tables (doc/table_format.md). classic-level reads a block without verifying it,
- * and LevelDB aborts the process if a damaged block has a malformed key (D6).
+ * D6: finds the damage in LevelDB's tables (doc/table_format.md) at which LevelDB aborts the process. classic-level does
+ * not verify checksums, and LevelDB asserts that keys are well-formed and in order.
  */
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFile } from '../platform/replace-file.ts';
 import { storedChecksum } from './journal.ts';
 import { LEVELDB_LOST_DIRECTORY } from './level-repair.ts';
 
 const FOOTER_BYTES = 48;
-const MAGIC = 0xdb47_7524_8b80_fb57n;
+const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** After each block: its type, and the checksum of both. */
 const TRAILER_BYTES = 5;
+/** After each key: its sequence number and its kind. */
+const TAG_BYTES = 8;
 const SNAPPY = 1;
+const SNAPPY_RATIO_MAX = 32;
 const INVALID_TYPE = 0xff;
 
 interface BlockHandle {
@@ -19,32 +23,54 @@ interface BlockHandle {
   readonly size: number;
 }
 
-/**
- * Makes LevelDB report the damage of a table instead of parsing it. A damaged block gets an invalid type, so the repair
- * keeps the other blocks. A table without an intact index moves to `lost/`.
- */
-export async function isolateDamage(directory: string, name: string): Promise<void> {
-  const path = join(directory, name);
-  const table = await readFile(path);
-  const blocks = findBlocks(table);
-  if (blocks === null) {
-    await mkdir(join(directory, LEVELDB_LOST_DIRECTORY), { recursive: true });
-    return rename(path, join(directory, LEVELDB_LOST_DIRECTORY, name));
-  }
-  const damaged = blocks.filter((block) => !isIntact(table, block));
-  for (const { offset, size } of damaged) table[offset + size] = INVALID_TYPE;
-  if (damaged.length > 0) await writeFile(path, table, { flag: 'r+' });
+interface BlockEntry {
+  readonly key: Buffer;
+  readonly value: Buffer;
 }
 
-/** The data blocks of a table; null if its footer or its index is damaged. */
-function findBlocks(table: Buffer): readonly BlockHandle[] | null {
-  if (table.length < FOOTER_BYTES || table.readBigUInt64LE(table.length - 8) !== MAGIC) return null;
-  const footer = new Cursor(table.subarray(-FOOTER_BYTES));
-  const [, index] = [footer.handle(), footer.handle()];
-  const isLast = index.offset + index.size + TRAILER_BYTES + FOOTER_BYTES === table.length;
-  if (!isLast || !isIntact(table, index)) return null;
-  const stored = table.subarray(index.offset, index.offset + index.size);
-  return readIndex(table[index.offset + index.size] === SNAPPY ? unsnappy(stored) : stored);
+/**
+ * Hides malformed blocks from LevelDB, and returns whether there were any. A data block gets an invalid type, so the
+ * repair keeps the others. A table with a malformed index moves to `lost/`. Other damage stays, because it costs only
+ * the records whose own checksums fail.
+ */
+export async function isolateMalformedBlocks(directory: string, name: string): Promise<boolean> {
+  const path = join(directory, name);
+  const table = await readFile(path);
+  const magicAt = table.lastIndexOf(MAGIC);
+  // LevelDB refuses a table without a footer itself, and deletes one that a crash left unfinished.
+  if (magicAt + MAGIC.length < FOOTER_BYTES) return false;
+  const footer = table.subarray(magicAt + MAGIC.length - FOOTER_BYTES);
+  const malformed = unlessOutOfRange(() => findMalformedBlocks(table, new Cursor(footer)));
+  if (malformed?.length === 0) return false;
+  if (malformed === null) {
+    await mkdir(join(directory, LEVELDB_LOST_DIRECTORY), { recursive: true });
+    await rename(path, join(directory, LEVELDB_LOST_DIRECTORY, name));
+  } else {
+    for (const { offset, size } of malformed) table[offset + size] = INVALID_TYPE;
+    // Not in place: `audit` and `restore` open a copy whose tables are hard links.
+    await replaceFile(path, table);
+  }
+  return true;
+}
+
+/** @throws RangeError if the index is malformed */
+function findMalformedBlocks(table: Buffer, footer: Cursor): readonly BlockHandle[] {
+  const [, indexHandle] = [footer.handle(), footer.handle()];
+  // An index entry has a key between its block and the next one, and the block's handle.
+  const index = readBlock(table, indexHandle);
+  return index.flatMap(({ key, value }, at) => {
+    const block = new Cursor(value).handle();
+    if (block.size > table.length) throw new RangeError('a block is larger than its table');
+    if (isIntact(table, block)) return [];
+    const entries = unlessOutOfRange(() => readBlock(table, block)) ?? [];
+    const [first, last, before] = [entries[0], entries.at(-1), index[at - 1]];
+    const fits =
+      first !== undefined &&
+      last !== undefined &&
+      (before === undefined || compareKeys(before.key, first.key) < 0) &&
+      compareKeys(last.key, key) <= 0;
+    return fits ? [] : [block];
+  });
 }
 
 function isIntact(table: Buffer, { offset, size }: BlockHandle): boolean {
@@ -55,23 +81,50 @@ function isIntact(table: Buffer, { offset, size }: BlockHandle): boolean {
   );
 }
 
-/** The entries of an index block have the handles of the data blocks as values. A list of restart points follows them. */
-function readIndex(block: Buffer): readonly BlockHandle[] {
-  const restarts = block.readUInt32LE(block.length - 4);
-  const entries = new Cursor(block.subarray(0, block.length - 4 * (restarts + 1)));
-  const handles: BlockHandle[] = [];
-  while (!entries.isAtEnd) {
-    const [, keyBytes, valueBytes] = [entries.varint(), entries.varint(), entries.varint()];
-    entries.take(keyBytes);
-    handles.push(new Cursor(entries.take(valueBytes)).handle());
+/** Entries share a prefix with the key before, except at the restart points listed after them. @throws RangeError */
+function readBlock(table: Buffer, { offset, size }: BlockHandle): readonly BlockEntry[] {
+  const stored = table.subarray(offset, offset + size);
+  const block = table.readUInt8(offset + size) === SNAPPY ? unsnappy(stored) : stored;
+  const restartsAt = block.length - 4 * (block.readUInt32LE(block.length - 4) + 1);
+  const cursor = new Cursor(block.subarray(0, restartsAt));
+  const entries: BlockEntry[] = [];
+  const wholeKeysAt = new Set([0]);
+  while (!cursor.isAtEnd) {
+    const at = cursor.offset;
+    const before = entries.at(-1)?.key ?? Buffer.alloc(0);
+    const [shared, keyBytes, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
+    const key = Buffer.concat([new Cursor(before).take(shared), cursor.take(keyBytes)]);
+    if (key.length < TAG_BYTES || (at > 0 && compareKeys(before, key) >= 0))
+      throw new RangeError('a malformed key');
+    if (shared === 0) wholeKeysAt.add(at);
+    entries.push({ key, value: cursor.take(valueBytes) });
   }
-  return handles;
+  for (let at = restartsAt; at < block.length - 4; at += 4)
+    if (!wholeKeysAt.has(block.readUInt32LE(at))) throw new RangeError('a malformed restart point');
+  return entries;
 }
 
-/** Decompresses a block whose checksum holds (Snappy's format_description.txt). */
+/** Equal keys sort by their tags, the newest first. */
+function compareKeys(a: Buffer, b: Buffer): number {
+  const tagOf = (key: Buffer): bigint => key.readBigUInt64LE(key.length - TAG_BYTES);
+  return (
+    a.subarray(0, -TAG_BYTES).compare(b.subarray(0, -TAG_BYTES)) || Number(tagOf(b) - tagOf(a))
+  );
+}
+
+function unlessOutOfRange<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
+/** Decompresses a block (Snappy's format_description.txt). */
 function unsnappy(compressed: Buffer): Buffer {
   const input = new Cursor(compressed);
-  const output = Buffer.alloc(input.varint());
+  const output = Buffer.alloc(Math.min(input.varint(), SNAPPY_RATIO_MAX * compressed.length));
   for (let at = 0; !input.isAtEnd;) {
     const tag = input.uint(1);
     const [kind, high] = [tag & 3, tag >> 2];
@@ -87,7 +140,7 @@ function unsnappy(compressed: Buffer): Buffer {
   return output;
 }
 
-/** Reads LevelDB's little-endian numbers. */
+/** Reads LevelDB's little-endian numbers. @throws RangeError beyond the end */
 class Cursor {
   readonly #bytes: Buffer;
   #at = 0;
@@ -96,11 +149,16 @@ class Cursor {
     this.#bytes = bytes;
   }
 
+  get offset(): number {
+    return this.#at;
+  }
+
   get isAtEnd(): boolean {
     return this.#at >= this.#bytes.length;
   }
 
   take(count: number): Buffer {
+    if (this.#at + count > this.#bytes.length) throw new RangeError('the bytes end early');
     return this.#bytes.subarray(this.#at, (this.#at += count));
   }
 
@@ -109,7 +167,7 @@ class Cursor {
   }
 
   varint(): number {
-    const byte = this.#bytes[this.#at++] ?? 0;
+    const byte = this.uint(1);
     return byte < 128 ? byte : byte - 128 + 128 * this.varint();
   }
 

@@ -1,12 +1,11 @@
 /** D6: tests that a damaged table cannot keep a node in a loop of crashes. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, linkSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { writeDamageMarker, openNodeDatabase } from '../../src/storage/databases.ts';
-import { isolateDamage } from '../../src/storage/tables.ts';
+import { openNodeDatabase } from '../../src/storage/databases.ts';
 import { useTempDirectory } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
@@ -34,10 +33,12 @@ async function keys(): Promise<readonly Uint8Array[]> {
   return await keysOf(database);
 }
 
-async function keysAfterRepair(): Promise<readonly Uint8Array[]> {
-  await expect(keys()).rejects.toThrow('Corruption');
-  await writeDamageMarker(join(directory, 'log'), 'a table is damaged');
-  return keys();
+/** Opens the log as after two crashes. */
+async function afterCrashes() {
+  writeFileSync(join(directory, 'log', 'UNCLOSED'), '..');
+  const { database, damage } = await openNodeDatabase(directory, 'log');
+  await using open = database;
+  return { records: (await keysOf(open)).length, isDamaged: damage !== null };
 }
 
 function change(file: string, at: number, byte: number): void {
@@ -46,7 +47,7 @@ function change(file: string, at: number, byte: number): void {
   writeFileSync(file, bytes);
 }
 
-test('D6: after two aborts, a start reports the damaged table, and the repair loses one block', async () => {
+test('D6: after two aborts, a start repairs the damaged table, and loses one block', async () => {
   const table = await makeTable(3);
   // The length of the first key, after the headers of Snappy. LevelDB asserts that a key has 8 bytes.
   change(table, readFileSync(table).indexOf('a key') - 3, 1);
@@ -56,32 +57,41 @@ test('D6: after two aborts, a start reports the damaged table, and the repair lo
     await database.iterator({ gte: Uint8Array.of(0) }).next();`;
   const start = () => spawnSync(process.execPath, ['--input-type=module', '-e', script, directory]);
   expect([start().signal, start().signal]).toEqual(['SIGABRT', 'SIGABRT']);
-  expect(await keysAfterRepair()).toHaveLength(2);
+  expect(await keys()).toHaveLength(2);
 });
 
 test.each([1, 300])('a table of %i intact blocks stays as it is', async (records) => {
   const table = await makeTable(records);
   const before = readFileSync(table);
-  await isolateDamage(dirname(table), basename(table));
+  expect(await afterCrashes()).toEqual({ records, isDamaged: false });
   expect(readFileSync(table).equals(before)).toBe(true);
 });
 
-test('a damaged block is found through a compressed index', async () => {
+test('a key out of order is found through a compressed index, and hard links stay unchanged', async () => {
   const table = await makeTable(300);
-  const before = readFileSync(table);
+  const link = join(directory, 'link');
+  linkSync(table, link);
   // The type of the index block is Snappy.
-  expect(before.at(-53)).toBe(1);
-  change(table, before.indexOf('prefix 1250'), 0);
-  await isolateDamage(dirname(table), basename(table));
-  expect(await keysAfterRepair()).toHaveLength(299);
+  expect(readFileSync(table).at(-53)).toBe(1);
+  change(table, readFileSync(table).indexOf('prefix 1250'), 0);
+  const before = readFileSync(link);
+  expect(await afterCrashes()).toEqual({ records: 299, isDamaged: true });
+  expect(readFileSync(link).equals(before)).toBe(true);
 });
 
-test('a table with a damaged index is set aside, and the log is repaired', async () => {
+test('damage that LevelDB can read costs no block', async () => {
   const table = await makeTable(3);
-  change(table, -60, 0x55);
-  writeFileSync(join(dirname(table), 'UNCLOSED'), '..');
-  expect(await keys()).toEqual([]);
-  expect(existsSync(join(dirname(table), 'DAMAGE'))).toBe(true);
+  // The checksum of the index, and a value.
+  change(table, -49, readFileSync(table).at(-49)! ^ 1);
+  change(table, readFileSync(table).indexOf('v'), 0);
+  expect(await afterCrashes()).toEqual({ records: 3, isDamaged: false });
+});
+
+test('a table with a malformed index is set aside', async () => {
+  const table = await makeTable(1);
+  // The number of restart points.
+  change(table, -54, 0x55);
+  expect(await afterCrashes()).toEqual({ records: 0, isDamaged: true });
 });
 
 test('a database that was closed needs no check', async () => {
