@@ -9,7 +9,7 @@
  * - A term is a number, `now` (the highest of any honest node), or `now+1`.
  * - Where a line may end in `to n2 n3`, it means all other nodes without it.
  * - A file begins with a description in a comment, the mutants that it breaks (`breaks: no-rotation`) and the number of
- *   `nodes` and `standbys`, and ends with `checkLiveness`. With the mutant some line must fail, and without it none.
+ *   `nodes` and `standbys`, and ends with `live`. With the mutant some line must fail, and without it none.
  */
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
@@ -191,7 +191,7 @@ function readCommand(words: LineTokenizer): ScenarioCommand {
       const turns = words.node();
       return { verb, turns, act: (world) => world.turn(turns) };
     }
-    /** `every 100 n1 heartbeats 2/1`: the traitor repeats this every 100 ms from now on, also during `checkLiveness`. */
+    /** `every 100 n1 heartbeats 2/1`: the traitor repeats this every 100 ms from now on, also during `live`. */
     case 'every': {
       const ms = words.number('milliseconds');
       const { by, deed } = readTraitorAction(words);
@@ -236,7 +236,7 @@ export function parseScenario(text: string, name: string): Scenario {
 
 /**
  * Checks the whole file: the number of traitors is bounded, only traitors have commands of their own, and the file ends
- * with `checkLiveness`.
+ * with `live`.
  */
 function checkWhole({ name, size, traitors, lines }: Scenario): void {
   if (new Set(traitors).size > faultsTolerated(size))

@@ -82,7 +82,7 @@ const showBelowBase: AttackKind['make'] = (me) => {
       me.log(
         `shows ${to} a certificate of term ${term} for ${base.position.index}, below its base`,
       );
-      me.sendFalse(to, forge.suspect(me.id, term + 1, 'silent', base.certificate));
+      me.send(to, forge.suspect(me.id, term + 1, 'silent', base.certificate));
     },
   };
 };

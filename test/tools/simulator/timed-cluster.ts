@@ -113,7 +113,7 @@ export class TimedCluster implements LatencyModel {
     );
   }
 
-  /** Runs for `ms`, or until `hasClusterConverged`. Returns the time that has passed. */
+  /** Runs for `ms`, or until `isDone`. Returns the time that has passed. */
   async run(ms: number, isDone = (): boolean => false): Promise<number> {
     const sinceMs = this.nowMs;
     await this.world.run(sinceMs + ms, () => {

@@ -58,8 +58,6 @@ export class TraitorCoordinator {
   readonly #stolenKeys = new Set<string>();
   readonly #decoded = new WeakMap<Uint8Array, PeerMessage | null>();
   readonly #learned = new WeakSet<Uint8Array>();
-  /** Frames with false content, from which the traitors must not learn. */
-  readonly #false = new WeakSet<Uint8Array>();
   readonly #listeners: Traitor[] = [];
   #voters: EpochVoters;
 
@@ -188,11 +186,6 @@ export class TraitorCoordinator {
     const message = decoded.ok ? decoded.value : null;
     this.#decoded.set(frame, message);
     return message;
-  }
-
-  /** Marks a frame of a traitor as false, so that the other traitors do not use it. */
-  markFalse(frame: Uint8Array): void {
-    this.#false.add(frame);
   }
 
   /** Called for every frame from a node to a client. */

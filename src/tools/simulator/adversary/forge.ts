@@ -202,20 +202,6 @@ export class MessageForger {
     };
   }
 
-  /**
-   * S2: builds a certificate for `term` from overheard Suspects and those of the traitors; null if they are no quorum.
-   */
-  suspicionFor(term: number): SuspicionCertificate | null {
-    const { overheard, traitors, quorum } = this.#coordinator;
-    const found = new Map<NodeId, SuspectMessage['signed']>();
-    for (const signed of overheard.suspects)
-      if (signed.statement.wanted >= term) found.set(signed.signer, signed);
-    for (const id of traitors) found.set(id, this.suspect(id, term, 'silent').signed);
-    if (found.size < quorum) return null;
-    const suspects = [...found.values()].sort((a, b) => (a.signer < b.signer ? -1 : 1));
-    return { suspects };
-  }
-
   /** E4: builds a bundle for a base from overheard votes and those of the traitors; null if they are no quorum. */
   bundleFor(term: number, base: RankedBase): VoteBundle | null {
     const { overheard, traitors, quorum } = this.#coordinator;

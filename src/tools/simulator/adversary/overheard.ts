@@ -130,11 +130,6 @@ export class OverheardTraffic {
     return null;
   }
 
-  /** The certificates whose rank has this term, newest first. */
-  certificatesOf(term: number): readonly Certificate[] {
-    return this.certificates.filter((certificate) => rankOf(certificate).term === term).reverse();
-  }
-
   /** The highest certificate below a term, to which an honest candidate of that term would be bound. */
   highestCertificate(belowTerm: number): Certificate | null {
     let best: Certificate | null = null;
@@ -153,10 +148,6 @@ export class OverheardTraffic {
 
   entryAt(position: { readonly hash: Hash }): Entry | null {
     return this.entries.get(position.hash) ?? null;
-  }
-
-  certifiedEntry(certificate: Certificate): Entry | null {
-    return this.entryAt(certifiedPosition(certificate));
   }
 }
 

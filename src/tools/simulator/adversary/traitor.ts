@@ -53,10 +53,4 @@ export class Traitor extends ByzantineHost<PeerMessage, Traitor> {
   get peers(): readonly NodeId[] {
     return this.coordinator.members.filter((id) => id !== this.id);
   }
-
-  /** Like `send`, for false content, from which other traitors must not learn. */
-  sendFalse(to: NodeId | 'all', message: PeerMessage): void {
-    this.coordinator.markFalse(this.frameOf(message));
-    this.send(to, message);
-  }
 }

@@ -135,7 +135,7 @@ const relabel: AttackKind = {
       nextMs = me.nowMs + SHOW_EVERY_MS;
       baits.set(entry.hash, entry);
       me.log(`shows ${to} a false proof about ${entry.header.index} in a ${message.kind}`);
-      me.sendFalse(to, message);
+      me.send(to, message);
       return true;
     };
     return {
@@ -162,7 +162,7 @@ const relabel: AttackKind = {
         const commit = certificateFor(me, 'commit', entry);
         const body = { entries, headers: [], leader: null, commit };
         me.log(`serves ${from} the made-up entry ${entry.header.index}`);
-        me.sendFalse(from as NodeId, me.forge.body(me.id, { kind: 'entries', body }));
+        me.send(from as NodeId, me.forge.body(me.id, { kind: 'entries', body }));
         return [];
       },
       onOverhear: (from, _, message) => {

@@ -126,7 +126,7 @@ const poison: AttackKind = {
       me.log(`answers ${to} from ${asked.from} with ${what}`);
       const body: EntriesBody = { leader: null, commit: null, ...made };
       const message = me.forge.body(me.id, { kind: 'entries', body });
-      for (let i = me.random.chance(1, 8) ? COPIES : 1; i > 0; i--) me.sendFalse(to, message);
+      for (let i = me.random.chance(1, 8) ? COPIES : 1; i > 0; i--) me.send(to, message);
     };
     return {
       onReceive: (message, from) => {
@@ -141,7 +141,7 @@ const poison: AttackKind = {
         const to = me.random.pick(me.coordinator.honest);
         if (me.random.chance(3, 4)) {
           me.log(`tells ${to} of an entry ${index} that nobody has`);
-          me.sendFalse(to, me.forge.response(me.id, term, position));
+          me.send(to, me.forge.response(me.id, term, position));
         } else answer(to, { from: (committed.index + 1) as LogIndex, head: position });
       }),
     };

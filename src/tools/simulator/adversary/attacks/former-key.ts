@@ -71,7 +71,7 @@ export const formerKeyAttack: AttackKind = {
         const body = frameHonestVoter(me);
         if (body === null) return;
         me.log(`convicts ${body.culprit} with its key of epoch ${body.epoch}`);
-        me.sendFalse('all', me.forge.body(me.id, { kind: 'evidence', body }));
+        me.send('all', me.forge.body(me.id, { kind: 'evidence', body }));
       }),
     };
   },

@@ -46,7 +46,7 @@ const forgedForward: AttackKind = {
     let repeatMs = 0;
     const forward = (to: NodeId, requests: readonly ClientRequest[], what: string): void => {
       me.log(`forwards ${what} to ${to}`);
-      me.sendFalse(to, me.forge.body(me.id, { kind: 'forward', body: { requests } }));
+      me.send(to, me.forge.body(me.id, { kind: 'forward', body: { requests } }));
     };
     return {
       onTick: () => {

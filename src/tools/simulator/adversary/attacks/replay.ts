@@ -60,7 +60,7 @@ const replay: AttackKind = {
         const who = me.random.pick([to, from, me.random.pick(me.coordinator.honest)]);
         if (who === me.id) return;
         me.log(`sends ${who} again the ${message.kind} of ${message.signed.signer}`);
-        me.sendFalse(who, message);
+        me.send(who, message);
       }),
     };
   },

@@ -98,13 +98,13 @@ const falseEvidence: AttackKind = {
           const message = misquoted(me);
           if (message === null) return;
           me.log(`misquotes a leader to ${to}`);
-          me.sendFalse(to, message);
+          me.send(to, message);
           return;
         }
         const body = buildFalseEvidence(me);
         if (body === null) return;
         me.log(`accuses ${body.culprit} to ${to}: of two entries at ${body.index}`);
-        me.sendFalse(to, me.forge.body(me.id, { kind: 'evidence', body }));
+        me.send(to, me.forge.body(me.id, { kind: 'evidence', body }));
       }),
     };
   },
