@@ -21,7 +21,7 @@ import type { ConfigurationChange } from '../src/consensus/model/change.ts';
 import { DEFAULT_PARAMETERS } from '../src/consensus/model/configuration.ts';
 import type { Configuration, ProtocolParameters } from '../src/consensus/model/configuration.ts';
 import { chainHasher, headerKindOf } from '../src/consensus/model/entry.ts';
-import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/equivocation.ts';
 import { ENTRY_KINDS, hashHeader } from '../src/consensus/model/header.ts';
 import { makeEntry } from '../src/tools/simulator/make-entry.ts';
 import type {

@@ -3,7 +3,7 @@ import { utf8 } from '../src/base/bytes.ts';
 import type { EntryHeader } from '../src/consensus/model/header.ts';
 import { hashHeader } from '../src/consensus/model/header.ts';
 import type { EvidenceKind } from '../src/consensus/model/evidence.ts';
-import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/equivocation.ts';
 import type {
   Epoch,
   Hash,

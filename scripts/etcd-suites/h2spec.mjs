@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { accept } from '../../dist/etcd/http2/accept.js';
+import { serveHttp2 } from '../../dist/etcd/http2/accept.js';
 import { encodeHeaders } from '../../dist/etcd/http2/hpack.js';
 import { run } from '../run.mjs';
 import { runOrThrow } from './suite.mjs';
@@ -30,7 +30,7 @@ export const h2specSuite = {
         stream.receiver = { onData: () => undefined, onEnd, onClose: () => undefined };
       };
       const options = { streamsMax: 100, serve: answer, refuse: answer };
-      accept(socket, { ...options, onFailure: () => undefined });
+      serveHttp2(socket, { ...options, onFailure: () => undefined });
     });
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');

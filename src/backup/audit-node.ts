@@ -42,7 +42,7 @@ export interface NodeAuditOptions {
   /** A temporary directory for copies. The audit creates it, and removes it at the end. */
   readonly scratch: string;
   readonly machineOf: (genesis: Genesis) => RawMachine;
-  readonly onProgress: (did: 'checked' | 'executed', index: LogIndex, last: LogIndex) => void;
+  readonly onProgress: (phase: 'checked' | 'executed', index: LogIndex, last: LogIndex) => void;
 }
 
 /** @throws BackupError, DiskError, HaltedError */
@@ -54,11 +54,11 @@ export async function auditNode(
   await mkdir(scratch);
   try {
     await using node = await openStoppedNode(path, scratch);
-    const judge = verificationContextFor([node]);
-    const log = await readUndamaged(node, judge, scratch);
-    const choice = await chooseChain([log], judge);
+    const verifier = verificationContextFor([node]);
+    const log = await readUndamaged(node, verifier, scratch);
+    const choice = await chooseChain([log], verifier);
     const { epochs, certified } = choice;
-    const checked = await auditLog(log, judge, (...at) => onProgress('checked', ...at));
+    const checked = await auditLog(log, verifier, (...at) => onProgress('checked', ...at));
     await auditSnapshot(node, log);
     const { genesis, parts, machine: name } = node;
     const { service = 'key-value' } = genesis.document;
@@ -67,7 +67,7 @@ export async function auditNode(
       customMachineName(service, name) ??
       (await auditState(choice, scratch, {
         genesis,
-        judge,
+        verifier,
         parts,
         machine,
         onProgress: (...at) => onProgress('executed', ...at),
@@ -84,18 +84,18 @@ export async function auditNode(
 /** D1: reads a log as a node does when it starts. */
 async function readUndamaged(
   node: StoppedNode,
-  judge: VerificationContext,
+  verifier: VerificationContext,
   scratch: string,
 ): Promise<OfflineLog> {
   const { path, database, damage } = node;
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
-  const log = await readOfflineLog(node, null, judge);
+  const log = await readOfflineLog(node, null, verifier);
   const [file, copy] = [join(path, WRITE_COUNTER_FILE), join(scratch, WRITE_COUNTER_FILE)];
   // A missing file is no error, because a node creates it when it starts.
   if (existsSync(file)) await copyFile(file, copy);
   const mark = new FileWriteCounter(copy);
   try {
-    const { genesis, context } = judge;
+    const { genesis, context } = verifier;
     const { owner, recovered } = log;
     await readDurableVoterState(database, {
       genesis,

@@ -48,7 +48,7 @@ export async function auditSnapshot(
 export async function auditState(
   choice: ChosenChain,
   scratch: string,
-  { genesis, judge, machine, parts, onProgress }: Omit<ChainReplayDeps, 'database'>,
+  { genesis, verifier, machine, parts, onProgress }: Omit<ChainReplayDeps, 'database'>,
 ): Promise<LogIndex | null> {
   const { log } = choice;
   const path = join(log.path, 'state');
@@ -62,22 +62,22 @@ export async function auditState(
     if (record === undefined) return null;
     const applied = APPLIED_LAYOUT.decode(APPLIED_KEY, record);
     if (applied.index < (log.snapshot?.index ?? 1)) return null;
-    const last = await chainEntryAt(choice, applied.index as LogIndex, judge);
+    const last = await chainEntryAt(choice, applied.index as LogIndex, verifier);
     if (last?.hash !== applied.hash)
       throw stateError(
         path,
         `was made from another entry ${applied.index} than the one in the log`,
       );
     const { database } = await openNodeDatabase(join(scratch, 'made'), 'state');
-    const deps = { genesis, judge, machine, parts, database, onProgress };
-    await using made = await replayChain({ ...choice, last }, [log], deps);
+    const deps = { genesis, verifier, machine, parts, database, onProgress };
+    await using rebuilt = await replayChain({ ...choice, last }, [log], deps);
     const key = await firstDifference(readStateRecords(own), readStateRecords(database));
     if (key !== null)
       throw stateError(
         path,
         `differs from the state that the log makes, from the record ${toHex(key)} on`,
       );
-    if (made.stateDigest !== applied.digest)
+    if (rebuilt.stateDigest !== applied.digest)
       throw stateError(path, 'has the records that the log makes, but another digest');
     return last.header.index;
   } catch (error) {

@@ -52,7 +52,7 @@ export interface ChosenChain extends LogChain {
  */
 export async function chooseChain(
   logs: readonly OfflineLog[],
-  judge: VerificationContext,
+  verifier: VerificationContext,
   nowMs: number = Date.now(),
 ): Promise<ChosenChain> {
   const [{ epochs }] = logs.toSorted(
@@ -60,7 +60,7 @@ export async function chooseChain(
   ) as [OfflineLog];
   const { configuration, current } = epochs;
   const keyring = new Keyring({ configuration, genesis: current });
-  const signatures = new SignatureChecker({ keyring, ...judge.context }, judge);
+  const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
   // A node in an earlier epoch has no entries above the end of that epoch.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
@@ -70,7 +70,7 @@ export async function chooseChain(
     for (const one of certificates)
       if (
         compareRank(rankOf(one), rank) > 0 &&
-        (await containsPosition(chain, certifiedPosition(one), judge))
+        (await containsPosition(chain, certifiedPosition(one), verifier))
       )
         rank = rankOf(one);
     ranked.push({ chain, rank });
@@ -87,7 +87,7 @@ export async function chooseChain(
     (one) => compareEpochTerm(rankOf(one), best.last.header) === 0,
   );
   for (const position of [...committed, ...ofTerm.map(certifiedPosition)])
-    if (!(await containsPosition(best, position, judge))) throw forkError(best, position);
+    if (!(await containsPosition(best, position, verifier))) throw forkError(best, position);
   const certified = Math.max(...committed.map(({ index }) => index)) as LogIndex;
   const ending = best.tail.findLast(endsEpoch);
   return {
@@ -141,9 +141,12 @@ function chainsOf(
   return [...chains, []].map((chain) => {
     const isAccepted = chain.some(({ hash }) => hash === prepared?.hash);
     const accepted = prepared !== null && isAccepted ? rankOf(prepared).index : (0 as LogIndex);
-    const sound = chain.slice(0, countAcceptableEntries(chain, below.header, accepted, signatures));
-    const ahead = findFutureEntry(sound, below, accepted, latestMs);
-    const valid = ahead === undefined ? sound : sound.slice(0, sound.indexOf(ahead));
+    const acceptable = chain.slice(
+      0,
+      countAcceptableEntries(chain, below.header, accepted, signatures),
+    );
+    const ahead = findFutureEntry(acceptable, below, accepted, latestMs);
+    const valid = ahead === undefined ? acceptable : acceptable.slice(0, acceptable.indexOf(ahead));
     return { log, tail: valid, last: valid.at(-1) ?? below, ahead };
   });
 }
@@ -186,11 +189,11 @@ export async function chainEntryAt(
 async function containsPosition(
   chain: LogChain,
   { index, hash }: Position,
-  judge: VerificationContext,
+  verifier: VerificationContext,
 ): Promise<boolean> {
   if (index > chain.last.header.index) return false;
   if (index < (chain.log.base?.header.index ?? 0)) return true;
-  return (await chainEntryAt(chain, index, judge))?.hash === hash;
+  return (await chainEntryAt(chain, index, verifier))?.hash === hash;
 }
 
 function forkError({ log, last }: LogChain, { index, hash }: Position): BackupError {

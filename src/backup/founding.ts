@@ -75,10 +75,10 @@ export function signFoundingReason(
   { id, secretKey }: AdministratorKey,
 ): ChangeReason {
   const { clusterId } = genesis;
-  const wanted = configurationDigest(nextConfiguration(genesis), digest);
+  const nextDigest = configurationDigest(nextConfiguration(genesis), digest);
   const sign = makeClientSigner({ self: id, secretKey, clusterId }, { ed25519: nodeEd25519() });
-  const signature = sign({ kind: 'change', configurationDigest: wanted });
-  return { type: 'signed', digest: wanted, signatures: [{ client: id, signature }] };
+  const signature = sign({ kind: 'change', configurationDigest: nextDigest });
+  return { type: 'signed', digest: nextDigest, signatures: [{ client: id, signature }] };
 }
 
 /** `last` is the last entry of the old log. */
@@ -102,8 +102,8 @@ export function buildFoundingEntry(
     kind: 'configuration',
     timestamp,
   } as const;
-  const naming = entryHasherOf(genesis.document.protocol, digest);
-  return createEntry(fields, encodeEntryContent(content), content, naming);
+  const hasher = entryHasherOf(genesis.document.protocol, digest);
+  return createEntry(fields, encodeEntryContent(content), content, hasher);
 }
 
 function statementsOf({ entry, snapshot }: FoundingProposal) {
@@ -142,22 +142,26 @@ export function signFoundingEntry(
 /** Whether a voter of the new cluster has signed exactly this entry and snapshot. */
 export function verifyFoundingSignatures(
   founding: FoundingProposal,
-  consent: FoundingSignatures,
+  signed: FoundingSignatures,
 ): boolean {
   const { genesis, entry } = founding;
-  const since = (beginning: Entry): SignatureChecker => {
+  const checkerAfter = (beginning: Entry): SignatureChecker => {
     const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
     return new SignatureChecker(
       { keyring, clusterId: genesis.clusterId, digest },
       { ed25519: nodeEd25519() },
     );
   };
-  const { signer } = consent;
+  const { signer } = signed;
   const { response, checkpoint } = statementsOf(founding);
   return (
-    since(genesis.entry).voter({ signer, statement: response, signature: consent.response }) ===
-      null &&
-    since(entry).voter({ signer, statement: checkpoint, signature: consent.checkpoint }) === null
+    checkerAfter(genesis.entry).voter({
+      signer,
+      statement: response,
+      signature: signed.response,
+    }) === null &&
+    checkerAfter(entry).voter({ signer, statement: checkpoint, signature: signed.checkpoint }) ===
+      null
   );
 }
 
@@ -166,12 +170,12 @@ export function verifyFoundingSignatures(
  */
 export function certifyFoundingEntry(
   founding: FoundingProposal,
-  consents: readonly FoundingSignatures[],
+  signatures: readonly FoundingSignatures[],
 ): { readonly proof: EpochProof; readonly base: CompactionRecord } {
   const { entry } = founding;
   const { header, hash } = entry;
   const { response, checkpoint } = statementsOf(founding);
-  const sorted = consents.toSorted((a, b) => (a.signer < b.signer ? -1 : 1));
+  const sorted = signatures.toSorted((a, b) => (a.signer < b.signer ? -1 : 1));
   const responses = sorted.map(({ signer, response: signature }) => ({
     signer,
     statement: response,

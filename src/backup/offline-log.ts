@@ -83,7 +83,7 @@ export interface OfflineLog extends LogCopy {
   readonly snapshot: CertifiedSnapshot | null;
   /** The hashes that the log's commit certificates prove, by index. */
   readonly certified: ReadonlyMap<LogIndex, Hash>;
-  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
@@ -97,14 +97,14 @@ type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
 export async function readOfflineLog(
   copy: LogCopy,
   others: readonly LogCopy[] | null,
-  judge: VerificationContext,
+  verifier: VerificationContext,
 ): Promise<OfflineLog> {
   const { path, database, damage } = copy;
-  const { genesis, context } = judge;
-  const notes: string[] =
+  const { genesis, context } = verifier;
+  const warnings: string[] =
     damage === null ? [] : [`its log was damaged: ${sanitizeRemoteText(damage)}`];
   /** Returns null if the record is missing or cannot be read. */
-  const single = async <T>(
+  const readRecord = async <T>(
     { key, name }: SingletonRecord,
     decode: Decode<T>,
   ): Promise<T | null> => {
@@ -113,10 +113,10 @@ export async function readOfflineLog(
     if (decoded?.ok !== false) return decoded?.value ?? null;
     const reason = `cannot be read: ${decoded.reason}`;
     if (others === null) throw new DamageError(name, reason);
-    notes.push(`${name} ${reason}`);
+    warnings.push(`${name} ${reason}`);
     return null;
   };
-  const meta = await single(META_RECORD, decodeLogMetadata);
+  const meta = await readRecord(META_RECORD, decodeLogMetadata);
   if (meta === null) throw new BackupError('unreadable', path, 'holds no log of a node');
   if (meta.clusterId !== context.clusterId)
     throw new BackupError(
@@ -124,20 +124,20 @@ export async function readOfflineLog(
       path,
       `holds the log of another cluster, ${meta.clusterId}`,
     );
-  const halt = await single(HALT_RECORD, decodeHaltRecord);
-  if (halt !== null) notes.push(sanitizeRemoteText(`it halted (${halt.code}): ${halt.text}`));
-  const base = await single(LOG_BASE_RECORD, decodeCompactionRecord);
-  const stored = await readEpochsFromLog(database, judge);
-  const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), judge);
+  const halt = await readRecord(HALT_RECORD, decodeHaltRecord);
+  if (halt !== null) warnings.push(sanitizeRemoteText(`it halted (${halt.code}): ${halt.text}`));
+  const base = await readRecord(LOG_BASE_RECORD, decodeCompactionRecord);
+  const stored = await readEpochsFromLog(database, verifier);
+  const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), verifier);
   const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;
   const { proofs } =
     [copy, ...(others ?? [])].find((each) => each.proofs.length >= signedIn) ?? copy;
   const known =
-    signedIn > epochs.configuration.epoch ? verifyStoredEpochs(path, proofs, judge) : epochs;
+    signedIn > epochs.configuration.epoch ? verifyStoredEpochs(path, proofs, verifier) : epochs;
   const advice = 'Copy it from another node or from the directory of the cluster';
-  const snapshot = base && findProvenSnapshot(base, known, judge, { path, advice });
+  const snapshot = base && findProvenSnapshot(base, known, verifier, { path, advice });
   const isProven =
-    base === null ? !meta.isCut : snapshot !== null && leadsTo(base, snapshot, judge);
+    base === null ? !meta.isCut : snapshot !== null && leadsTo(base, snapshot, verifier);
   if (!isProven)
     throw new BackupError(
       'not-proven',
@@ -146,14 +146,14 @@ export async function readOfflineLog(
     );
   const certified = await verifyCommitCertificates(
     copy,
-    verifiersByEpoch(epochs, judge),
-    judge,
+    verifiersByEpoch(epochs, verifier),
+    verifier,
     others === null,
   );
   const promises: Promises = {
-    term: await single(TERM_RECORD, decodeTermRecord),
-    accepted: await single(ACCEPTED_RECORD, decodeAcceptedRecord),
-    prepared: await single(PREPARED_RECORD, decodeCertificateRecord),
+    term: await readRecord(TERM_RECORD, decodeTermRecord),
+    accepted: await readRecord(ACCEPTED_RECORD, decodeAcceptedRecord),
+    prepared: await readRecord(PREPARED_RECORD, decodeCertificateRecord),
   };
   const applied: Position = snapshot ?? { index: 0 as LogIndex, hash: ZERO_HASH };
   // During a recovery, damaged certificates are ignored, because other logs have copies.
@@ -165,7 +165,7 @@ export async function readOfflineLog(
         return await recoverLog(database, options, { ...promised, ...rest });
       } catch (error) {
         if (others === null || !(error instanceof LostEntriesError)) throw error;
-        if (await copyLostEntries(error, copy, others, judge)) continue;
+        if (await copyLostEntries(error, copy, others, verifier)) continue;
         if (promised === NO_PROMISES)
           throw new BackupError(
             'unreadable',
@@ -173,7 +173,7 @@ export async function readOfflineLog(
             `has lost entry ${error.to.index}, which was committed, and no given directory has it. Add the directories of other nodes, or leave this one out`,
             error,
           );
-        notes.push(
+        warnings.push(
           `entry ${error.to.index}, which it held, is lost, and no given directory has it`,
         );
         return recover(NO_PROMISES);
@@ -182,7 +182,7 @@ export async function readOfflineLog(
   const recovered = await recover(promises);
   const { owner } = meta;
   const proven = { epochs, known, base, snapshot, certified };
-  return { ...copy, ...proven, node: owner.id, owner, recovered, notes };
+  return { ...copy, ...proven, node: owner.id, owner, recovered, warnings };
 }
 
 /** K4: the base record of a log is not signed. A signed snapshot at or above that entry proves it. */
@@ -200,7 +200,7 @@ function leadsTo(
  */
 async function verifyCommitCertificates(
   { path, database }: LogCopy,
-  of: VerifierByEpoch,
+  checkerOf: VerifierByEpoch,
   { context }: VerificationContext,
   isStrict: boolean,
 ): Promise<ReadonlyMap<LogIndex, Hash>> {
@@ -215,7 +215,7 @@ async function verifyCommitCertificates(
         path,
         `${name} cannot be read: ${decoded.reason}. The log is damaged: start the node, and its peers repair it (D6)`,
       );
-    const fault = checkCertificate(decoded.value, of(rankOf(decoded.value).epoch));
+    const fault = checkCertificate(decoded.value, checkerOf(rankOf(decoded.value).epoch));
     if (fault !== null)
       throw notProvenError(path, `${name} is invalid: ${describeProofFault(fault)}`);
     const { index, hash } = certifiedPosition(decoded.value);

@@ -8,7 +8,7 @@ import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 
 /** The timeout for one chunk of a part. It doubles with each failure, because the network may be slow. */
-const PIECE_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
+const CHUNK_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
 
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const CHUNKS_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
@@ -65,17 +65,17 @@ export class SnapshotPartFetcher {
   }
 
   async #readFrom(node: NodeId, digest: Hash): Promise<PartResponse> {
-    const pieces: Uint8Array[] = [];
-    const timeoutMs = backoffMs(PIECE_TIMEOUT, this.#failures.get(node) ?? 0);
+    const chunks: Uint8Array[] = [];
+    const timeoutMs = backoffMs(CHUNK_TIMEOUT, this.#failures.get(node) ?? 0);
     const call = { timeoutMs, signal: this.#signal };
     try {
-      while (pieces.length < CHUNKS_MAX) {
-        const from = pieces.length * limits.snapshotPartBytesMax;
-        const piece = await this.#client.snapshots.piece(node, digest, from, call);
-        if (piece.digest === digest) return piece.result;
-        if (from === 0 && piece.result.length === 0) return 'gone';
-        pieces.push(piece.result);
-        if (piece.result.length < limits.snapshotPartBytesMax) break;
+      while (chunks.length < CHUNKS_MAX) {
+        const from = chunks.length * limits.snapshotPartBytesMax;
+        const chunk = await this.#client.snapshots.piece(node, digest, from, call);
+        if (chunk.digest === digest) return chunk.result;
+        if (from === 0 && chunk.result.length === 0) return 'gone';
+        chunks.push(chunk.result);
+        if (chunk.result.length < limits.snapshotPartBytesMax) break;
       }
     } catch (error) {
       if (!(error instanceof TangaroaError) || error.code === 'aborted' || error.code === 'closed')
@@ -83,7 +83,7 @@ export class SnapshotPartFetcher {
       this.#error = error;
       return 'failed';
     }
-    const all = concatBytes(...pieces);
+    const all = concatBytes(...chunks);
     if (nativeDigest(all) === digest) return all;
     this.#error = new TangaroaError(
       'incompatible',

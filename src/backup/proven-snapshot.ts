@@ -103,9 +103,9 @@ export function verifiersByEpoch(
     // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
     const genesis = epochs.beginningOf(epoch);
     const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
-    const made = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
-    known.set(epoch, made);
-    return made;
+    const checker = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
+    known.set(epoch, checker);
+    return checker;
   };
   return (epoch) => known.get(epoch) ?? make(epoch);
 }

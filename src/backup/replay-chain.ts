@@ -26,7 +26,7 @@ import type { OfflineLog } from './offline-log.ts';
 
 export interface ChainReplayDeps {
   readonly genesis: Genesis;
-  readonly judge: VerificationContext;
+  readonly verifier: VerificationContext;
   readonly machine: RawMachine;
   /** The parts of snapshots in all directories. */
   readonly parts: Pick<SnapshotPartStore, 'has' | 'read'>;
@@ -42,7 +42,7 @@ export async function replayChain(
   deps: ChainReplayDeps,
 ): Promise<RestoreInput & AsyncDisposable> {
   const { log, last, epochs, tail, configuration } = choice;
-  const { genesis, judge, machine, database, onProgress } = deps;
+  const { genesis, verifier, machine, database, onProgress } = deps;
   await restoreSnapshot(choice, logs, deps);
   const executor = await openExecutor({
     database: compactingDatabase(database, () => performance.now()),
@@ -56,7 +56,7 @@ export async function replayChain(
     const entries =
       from > committed.index
         ? tail.filter(({ header }) => header.index >= from)
-        : await readLogEntries(log, from, committed, judge.context);
+        : await readLogEntries(log, from, committed, verifier.context);
     assert(entries.length > 0, 'the entries of the chain are in the log');
     for (const entry of entries.filter(({ header }) => header.index <= end)) {
       const present = epochs.configurationOf(entry.header.epoch);

@@ -60,10 +60,10 @@ export async function writeRestoredCluster(
   const founding = await writeRestoredState(first, { genesis, entry }, origin, { onProgress });
   for (const home of others)
     await shareParts(join(first, SNAPSHOTS_DIRECTORY), join(home, SNAPSHOTS_DIRECTORY));
-  const consents = nodes.map(({ member, secretKey }) =>
+  const signatures = nodes.map(({ member, secretKey }) =>
     signFoundingEntry(founding, member.id, secretKey),
   );
-  const certified = certifyFoundingEntry(founding, consents);
+  const certified = certifyFoundingEntry(founding, signatures);
   for (const home of homes) await createRestoredLog(home, certified, origin);
   await writeEpochsFile(directory, [certified.proof]);
 }

@@ -25,7 +25,7 @@ export const IN_USE_DIRECTORY = 'in-use';
 export const UNSIGNED_MACHINE_WARNING: string = `Nobody signs the file '${MACHINE_NAME_FILE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
 
 /** Files that are read whole. A valid one is never larger than `SMALL_BYTES_MAX`. */
-const SMALL = [
+const SMALL_FILES = [
   GENESIS_FILE_NAME,
   MACHINE_NAME_FILE,
   WRITE_COUNTER_FILE,
@@ -42,7 +42,7 @@ const FOLDERS = ['log', 'state', SNAPSHOTS_DIRECTORY, IN_USE_DIRECTORY];
  * @throws BackupError `unreadable`; DiskError
  */
 export async function refuseSpecialFiles(directory: string): Promise<void> {
-  for (const name of SMALL) await checkFile(join(directory, name), SMALL_BYTES_MAX);
+  for (const name of SMALL_FILES) await checkFile(join(directory, name), SMALL_BYTES_MAX);
   await checkFile(join(directory, EPOCHS_FILE), Infinity);
   for (const name of FOLDERS) await checkFolder(join(directory, name));
 }

@@ -21,7 +21,7 @@ import { SnapshotPartFetcher } from './part-fetcher.ts';
 /** How many snapshots the command tries to download. Each later attempt reuses the parts that it already has. */
 const ATTEMPTS = 3;
 const POLL_MS = 200;
-const ANSWER_MS = 2_000;
+const QUERY_TIMEOUT_MS = 2_000;
 /** How many parts are requested at once. The number is small, because the nodes have other work as well. */
 const PARTS_AT_ONCE = 4;
 
@@ -89,7 +89,8 @@ export async function takeBackup(
     const index = last ?? (await client.snapshots.order(options));
     const proven = await waitForProof(index, client, genesis, options);
     wasTaken ||= proven !== null;
-    const manifest = proven === null ? null : await copyAll(proven.stable, get, options.onProgress);
+    const manifest =
+      proven === null ? null : await copyParts(proven.stable, get, options.onProgress);
     if (proven === null || manifest === null) continue;
     const { header, bytes } = manifest;
     const { checkpoints } = proven.stable;
@@ -148,17 +149,17 @@ async function waitForProof(
     const reports = await askAll(client, index, signal);
     const bytes = blockingSetValue(voters, (id) => reports.get(id)?.bytes ?? 0);
     onProgress?.({ bytes, total: null });
-    const agreeOn = (holds: (about: SnapshotInfo) => boolean): boolean =>
+    const agreeOn = (holds: (info: SnapshotInfo) => boolean): boolean =>
       isBlockingSet(
         voters,
-        new Set([...reports].flatMap(([id, about]) => (holds(about) ? [id] : []))),
+        new Set([...reports].flatMap(([id, info]) => (holds(info) ? [id] : []))),
       );
-    const abouts = [...reports.values()];
+    const infos = [...reports.values()];
     for (const proof of client.epochs) epochs.follow(proof, { clusterId, digest }, { ed25519 });
     const checkpoints = new CheckpointTracker({ epochs, clusterId, digest, ed25519 });
-    for (const each of abouts.flatMap((about) => about.checkpoints)) checkpoints.add(each);
+    for (const each of infos.flatMap((info) => info.checkpoints)) checkpoints.add(each);
     const stable = checkpoints.proven.find((each) => each.index === index);
-    const agreed = abouts.find(({ machine }) => agreeOn((other) => other.machine === machine));
+    const agreed = infos.find(({ machine }) => agreeOn((other) => other.machine === machine));
     if (stable !== undefined && agreed !== undefined) return { stable, machine: agreed.machine };
     if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
     await sleep(POLL_MS, undefined, { signal });
@@ -178,7 +179,7 @@ async function askAll(
   const unable: NodeId[] = [];
   const ask = async (node: NodeId): Promise<void> => {
     try {
-      const call = { timeoutMs: ANSWER_MS, signal };
+      const call = { timeoutMs: QUERY_TIMEOUT_MS, signal };
       answers.set(node, await client.snapshots.about(node, index, call));
     } catch (error) {
       if (!(error instanceof TangaroaError) || error.code === 'aborted') throw error;
@@ -193,7 +194,7 @@ async function askAll(
 }
 
 /** Returns null if the nodes have deleted the snapshot. */
-async function copyAll(
+async function copyParts(
   { snapshot }: CertifiedSnapshot,
   get: (part: Hash) => Promise<Uint8Array | null>,
   onProgress: TakeBackupOptions['onProgress'],

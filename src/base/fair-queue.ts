@@ -68,14 +68,14 @@ export class FairQueue<Key, Item> {
       this.#onDropped(item);
       return 1;
     }
-    let lost = 0;
+    let dropped = 0;
     while (this.#bytes + cost > this.#bytesMax)
-      lost += this.#evict(...this.#fullest(), used + cost, cost);
+      dropped += this.#evict(...this.#fullest(), used + cost, cost);
     const lane = this.#lanes.get(key) ?? { items: [], bytes: 0, head: 0 };
     lane.items.push({ item, bytes });
     this.#lanes.set(key, lane);
     this.#count(lane, 1, cost);
-    return lost;
+    return dropped;
   }
 
   lengthOf(key: Key): number {
@@ -127,9 +127,9 @@ export class FairQueue<Key, Item> {
 
   /** The bytes that lanes hold in excess of `bytes` each, in total. */
   #excessBytes(bytes: number): number {
-    let spare = 0;
-    for (const lane of this.#lanes.values()) spare += Math.max(0, lane.bytes - bytes);
-    return spare;
+    let excess = 0;
+    for (const lane of this.#lanes.values()) excess += Math.max(0, lane.bytes - bytes);
+    return excess;
   }
 
   #fullest(): [Key, Lane<Item>] {
@@ -140,16 +140,16 @@ export class FairQueue<Key, Item> {
   }
 
   /** Drops a lane's newest items until `cost` fits or the lane is down to `floor` bytes. Returns how many. */
-  #evict(key: Key, lane: Lane<Item>, wanted: number, cost: number): number {
-    let lost = 0;
-    while (lane.bytes > wanted && this.#bytes + cost > this.#bytesMax) {
+  #evict(key: Key, lane: Lane<Item>, floor: number, cost: number): number {
+    let dropped = 0;
+    while (lane.bytes > floor && this.#bytes + cost > this.#bytesMax) {
       const newest = lane.items.pop() as QueuedItem<Item>;
       this.#count(lane, -1, -newest.bytes - ITEM_OVERHEAD_BYTES);
       this.#onDropped(newest.item);
-      lost++;
+      dropped++;
     }
     if (lane.head === lane.items.length) this.#lanes.delete(key);
-    return lost;
+    return dropped;
   }
 
   #count(lane: Lane<Item>, items: number, bytes: number): void {

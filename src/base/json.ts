@@ -31,7 +31,7 @@ export function parseJson(text: string): unknown {
   try {
     value = JSON.parse(trimmed);
   } catch (error) {
-    throw new JsonError(`not JSON: ${syntaxFault(trimmed, error as Error, lineOf)}`, {
+    throw new JsonError(`not JSON: ${describeSyntaxError(trimmed, error as Error, lineOf)}`, {
       cause: error,
     });
   }
@@ -46,7 +46,11 @@ function lineAt(text: string, offset: number): string {
   return ` (line ${text.slice(0, offset).split(/\r\n?|\n/u).length})`;
 }
 
-function syntaxFault(text: string, error: Error, lineOf: (offset: number) => string): string {
+function describeSyntaxError(
+  text: string,
+  error: Error,
+  lineOf: (offset: number) => string,
+): string {
   if (text === '') return 'it is empty';
   // Newer engines add a line and column, which are wrong here because the engine parsed the trimmed text.
   const message = error.message.replace(/ \(line \d+ column \d+\)$/u, '');

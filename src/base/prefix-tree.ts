@@ -13,7 +13,7 @@ interface Node<Value> {
 }
 
 export class PrefixTree<Value> {
-  readonly #root: Node<Value> = nodeOf(new Uint8Array());
+  readonly #root: Node<Value> = createNode(new Uint8Array());
 
   /** The number of nodes, excluding the root. */
   get nodes(): number {
@@ -41,10 +41,10 @@ export class PrefixTree<Value> {
   }
 
   delete(key: Uint8Array): void {
-    const line: Node<Value>[] = [];
+    const trail: Node<Value>[] = [];
     for (let node: Node<Value> | undefined = this.#root; node; node = childTowards(key, node))
-      line.push(node);
-    const [node, parent, grandparent] = line.reverse();
+      trail.push(node);
+    const [node, parent, grandparent] = trail.reverse();
     if (node?.path.length !== key.length) return;
     node.value = undefined;
     if (parent !== undefined) prune(node, parent);
@@ -53,12 +53,12 @@ export class PrefixTree<Value> {
 }
 
 /** Copies `path`, which may be a view of a large frame. */
-function nodeOf<Value>(path: Uint8Array): Node<Value> {
+function createNode<Value>(path: Uint8Array): Node<Value> {
   return { path: new Uint8Array(path), children: new Map(), value: undefined };
 }
 
 /** The first `from` bytes are known to be equal. */
-function sharedLength(a: Uint8Array, b: Uint8Array, from: number): number {
+function commonPrefixLength(a: Uint8Array, b: Uint8Array, from: number): number {
   const end = Math.min(a.length, b.length);
   let length = from;
   while (length < end && a[length] === b[length]) length++;
@@ -72,15 +72,16 @@ function childTowards<Value>(
 ): Node<Value> | undefined {
   const child = path.length < key.length ? children.get(key[path.length] as number) : undefined;
   if (child === undefined) return undefined;
-  return sharedLength(key, child.path, path.length) === child.path.length ? child : undefined;
+  return commonPrefixLength(key, child.path, path.length) === child.path.length ? child : undefined;
 }
 
 /** Gives `parent` a child whose path is a prefix of `key`: the key itself, or the part that it shares with a child. */
 function branch<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<Value> {
   const byte = key[path.length] as number;
   const other = children.get(byte);
-  const length = other === undefined ? key.length : sharedLength(key, other.path, path.length);
-  const node = nodeOf<Value>(key.subarray(0, length));
+  const length =
+    other === undefined ? key.length : commonPrefixLength(key, other.path, path.length);
+  const node = createNode<Value>(key.subarray(0, length));
   if (other !== undefined) node.children.set(other.path[length] as number, other);
   children.set(byte, node);
   return node;

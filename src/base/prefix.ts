@@ -5,11 +5,11 @@
  */
 const PATTERN = /[*?%\\[]|(?<=\/)[#+]|(?<=[./])>|\.{3}$|…$/u;
 /** Quotes may be left over from an environment file, and anchors from a regular expression. */
-const FRAME = /^["'^]+|["'$]+$/gu;
+const QUOTES_AND_ANCHORS = /^["'^]+|["'$]+$/gu;
 
 /** The part before the pattern, if a key or a prefix looks like a pattern; otherwise null. */
 export function textBeforePattern(text: string): string | null {
-  const [literal = ''] = text.replaceAll(FRAME, '').split(PATTERN, 1);
+  const [literal = ''] = text.replaceAll(QUOTES_AND_ANCHORS, '').split(PATTERN, 1);
   return literal === text ? null : literal;
 }
 

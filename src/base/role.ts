@@ -63,10 +63,12 @@ export function roleProblem(text: string): string | null {
   if (isPlainRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
     return `a role of more than ${limits.roleBytesMax} bytes`;
-  const hasFirst = findDuty(text) !== undefined;
-  const at = grantsIn(text).indexOf(null, hasFirst ? 1 : 0);
+  const startsWithDuty = findDuty(text) !== undefined;
+  const at = grantsIn(text).indexOf(null, startsWithDuty ? 1 : 0);
   if (at < 0)
-    return hasFirst || text.includes(':') ? null : `${quoteValue(text)} is not ${ROLE_SYNTAX}`;
+    return startsWithDuty || text.includes(':')
+      ? null
+      : `${quoteValue(text)} is not ${ROLE_SYNTAX}`;
   const part = text.split(',')[at] ?? '';
   if (findDuty(part) !== undefined)
     return `${quoteValue(part)} must begin the role, and a role has only one of ${ROLE_DUTIES.join(', ')}`;

@@ -9,7 +9,7 @@ import { toBinaryString, concatBytes, utf8 } from './bytes.ts';
 const MARK = 'sealed1:';
 const ID_CHARACTERS = 8;
 const HEAD_BYTES: number = MARK.length + ID_CHARACTERS + 1;
-export const NONCE_BYTES = 24;
+export const SEAL_NONCE_BYTES = 24;
 const TAG_BYTES = 16;
 /** Values are padded to multiples of this, so that their length does not distinguish `true` from `false`. */
 export const PADDING_BLOCK_BYTES = 32;
@@ -25,7 +25,7 @@ export interface SealedValue {
 
 /** Checks only the form. Verifying that the value is authentic needs its key. */
 export function isSealed(value: Uint8Array): boolean {
-  const whole = value.length - HEAD_BYTES - NONCE_BYTES - TAG_BYTES;
+  const whole = value.length - HEAD_BYTES - SEAL_NONCE_BYTES - TAG_BYTES;
   return (
     whole > 0 &&
     whole % PADDING_BLOCK_BYTES === 0 &&
@@ -37,8 +37,8 @@ export function parseSealed(value: Uint8Array): SealedValue | null {
   if (!isSealed(value)) return null;
   return {
     keyId: toBinaryString(value.subarray(MARK.length, HEAD_BYTES - 1)),
-    nonce: value.subarray(HEAD_BYTES, HEAD_BYTES + NONCE_BYTES),
-    box: value.subarray(HEAD_BYTES + NONCE_BYTES),
+    nonce: value.subarray(HEAD_BYTES, HEAD_BYTES + SEAL_NONCE_BYTES),
+    box: value.subarray(HEAD_BYTES + SEAL_NONCE_BYTES),
   };
 }
 

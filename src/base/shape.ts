@@ -22,11 +22,11 @@ export function satisfying(expected: string, fits: (value: unknown) => boolean):
   return (value) => (fits(value) ? null : ` must be ${expected}, not ${kindOf(value)}`);
 }
 
-export function oneOf(words: readonly string[]): ShapeCheck {
-  const [first = '', ...others] = words;
-  const expected = others.length === 0 ? quoteValue(first) : `one of ${words.join(', ')}`;
+export function oneOf(allowed: readonly string[]): ShapeCheck {
+  const [first = '', ...others] = allowed;
+  const expected = others.length === 0 ? quoteValue(first) : `one of ${allowed.join(', ')}`;
   return (value) =>
-    words.includes(value as string)
+    allowed.includes(value as string)
       ? null
       : ` must be ${expected}, not ${typeof value === 'string' ? quoteValue(value) : kindOf(value)}`;
 }

@@ -24,13 +24,13 @@ export function isSpaceLimitFull(used: number, bytes: number): boolean {
 
 /** Calls `sums` only if the prefix has a limit. */
 export function isPrefixFull(
-  wanted: string,
+  target: string,
   all: readonly SpaceLimit[],
   sums: () => readonly UsedSpace[],
 ): boolean {
-  const limit = all.find(({ prefix }) => prefix === wanted);
+  const limit = all.find(({ prefix }) => prefix === target);
   if (limit === undefined) return false;
-  return isSpaceLimitFull(sums().find(({ prefix }) => prefix === wanted)?.used ?? 0, limit.bytes);
+  return isSpaceLimitFull(sums().find(({ prefix }) => prefix === target)?.used ?? 0, limit.bytes);
 }
 
 const PREFIX = /^[^\s,=\p{Cc}]*$/u;

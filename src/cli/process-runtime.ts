@@ -13,7 +13,7 @@ import { describeFailure } from './report-error.ts';
 import { isUnderNpm, stopOnSignals } from './stop.ts';
 import type { OutputSink, CliRuntime } from './runtime.ts';
 
-const COLUMNS = 100;
+const DEFAULT_COLUMNS = 100;
 
 function standardSink(fd: 1 | 2, onError: (error: unknown) => void): OutputSink {
   const stream: NodeJS.WriteStream = fd === 1 ? process.stdout : process.stderr;
@@ -37,7 +37,7 @@ function standardSink(fd: 1 | 2, onError: (error: unknown) => void): OutputSink 
     isTerminal,
     style: chooseTextStyler(isTerminal, process.env),
     get columns() {
-      return isTerminal ? stream.columns || COLUMNS : Infinity;
+      return isTerminal ? stream.columns || DEFAULT_COLUMNS : Infinity;
     },
     write: fstatSync(fd).isFile() ? writeToFile : writeToStream,
   };

@@ -133,22 +133,22 @@ export function webSocketTransport(
 }
 
 function listen(socket: WebSocketLike, events: ConnectionEvents): void {
-  let isOver = false;
+  let isClosed = false;
   const end = (reason: string): void => {
-    if (isOver) return;
-    isOver = true;
+    if (isClosed) return;
+    isClosed = true;
     events.closed(reason);
   };
   /** Closes the connection without waiting for the node to agree, because a faulty node may never do so. */
   const refuse = (reason: string): void => {
-    if (isOver) return;
+    if (isClosed) return;
     socket.close(PROTOCOL_ERROR, reason);
     end(reason);
   };
   socket.binaryType = 'arraybuffer';
   socket.onopen = () => events.opened();
   socket.onmessage = ({ data }: { readonly data: unknown }) => {
-    if (isOver) return;
+    if (isClosed) return;
     if (typeTagOf(data) !== 'ArrayBuffer') return refuse('sent a frame that is not binary');
     const frame = new Uint8Array(data as ArrayBuffer);
     // The platform has already received the whole frame, and offers no way to limit its size.

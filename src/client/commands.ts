@@ -88,7 +88,7 @@ export function encodeCustomCommand(type: FramedCommand['type'], body: Api.Bytes
 }
 
 /** @throws TangaroaError for a command that no node would accept */
-export function checkCommand(command: Machine.KeyValueCommand, edition?: FormatVersion): void {
-  const problem = commandProblem(command, edition);
+export function checkCommand(command: Machine.KeyValueCommand, version?: FormatVersion): void {
+  const problem = commandProblem(command, version);
   if (problem !== null) throw notSentError(problem.code, problem.reason);
 }

@@ -21,14 +21,18 @@ export interface OperationCallbacks<T> {
 /** The caller of an operation, who waits for its promise until a deadline. */
 export class WaitingCaller<T> {
   readonly timeoutMs: number;
-  readonly #ends: OperationCallbacks<T>;
+  readonly #callbacks: OperationCallbacks<T>;
   /** All operations with the same deadline. */
   readonly #group: Set<WaitingCaller<never>>;
   #stopListening: (() => void) | null = null;
 
-  constructor(timeoutMs: number, ends: OperationCallbacks<T>, group: Set<WaitingCaller<never>>) {
+  constructor(
+    timeoutMs: number,
+    callbacks: OperationCallbacks<T>,
+    group: Set<WaitingCaller<never>>,
+  ) {
     this.timeoutMs = timeoutMs;
-    this.#ends = ends;
+    this.#callbacks = callbacks;
     this.#group = group;
     group.add(this);
   }
@@ -40,16 +44,16 @@ export class WaitingCaller<T> {
 
   resolve(answer: T): void {
     this.#end();
-    this.#ends.resolve(answer);
+    this.#callbacks.resolve(answer);
   }
 
   reject(error: TangaroaError): void {
     this.#end();
-    this.#ends.reject(error);
+    this.#callbacks.reject(error);
   }
 
   giveUp(why: CancelReason): void {
-    this.reject(this.#ends.leave(why));
+    this.reject(this.#callbacks.leave(why));
   }
 
   #end(): void {
@@ -97,7 +101,7 @@ export class Deadlines {
   }
 
   /** @throws TangaroaError `aborted` if the signal has fired already */
-  begin<T>(options: CallOptions | undefined, ends: OperationCallbacks<T>): WaitingCaller<T> {
+  begin<T>(options: CallOptions | undefined, callbacks: OperationCallbacks<T>): WaitingCaller<T> {
     const { timeoutMs = this.#defaultMs, signal = null } = options ?? {};
     if (signal?.aborted === true)
       throw clientError('aborted', 'aborted before it was sent', {
@@ -108,7 +112,7 @@ export class Deadlines {
     if (this.#callers.size === 0) this.#onFirst?.();
     const group = this.#callers.get(tick) ?? new Set();
     this.#callers.set(tick, group);
-    const caller = new WaitingCaller(timeoutMs, ends, group);
+    const caller = new WaitingCaller(timeoutMs, callbacks, group);
     if (signal !== null) caller.listen(signal, this.signals);
     return caller;
   }

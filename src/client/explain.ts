@@ -41,7 +41,7 @@ export function sessionEvictedError(): TangaroaError {
   return clientError('too-old', message, { outcome: 'unknown' });
 }
 
-const REASONS = {
+const REFUSAL_ERRORS = {
   forbidden: ['forbidden', "this client's role does not allow it"],
   'not-sealed': [
     'not-sealed',
@@ -86,13 +86,13 @@ export function permanentRefusalError(
   refusal: Exclude<RefusalCode, 'overloaded' | 'stopping'>,
   detail: string,
 ): TangaroaError {
-  const [code, reason] = REASONS[refusal];
+  const [code, reason] = REFUSAL_ERRORS[refusal];
   return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`);
 }
 
 export function notExecutedError({ code, operation }: ErrorResult): TangaroaError {
-  if (!(code in REASONS)) return incompatibleError('not-applied');
-  const [ours, reason] = REASONS[code as keyof typeof REASONS];
+  if (!(code in REFUSAL_ERRORS)) return incompatibleError('not-applied');
+  const [ours, reason] = REFUSAL_ERRORS[code as keyof typeof REFUSAL_ERRORS];
   const where = operation === null ? '' : `operation ${operation} of the transaction: `;
   return clientError(ours, `${where}${reason}`, { retryable: code === 'busy' });
 }
@@ -119,10 +119,10 @@ export type ExecutionDetail = Pick<
   'outcome' | 'retryable' | 'answer' | 'missing'
 >;
 
-export function noReceiptError(reason: string, done: ExecutionDetail): TangaroaError {
+export function noReceiptError(reason: string, detail: ExecutionDetail): TangaroaError {
   const advice =
     ': this receipt cannot be obtained later, but a receipt of a `get` proves the value at that time';
-  return clientError('no-receipt', reason + (done.outcome === 'applied' ? advice : ''), done);
+  return clientError('no-receipt', reason + (detail.outcome === 'applied' ? advice : ''), detail);
 }
 
 export function queueFullError(waiting: number): TangaroaError {

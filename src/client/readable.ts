@@ -83,12 +83,12 @@ function valueIn({ value, result }: ValueHolder): Value | null {
   return value ?? result ?? null;
 }
 
-const PRINTED = {
+const TO_JSON = {
   value(this: object): Json {
     return fieldsOf(this, jsonOf);
   },
 };
-const READ = {
+const VALUE_METHODS = {
   text: {
     value(this: ValueHolder): string | null {
       const value = valueIn(this);
@@ -111,14 +111,14 @@ const READ = {
 };
 
 /** `Object.defineProperties` would take twice as long. */
-function defineMethods<T>(fields: T, { text, json, toJSON }: typeof READ): T & Readable {
+function defineMethods<T>(fields: T, { text, json, toJSON }: typeof VALUE_METHODS): T & Readable {
   Object.defineProperty(fields, 'text', text);
   Object.defineProperty(fields, 'json', json);
   return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
 }
 
 export function withValueMethods<T extends ValueHolder>(fields: T): T & Readable {
-  return defineMethods(fields, READ);
+  return defineMethods(fields, VALUE_METHODS);
 }
 
 /** For a value that cannot be read, for example a sealed one: `text` and `json` throw `error`. */
@@ -131,9 +131,9 @@ export function withFailingMethods<T extends ValueHolder>(
       throw error;
     },
   };
-  return defineMethods(fields, { ...READ, text: fail, json: fail });
+  return defineMethods(fields, { ...VALUE_METHODS, text: fail, json: fail });
 }
 
 export function withToJson<T extends object>(fields: T): T {
-  return Object.defineProperty(fields, 'toJSON', PRINTED);
+  return Object.defineProperty(fields, 'toJSON', TO_JSON);
 }

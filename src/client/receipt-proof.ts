@@ -111,7 +111,7 @@ export function verifyReceipt(
   if (typeof content === 'string') return proofFailure(content);
   const unmet = unmetDemand(receipt, content, demands, nowMs);
   if (unmet !== null) return proofFailure(unmet);
-  const opened = openedBy(deps.sealer, content);
+  const opened = unsealContent(deps.sealer, content);
   return { ok: true, receipt: { ...opened, ...describe(receipt, clusterId, known) } };
 }
 
@@ -141,11 +141,11 @@ function faultOf(
     { keyring: new Keyring({ configuration, genesis }), clusterId, digest },
     { ed25519 },
   );
-  const testimonies = receiptStatements(receipt, digest);
-  const fault = firstFailure(testimonies, (signed) => signatures.voter(signed));
+  const statements = receiptStatements(receipt, digest);
+  const fault = firstFailure(statements, (signed) => signatures.voter(signed));
   if (fault !== null) return 'reason' in fault ? fault.reason : 'signed in another epoch';
   const { voters } = configuration;
-  const signers = new Set(testimonies.map(({ signer }) => signer));
+  const signers = new Set(statements.map(({ signer }) => signer));
   return isQuorum(voters, signers)
     ? null
     : `${signers.size} of ${voters.length} voters have signed it, but ${quorumSize(voters.length)} must`;
@@ -154,8 +154,8 @@ function faultOf(
 /** Decodes the command and its result. Returns a text if this fails. */
 function contentOf({ commands, results, header }: Receipt): ReceiptContent | string {
   const [encoded = new Uint8Array()] = commands;
-  const ofKeys = decodeCommand(encoded);
-  const decoded = ofKeys.ok ? ofKeys : decodeFramedCommand(encoded);
+  const asKeyValue = decodeCommand(encoded);
+  const decoded = asKeyValue.ok ? asKeyValue : decodeFramedCommand(encoded);
   if (!decoded.ok) return `this version cannot read the command: ${decoded.reason}`;
   const command = decoded.value;
   const result = decodeAnyResult(results[0]);
@@ -167,7 +167,7 @@ function contentOf({ commands, results, header }: Receipt): ReceiptContent | str
   return { command, answer } as ReceiptContent;
 }
 
-function openedBy(sealer: Sealer | undefined, content: ReceiptContent): ReceiptContent {
+function unsealContent(sealer: Sealer | undefined, content: ReceiptContent): ReceiptContent {
   if (sealer === undefined || 'body' in content.command) return content;
   return unsealReceipt(sealer, content.command, content.answer as never) as ReceiptContent;
 }

@@ -96,8 +96,8 @@ function keyText(key: Uint8Array): string {
 /** Suggests a narrower range. Nodes never trim a range to the readable keys, because the others would look deleted. */
 function advice(keys: AccessedRange, role: string): string {
   const prefixes = permittedPrefixes(role, keys.access);
-  const doubt = prefixes.map(patternWarning).find((each) => each !== null);
-  if (doubt !== undefined) return `. In that role, ${doubt}`;
+  const warning = prefixes.map(patternWarning).find((each) => each !== null);
+  if (warning !== undefined) return `. In that role, ${warning}`;
   if (isSingleKey(keys)) return '';
   const within = prefixes.find((prefix) => {
     const { start, end } = prefixRange(utf8(prefix));

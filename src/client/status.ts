@@ -32,10 +32,10 @@ export async function fetchStatus(
   reads: LocalReads,
   node: NodeId,
   options: CallOptions | undefined,
-  asking: LocalReadOptions = {},
+  readOptions: LocalReadOptions = {},
 ): Promise<NodeStatus> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
-  const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, asking);
+  const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, readOptions);
   const report = parseReport(result);
   if (report === null) throw incompatibleError('not-applied');
   return withToJson({ node, appliedIndex: BigInt(index), report });

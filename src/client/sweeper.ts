@@ -39,16 +39,16 @@ export class ExpirySweeper {
   ): Promise<AnswerByCommand[C['type']]> {
     const { pipeline, deadlines } = this.#engine;
     const bytes = pipeline.encode(command);
-    const inTime = deadlines.within(options);
+    const remaining = deadlines.within(options);
     const attempt = (type: C['type'], round: number): Promise<AnswerByCommand[C['type']]> => {
       const before = this.#leftAt;
       return pipeline
-        .send(type, bytes, round === 0 ? options : inTime())
+        .send(type, bytes, round === 0 ? options : remaining())
         .catch(async (error: unknown) => {
           const isFull = error instanceof TangaroaError && error.code === 'no-space';
           const decoded = isFull ? decodeCommand(bytes) : null;
           const [written] = decoded?.ok === true ? valuesWrittenBy(decoded.value) : [];
-          if (written === undefined || !(await this.#sweep(written.key, before, round, inTime)))
+          if (written === undefined || !(await this.#sweep(written.key, before, round, remaining)))
             throw error;
           return attempt(type, round + 1);
         });
@@ -66,16 +66,16 @@ export class ExpirySweeper {
     mayBeShort: boolean,
     read: (options: ReadOptions | undefined) => Promise<ReadablePage>,
   ): Promise<ReadablePage> {
-    const inTime = this.#engine.deadlines.within(options);
+    const remaining = this.#engine.deadlines.within(options);
     let before = this.#leftAt;
     let page = await read(options);
     // A local read does not use the log, so it adds no entries.
     if (options?.consistency === 'local') return page;
     try {
       for (let round = 0; page.next !== null && page.items.length < scan.limit; round++) {
-        if (!(await this.#sweep(scan.start, before, round, inTime))) break;
+        if (!(await this.#sweep(scan.start, before, round, remaining))) break;
         before = this.#leftAt;
-        page = await read(inTime());
+        page = await read(remaining());
       }
     } catch (error) {
       if (!mayBeShort || !(error instanceof TangaroaError && error.code === 'timeout')) throw error;
@@ -93,18 +93,18 @@ export class ExpirySweeper {
     near: Uint8Array,
     before: number,
     round: number,
-    inTime: () => CallOptions,
+    remaining: () => CallOptions,
   ): Promise<boolean> {
     if (this.#engine.identity.edition === 1) return false;
     let hasQuorum = await this.#ask();
     // Expired records keep the nodes busy, so their reports may be late.
     while (!hasQuorum && this.#leftAt <= before) {
-      await this.#addEntry(near, inTime());
+      await this.#addEntry(near, remaining());
       hasQuorum = await this.#ask();
     }
     if (this.#leftAt <= before) return false;
     for (let left = Math.min(2 ** round, ENTRIES_MAX); left > 0; left--)
-      await this.#addEntry(near, inTime());
+      await this.#addEntry(near, remaining());
     return true;
   }
 

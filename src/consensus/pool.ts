@@ -29,7 +29,7 @@ export class RequestPool {
   /** Requests that are in no entry of `#term` yet. */
   readonly #unordered = new UnorderedRequests();
   #term: Term | null = null;
-  readonly #sums = new Map<string, PoolUsage>();
+  readonly #usage = new Map<string, PoolUsage>();
   readonly #executedNumbers = new ExecutedSequenceNumbers();
   #bytes = 0;
 
@@ -55,7 +55,7 @@ export class RequestPool {
       requests: this.#byDigest.size,
       bytes: this.#bytes,
       clients: this.#byClient.size,
-      sums: this.#sums.size,
+      sums: this.#usage.size,
       own: this.#own.size,
       forwards: this.#forwards.size,
       unordered: this.#unordered.size,
@@ -65,12 +65,12 @@ export class RequestPool {
 
   /** How many bytes of these new requests `add` would keep. */
   acceptableBytes(origin: NodeId, requests: readonly ClientRequest[]): number {
-    const used = this.#sumOf(origin).bytes;
+    const used = this.#usageOf(origin).bytes;
     const ofClients = new Map<string, PoolUsage>();
     let kept = 0;
     for (const { statement, bytes } of requests) {
       const clientKey = `${origin} ${statement.client}`;
-      const ofClient = ofClients.get(clientKey) ?? { ...this.#sumOf(clientKey) };
+      const ofClient = ofClients.get(clientKey) ?? { ...this.#usageOf(clientKey) };
       if (!this.#fits(bytes.length, used + kept, ofClient)) continue;
       ofClient.bytes += bytes.length;
       ofClient.requests++;
@@ -80,8 +80,8 @@ export class RequestPool {
     return kept;
   }
 
-  #sumOf(key: string): Readonly<PoolUsage> {
-    return this.#sums.get(key) ?? { bytes: 0, requests: 0 };
+  #usageOf(key: string): Readonly<PoolUsage> {
+    return this.#usage.get(key) ?? { bytes: 0, requests: 0 };
   }
 
   #fits(size: number, used: number, ofClient: Readonly<PoolUsage>): boolean {
@@ -93,7 +93,7 @@ export class RequestPool {
   }
 
   hasRequestsFrom(origin: NodeId): boolean {
-    return this.#sums.has(origin);
+    return this.#usage.has(origin);
   }
 
   /** C2: whether the request was executed since this process started, or its number was acknowledged. */
@@ -111,8 +111,8 @@ export class RequestPool {
     const known = this.#byDigest.get(request.digest);
     if (known !== undefined && (known.origin === origin || origin !== this.#self)) return true;
     const client = request.statement.client;
-    const ofClient = this.#sumOf(`${origin} ${client}`);
-    if (!this.#fits(request.bytes.length, this.#sumOf(origin).bytes, ofClient)) return false;
+    const ofClient = this.#usageOf(`${origin} ${client}`);
+    if (!this.#fits(request.bytes.length, this.#usageOf(origin).bytes, ofClient)) return false;
     // Another voter forwarded this request, and now its client has sent it to this node directly. From now on this node
     // must answer it.
     if (known !== undefined) this.#remove(known);
@@ -133,11 +133,11 @@ export class RequestPool {
     const bytes = requests * request.bytes.length;
     this.#bytes += bytes;
     for (const key of [origin, `${origin} ${request.statement.client}`]) {
-      const sum = this.#sums.get(key) ?? { bytes: 0, requests: 0 };
+      const sum = this.#usage.get(key) ?? { bytes: 0, requests: 0 };
       sum.bytes += bytes;
       sum.requests += requests;
-      if (sum.requests === 0) this.#sums.delete(key);
-      else this.#sums.set(key, sum);
+      if (sum.requests === 0) this.#usage.delete(key);
+      else this.#usage.set(key, sum);
     }
   }
 
@@ -176,15 +176,15 @@ export class RequestPool {
    * ordered. Returns none if they total less than `bytesMin` bytes and do not fill a batch.
    */
   nextBatch(term: Term, bytesMin = 0): readonly ClientRequest[] {
-    this.#enter(term);
-    if (this.#unordered.isBelow(bytesMin)) return [];
+    this.#enterTerm(term);
+    if (this.#unordered.isSmallBatch(bytesMin)) return [];
     const batch = this.#unordered.take();
     for (const pending of batch) pending.orderedIn = term;
     return batch.map(({ request }) => request);
   }
 
   /** In a new term, requests that were ordered in another term must be ordered again. */
-  #enter(term: Term): void {
+  #enterTerm(term: Term): void {
     if (term === this.#term) return;
     this.#term = term;
     this.#unordered.clear();
@@ -196,7 +196,7 @@ export class RequestPool {
   markOrdered(digest: Hash, term: Term): void {
     const pending = this.#byDigest.get(digest);
     if (pending === undefined) return;
-    this.#enter(term);
+    this.#enterTerm(term);
     pending.orderedIn = term;
     this.#unordered.delete(pending);
   }

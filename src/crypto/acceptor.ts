@@ -11,7 +11,7 @@ import type {
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
-import { NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
   EpochFrameReader,
   toEpochFrames,
@@ -50,11 +50,11 @@ export class HandshakeAcceptor {
   readonly #reader: EpochFrameReader;
   #hello: HelloFrame | null = null;
   /** This side is in an earlier epoch and has signed first, so epoch frames may follow. */
-  #hasTurned = false;
+  #hasSignedFirst = false;
   #ended = false;
 
   constructor({ clusterId, self, nonce, channel = null }: AcceptorOptions, deps: HandshakeDeps) {
-    assert(nonce.length === 2 * NONCE_BYTES, 'a nonce has its length');
+    assert(nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
     this.#clusterId = clusterId;
     const { epoch } = deps.epochs.configuration;
     this.#challenge = { kind: 'challenge', id: self, nonce, epoch };
@@ -65,7 +65,7 @@ export class HandshakeAcceptor {
 
   /** Whether epoch frames, which are larger than others, may arrive. */
   get takesEpochs(): boolean {
-    return this.#hasTurned;
+    return this.#hasSignedFirst;
   }
 
   receive(frame: HandshakeFrame): AcceptorStep {
@@ -76,13 +76,13 @@ export class HandshakeAcceptor {
   }
 
   #step(frame: HandshakeFrame): AcceptorStep {
-    if (frame.kind === 'hello' && this.#hello === null) return this.#greet(frame);
-    if (frame.kind === 'answer' && this.#hello !== null) return this.#accept(frame, this.#hello);
-    if (frame.kind === 'turn' && this.#hello !== null && this.#mayTurn(this.#hello)) {
-      this.#hasTurned = true;
+    if (frame.kind === 'hello' && this.#hello === null) return this.#onHello(frame);
+    if (frame.kind === 'answer' && this.#hello !== null) return this.#onAnswer(frame, this.#hello);
+    if (frame.kind === 'turn' && this.#hello !== null && this.#maySignFirst(this.#hello)) {
+      this.#hasSignedFirst = true;
       return { type: 'challenge', frames: [this.#welcome(this.#hello)] };
     }
-    if (frame.kind === 'epoch' && this.#hasTurned) {
+    if (frame.kind === 'epoch' && this.#hasSignedFirst) {
       const fault = this.#reader.read(frame);
       return fault === null ? { type: 'challenge', frames: [] } : rejected('epoch', fault);
     }
@@ -94,11 +94,11 @@ export class HandshakeAcceptor {
   }
 
   /** An unauthenticated initiator may ask only once that this side sign first, because signing costs more. */
-  #mayTurn(hello: HelloFrame): boolean {
-    return !this.#hasTurned && this.#isBehind(hello);
+  #maySignFirst(hello: HelloFrame): boolean {
+    return !this.#hasSignedFirst && this.#isBehind(hello);
   }
 
-  #greet(hello: HelloFrame): AcceptorStep {
+  #onHello(hello: HelloFrame): AcceptorStep {
     const { id: self } = this.#challenge;
     if (hello.version !== PROTOCOL_VERSION)
       return rejected('version', `version ${hello.version}; this node speaks ${PROTOCOL_VERSION}`);
@@ -118,7 +118,7 @@ export class HandshakeAcceptor {
     return rejected('unknown-id', `no ${whom} of this cluster is ${JSON.stringify(id)}`);
   }
 
-  #accept({ signature }: AnswerFrame, hello: HelloFrame): AcceptorStep {
+  #onAnswer({ signature }: AnswerFrame, hello: HelloFrame): AcceptorStep {
     const { role, id, epoch } = hello;
     const { verify, epochs } = this.#deps;
     const keys = epochs.keysOf(role, id);

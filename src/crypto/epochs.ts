@@ -95,7 +95,7 @@ export class EpochHistory {
 
   constructor(genesis: Entry, proofs?: VerifiedEpochs) {
     this.#genesis = genesis;
-    this.#note(configurationIn(genesis));
+    this.#recordKeys(configurationIn(genesis));
     for (const proof of proofs ?? []) this.add(proof);
   }
 
@@ -125,7 +125,7 @@ export class EpochHistory {
     const next = configurationIn(proof.entry);
     assert(next.epoch === this.#proofs.length + 1, 'epochs follow one another');
     this.#proofs.push(proof);
-    this.#note(next);
+    this.#recordKeys(next);
   }
 
   /**
@@ -253,17 +253,17 @@ export class EpochHistory {
     return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
   }
 
-  #note({ members, clients }: Configuration): void {
+  #recordKeys({ members, clients }: Configuration): void {
     for (const { id, publicKey, nextKey } of members) {
-      this.#noteKey(id, publicKey);
-      if (nextKey !== null) this.#noteKey(id, nextKey);
+      this.#recordNodeKey(id, publicKey);
+      if (nextKey !== null) this.#recordNodeKey(id, nextKey);
     }
     // A client's id is the hash of its key (C1), so each client has only one key.
     for (const { id, publicKey } of clients)
       if (!this.#clientKeys.has(id)) this.#clientKeys.set(id, [publicKey]);
   }
 
-  #noteKey(owner: string, key: PublicKey): void {
+  #recordNodeKey(owner: string, key: PublicKey): void {
     const known = this.#nodeKeys.get(owner) ?? [];
     if (!known.some((other) => equalBytes(other, key))) this.#nodeKeys.set(owner, [key, ...known]);
   }

@@ -5,7 +5,7 @@
 import { limits } from '../base/limits.ts';
 import { claimedHashAt, namedPositions } from '../consensus/model/evidence.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
-import type { EvidenceBody, ConflictingStatement } from '../consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../consensus/model/equivocation.ts';
 import { isHashChain, isOnChain, hashHeaders } from './chain.ts';
 import type { SignatureChecker } from './signatures.ts';
 import type { VerificationFailure } from './verdict.ts';
@@ -27,7 +27,7 @@ export function checkConviction(
   signatures: SignatureChecker,
 ): VerificationFailure | null {
   return checkContradiction(evidence, signatures.digest, (signed) =>
-    signatures.underPresentKey(signed),
+    signatures.withCurrentKey(signed),
   );
 }
 
@@ -60,8 +60,8 @@ function checkContradiction(
 }
 
 /** Whether the headers, if there are any, lead to a position that the statement names. */
-function isLinked(testimony: ConflictingStatement, digest: HashFunction): boolean {
-  const { headers, signed } = testimony;
+function isLinked(conflicting: ConflictingStatement, digest: HashFunction): boolean {
+  const { headers, signed } = conflicting;
   if (headers.length === 0) return true;
   // V3: a Response vouches only for the indexes that it names. After N2's exception, an honest voter may name a higher
   // position whose chain contradicts a lower position that it named before. A leader, in contrast, has a single chain
@@ -71,6 +71,6 @@ function isLinked(testimony: ConflictingStatement, digest: HashFunction): boolea
   const links = hashHeaders(headers, digest);
   const end = links.slice(-1);
   return (
-    isHashChain(links) && namedPositions(testimony).some((position) => isOnChain(end, position))
+    isHashChain(links) && namedPositions(conflicting).some((position) => isOnChain(end, position))
   );
 }

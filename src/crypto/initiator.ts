@@ -10,7 +10,7 @@ import type {
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
-import { NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
   EpochFrameReader,
   toEpochFrames,
@@ -48,11 +48,11 @@ export class HandshakeInitiator {
   readonly #reader: EpochFrameReader;
   #challenge: ChallengeFrame | null = null;
   /** Set if the acceptor is in an earlier epoch, until it has signed. */
-  #hasTurned = false;
+  #acceptorSignsFirst = false;
   #ended = false;
 
   constructor({ acceptor, channel = null, ...ours }: InitiatorOptions, deps: HandshakeDeps) {
-    assert(ours.nonce.length === 2 * NONCE_BYTES, 'a nonce has its length');
+    assert(ours.nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
     const { epoch } = deps.epochs.configuration;
     this.hello = { kind: 'hello', version: PROTOCOL_VERSION, ...ours, epoch };
     this.#acceptor = acceptor;
@@ -66,7 +66,7 @@ export class HandshakeInitiator {
    * have begun since.
    */
   get takesEpochs(): boolean {
-    return this.#challenge !== null && !this.#hasTurned;
+    return this.#challenge !== null && !this.#acceptorSignsFirst;
   }
 
   receive(frame: HandshakeFrame): InitiatorStep {
@@ -84,29 +84,29 @@ export class HandshakeInitiator {
         code: frame.code,
         reason: toPrintableAscii(frame.reason),
       };
-    if (frame.kind === 'challenge' && this.#challenge === null) return this.#answer(frame);
+    if (frame.kind === 'challenge' && this.#challenge === null) return this.#onChallenge(frame);
     if (frame.kind === 'epoch' && this.takesEpochs) {
       const fault = this.#reader.read(frame);
       return fault === null ? { type: 'answer', frames: [] } : failed('epoch', fault);
     }
     if (frame.kind === 'welcome' && this.#challenge !== null)
-      return this.#welcomed(frame, this.#challenge);
+      return this.#onWelcome(frame, this.#challenge);
     return failed('malformed', `a ${frame.kind} came out of turn`);
   }
 
-  #answer(challenge: ChallengeFrame): InitiatorStep {
+  #onChallenge(challenge: ChallengeFrame): InitiatorStep {
     const { id, epoch } = challenge;
     if (id !== this.#acceptor)
       return failed('unknown-id', `dialed ${this.#acceptor}, but ${JSON.stringify(id)} answered`);
     this.#challenge = challenge;
-    this.#hasTurned = epoch < this.hello.epoch;
+    this.#acceptorSignsFirst = epoch < this.hello.epoch;
     return {
       type: 'answer',
-      frames: this.#hasTurned ? [{ kind: 'turn' }] : [this.#proof(challenge)],
+      frames: this.#acceptorSignsFirst ? [{ kind: 'turn' }] : [this.#signAnswer(challenge)],
     };
   }
 
-  #proof(challenge: ChallengeFrame): AnswerFrame {
+  #signAnswer(challenge: ChallengeFrame): AnswerFrame {
     return {
       kind: 'answer',
       signature: this.#deps.sign(
@@ -115,7 +115,7 @@ export class HandshakeInitiator {
     };
   }
 
-  #welcomed({ signature }: WelcomeFrame, challenge: ChallengeFrame): InitiatorStep {
+  #onWelcome({ signature }: WelcomeFrame, challenge: ChallengeFrame): InitiatorStep {
     const { id, epoch } = challenge;
     const keys = this.#deps.epochs.keysOf('peer', id);
     if (keys.length === 0) return failed('unknown-id', `${id} is not a node of this cluster`);
@@ -123,10 +123,10 @@ export class HandshakeInitiator {
     const key = keys.find((each) => this.#deps.verify(signature, message, each));
     if (key === undefined)
       return failed('signature', `the end that answered as ${id} does not hold its key`);
-    if (!this.#hasTurned) return { type: 'connected', key };
-    this.#hasTurned = false;
+    if (!this.#acceptorSignsFirst) return { type: 'connected', key };
+    this.#acceptorSignsFirst = false;
     const proofs = toEpochFrames(this.#deps.epochs.proofsAfter(epoch));
-    return { type: 'answer', frames: [...proofs, this.#proof(challenge)] };
+    return { type: 'answer', frames: [...proofs, this.#signAnswer(challenge)] };
   }
 }
 

@@ -48,7 +48,7 @@ export function expiryUnitProblem(expiresAtMs: number): string | null {
 /** X1: validates the expiry of a put. */
 function expiryProblem(
   { ttlMs, expiresAtMs }: ValueWithTtl,
-  edition: FormatVersion,
+  version: FormatVersion,
 ): CommandProblem | null {
   if (ttlMs === undefined && expiresAtMs === undefined) return null;
   if (ttlMs !== undefined && expiresAtMs !== undefined)
@@ -63,12 +63,12 @@ function expiryProblem(
     );
   const inSeconds = expiresAtMs === undefined ? null : expiryUnitProblem(expiresAtMs);
   if (inSeconds !== null) return invalid(inSeconds);
-  return edition === 1 ? NO_EXPIRY : null;
+  return version === 1 ? NO_EXPIRY : null;
 }
 
 function problemOf(
   item: KeyValueOperation | TransactionCompare,
-  edition: FormatVersion,
+  version: FormatVersion,
 ): CommandProblem | null {
   if (item.key.length === 0) return invalid('a key has at least one byte');
   const ofKey = keyProblem(item.key);
@@ -78,7 +78,7 @@ function problemOf(
     const isRevision = isWhole(index, 0, Number.MAX_SAFE_INTEGER) && isWhole(order, 0, ORDER_MAX);
     return isRevision ? null : invalid('a revision must come from an answer, or be 0n');
   }
-  const ofExpiry = item.type === 'put' ? expiryProblem(item, edition) : null;
+  const ofExpiry = item.type === 'put' ? expiryProblem(item, version) : null;
   if (ofExpiry !== null) return ofExpiry;
   const value = 'value' in item ? item.value : 'by' in item ? item.by : 0n;
   if (typeof value === 'bigint')
@@ -99,7 +99,7 @@ function sizeOf(item: KeyValueOperation | TransactionCompare): number {
 /** Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. */
 export function commandProblem(
   command: KeyValueCommand,
-  edition: FormatVersion = 2,
+  version: FormatVersion = 2,
 ): CommandProblem | null {
   if (command.type === 'scan') {
     const { start, end, limit } = command;
@@ -107,7 +107,7 @@ export function commandProblem(
       return invalid(`a page has from 1 to ${limits.scanLimitMax} items, and not ${limit}`);
     return keyProblem(start) ?? keyProblem(end ?? start);
   }
-  if (command.type !== 'transaction') return problemOf(command, edition);
+  if (command.type !== 'transaction') return problemOf(command, version);
   const { operationsPerTransactionMax: itemsMax } = limits;
   const items: (KeyValueOperation | TransactionCompare)[] = [];
   for (const list of [command.compares, command.then, command.else]) {
@@ -118,7 +118,7 @@ export function commandProblem(
     items.push(...list);
   }
   for (const item of items) {
-    const problem = problemOf(item, edition);
+    const problem = problemOf(item, version);
     if (problem !== null) return problem;
   }
   const bytes = items.reduce((sum, item) => sum + sizeOf(item), 0);

@@ -164,7 +164,7 @@ export function encodeCommand(one: KeyValueCommand): Uint8Array {
 /** Decodes a command as views of `bytes`; never throws. */
 export function decodeCommand(
   bytes: Uint8Array,
-  edition: FormatVersion = 2,
+  version: FormatVersion = 2,
 ): DecodeResult<KeyValueCommand> {
-  return decode(bytes, (reader) => command.read(reader, edition));
+  return decode(bytes, (reader) => command.read(reader, version));
 }

@@ -93,16 +93,16 @@ class KeyValueMachine implements RawMachine {
   readonly name = 'key-value';
   /** X2: undefined in format version 1, in which nothing expires. */
   readonly expiryOf?: typeof expiryOf;
-  readonly #edition: FormatVersion;
+  readonly #version: FormatVersion;
   #arena = new ByteWriter(0);
 
-  constructor(edition: FormatVersion) {
-    this.#edition = edition;
-    if (edition > 1) this.expiryOf = expiryOf;
+  constructor(version: FormatVersion) {
+    this.#version = version;
+    if (version > 1) this.expiryOf = expiryOf;
   }
 
   apply(bytes: Uint8Array, context: RawContext): Uint8Array | Promise<Uint8Array> {
-    const command = decodeCommand(bytes, this.#edition);
+    const command = decodeCommand(bytes, this.#version);
     if (!command.ok) return encodeError('invalid-command');
     if (this.#arena.length + COMMAND_BYTES > ARENA_BYTES || this.#arena.length === 0)
       this.#arena = new ByteWriter(ARENA_BYTES);
@@ -135,8 +135,8 @@ function isRead(command: KeyValueCommand): command is GetCommand | ScanCommand {
 }
 
 /** Clusters that earlier releases created use format version 1. */
-export function keyValueMachine(edition: FormatVersion = 2): RawMachine {
-  return new KeyValueMachine(edition);
+export function keyValueMachine(version: FormatVersion = 2): RawMachine {
+  return new KeyValueMachine(version);
 }
 
 /** The bytes of an answer without its items: the type, the count, and the key to continue from. */

@@ -85,10 +85,10 @@ function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVer
       else writer.u8(EXPIRES.never | kind);
       return typeof written === 'bigint' ? writer.i64(written) : content.write(writer, written);
     },
-    read: (reader, edition) => {
+    read: (reader, version) => {
       const code = reader.u8();
       const expires = code & ~COUNTER_FLAG;
-      if (expires > (edition === 1 ? EXPIRES.never : EXPIRES.after))
+      if (expires > (version === 1 ? EXPIRES.never : EXPIRES.after))
         throw new DecodeError(`no kind of value: ${code}`);
       const ms = expires === EXPIRES.never ? 0 : reader.u53();
       if (ms > EXPIRY_MS_MAX) throw new DecodeError(`a value that expires too late: ${ms}`);

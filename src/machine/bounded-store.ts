@@ -36,10 +36,10 @@ export class BoundedStore implements Store {
   readonly #writable: Writable;
   readonly #onLate: () => void;
   readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
-  #reading = 0;
+  #scansReading = 0;
   #steps = 0;
-  #isOver = false;
-  #excess: ResultCode | null = null;
+  #hasEnded = false;
+  #abortCode: ResultCode | null = null;
   #failure: { readonly error: unknown } | null = null;
 
   /** `onLate` is called if the machine uses the store after its command has ended. Such a call has no effect. */
@@ -91,14 +91,14 @@ export class BoundedStore implements Store {
    * @throws the error of the database, if there was one
    */
   end(): ResultCode | null {
-    this.#isOver = true;
+    this.#hasEnded = true;
     if (this.#failure !== null) throw this.#failure.error;
-    return this.#excess;
+    return this.#abortCode;
   }
 
   /** Whether a scan waits for the database. */
   get isReading(): boolean {
-    return this.#reading > 0;
+    return this.#scansReading > 0;
   }
 
   /**
@@ -118,25 +118,25 @@ export class BoundedStore implements Store {
 
   async *#rows(start: Uint8Array, end: Uint8Array | null): AsyncGenerator<Row, void, undefined> {
     if (!this.#step(this.#context.scanReads)) return;
-    this.#reading++;
+    this.#scansReading++;
     try {
       for await (const [key, value] of this.#context.state.scan(start, end)) {
         // The budget has already counted the row.
         if (this.#isLate()) return;
         if (++this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
-        this.#reading--;
+        this.#scansReading--;
         try {
           yield [new Uint8Array(key), new Uint8Array(value)];
         } finally {
-          this.#reading++;
+          this.#scansReading++;
         }
       }
     } catch (error) {
       if (this.#isLate()) return;
       if (error instanceof ReadBudgetExhausted) this.#stop('too-many-operations');
-      throw this.#excess === null ? this.#failed(error) : error;
+      throw this.#abortCode === null ? this.#failed(error) : error;
     } finally {
-      this.#reading--;
+      this.#scansReading--;
     }
   }
 
@@ -152,8 +152,8 @@ export class BoundedStore implements Store {
 
   /** Whether the command has ended. A late call must not throw, because that would crash the process on every node. */
   #isLate(): boolean {
-    if (this.#isOver) this.#onLate();
-    return this.#isOver;
+    if (this.#hasEnded) this.#onLate();
+    return this.#hasEnded;
   }
 
   #writer(): NonNullable<Writable> {
@@ -163,7 +163,7 @@ export class BoundedStore implements Store {
   }
 
   #stop(code: ResultCode): never {
-    this.#excess ??= code;
+    this.#abortCode ??= code;
     throw new Error(`the command is undone: ${code}`);
   }
 

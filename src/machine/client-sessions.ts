@@ -47,7 +47,7 @@ export class ClientSessions {
   readonly #own: ClientSession;
   readonly #processes: Map<string, ClientSession>;
   #head: ProcessSessionsHead;
-  #remembered: number;
+  #processRequestCount: number;
 
   constructor(
     client: string,
@@ -59,7 +59,7 @@ export class ClientSessions {
     this.#own = own;
     this.#processes = new Map(processes);
     this.#head = head;
-    this.#remembered = [...processes.values()].reduce((sum, { size }) => sum + size, 0);
+    this.#processRequestCount = [...processes.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   /** A copy for speculative execution, which may be discarded. */
@@ -109,9 +109,10 @@ export class ClientSessions {
     if (session === undefined)
       return assert(used.size <= limits.sessionWindow, 'a session keeps one window');
     const oldest = used.size > limits.processRequestsMax ? used.forgetOldest() : [];
-    this.#remembered++;
+    this.#processRequestCount++;
     this.#forget(used, [...passed, ...oldest], state);
-    while (this.#remembered > limits.clientRequestsMax) this.#end(this.#leastUsed(), execution);
+    while (this.#processRequestCount > limits.clientRequestsMax)
+      this.#evict(this.#leastUsed(), execution);
   }
 
   #begin(id: string, acknowledged: bigint, state: WriteOverlay): ClientSession {
@@ -121,18 +122,18 @@ export class ClientSessions {
       highest: 0n,
     });
     this.#processes.set(id, session);
-    if (acknowledged > newest) this.#note({ newest: acknowledged, forgotten }, state);
+    if (acknowledged > newest) this.#writeHead({ newest: acknowledged, forgotten }, state);
     return session;
   }
 
-  #note(head: ProcessSessionsHead, state: WriteOverlay): void {
+  #writeHead(head: ProcessSessionsHead, state: WriteOverlay): void {
     this.#head = head;
     state.put(processSessionsKey(this.#client), PROCESS_SESSIONS_LAYOUT.encode(state.arena, head));
   }
 
   #forget({ key }: ClientSession, requests: readonly ExecutedRequest[], state: WriteOverlay): void {
     for (const { last } of requests) state.delete(sessionRequestKey(key, last));
-    this.#remembered -= requests.length;
+    this.#processRequestCount -= requests.length;
   }
 
   /**
@@ -146,14 +147,17 @@ export class ClientSessions {
     });
   }
 
-  #end([id, session]: readonly [string, ClientSession], { state, sessions }: EntryExecution): void {
+  #evict(
+    [id, session]: readonly [string, ClientSession],
+    { state, sessions }: EntryExecution,
+  ): void {
     const { newest, forgotten } = this.#head;
     const { highest } = session.head;
     this.#forget(session, session.executed, state);
     state.delete(session.key);
     sessions.delete(session);
     this.#processes.delete(id);
-    this.#note({ newest, forgotten: highest > forgotten ? highest : forgotten }, state);
+    this.#writeHead({ newest, forgotten: highest > forgotten ? highest : forgotten }, state);
   }
 
   /**

@@ -37,7 +37,7 @@ export class CommandContext implements RawContext {
   readonly budget: RequestBudget;
   readonly findMark: RawContext['findMark'];
   readonly #execution: EntryExecution;
-  #begin = 0;
+  #writesBeforeCommand = 0;
 
   /** `marks` is the database with the marks. Pass it only for a query that this node answers alone. */
   constructor(
@@ -79,17 +79,17 @@ export class CommandContext implements RawContext {
 
   /** Q2: counts the command's writes. Returns an error if the command takes too much space. */
   charge(): ResultCode | null {
-    return this.#execution.usage?.charge(this.#begin, this.budget) ?? null;
+    return this.#execution.usage?.charge(this.#writesBeforeCommand, this.budget) ?? null;
   }
 
   /** Starts the next command. */
   begin(): void {
-    this.#begin = this.#execution.state.count;
+    this.#writesBeforeCommand = this.#execution.state.count;
   }
 
   undo(): void {
     const { state } = this.#execution;
-    this.#execution.written -= state.count - this.#begin;
-    state.undo(this.#begin);
+    this.#execution.written -= state.count - this.#writesBeforeCommand;
+    state.undo(this.#writesBeforeCommand);
   }
 }

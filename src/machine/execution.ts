@@ -40,7 +40,7 @@ export class EntryExecution {
   /** The sessions that this entry has changed. */
   readonly sessions: Set<ClientSession> = new Set();
   /** The index of the running command among all commands of the entry. */
-  place = 0;
+  commandIndex = 0;
   /** How many writes the machine has made so far. */
   written = 0;
 

@@ -39,7 +39,7 @@ export class RecordExpirer {
   readonly #expiryOf: ExpiryFunction;
   readonly #nowMs: number;
   #nextMs: number;
-  #first = 0;
+  #writesBefore = 0;
   #hasDeleted = false;
 
   /** Null if no record of the machine can expire. */
@@ -67,14 +67,14 @@ export class RecordExpirer {
     return this.#nextMs;
   }
 
-  get hasLeft(): boolean {
+  get hasExpiredLeft(): boolean {
     return this.#nextMs <= this.#nowMs;
   }
 
   /** Deletes expired records before the entry's commands run, which frees space for them. */
   async begin(): Promise<void> {
     await this.#delete(DELETED_FIRST);
-    this.#first = this.#state.count;
+    this.#writesBefore = this.#state.count;
   }
 
   /**
@@ -82,10 +82,10 @@ export class RecordExpirer {
    * accumulate.
    */
   async end(): Promise<void> {
-    const writes = this.#state.count - this.#first;
+    const writes = this.#state.count - this.#writesBefore;
     this.#index();
     await this.#delete(DELETED_PER_WRITE * writes);
-    if (this.hasLeft)
+    if (this.hasExpiredLeft)
       this.#state.put(EXPIRY_BACKLOG_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
     else if (this.#hasDeleted && this.#state.getSync(EXPIRY_BACKLOG_KEY) !== undefined)
       this.#state.delete(EXPIRY_BACKLOG_KEY);
@@ -98,8 +98,8 @@ export class RecordExpirer {
       record && this.#expiryOf(keyOfItem(at), record);
     const expires = ({ key, value }: PendingWrite): boolean =>
       isItemKey(key) && endOf(key, value) !== null;
-    if (this.#nextMs === Infinity && !state.writesSince(this.#first).some(expires)) return;
-    for (const { key, before, after } of [...state.changesSince(this.#first)]) {
+    if (this.#nextMs === Infinity && !state.writesSince(this.#writesBefore).some(expires)) return;
+    for (const { key, before, after } of [...state.changesSince(this.#writesBefore)]) {
       if (!isItemKey(key)) continue;
       const [was, is] = [endOf(key, before), endOf(key, after)];
       if (was === is) continue;
@@ -110,18 +110,18 @@ export class RecordExpirer {
     }
   }
 
-  async #delete(most: number): Promise<void> {
+  async #delete(countMax: number): Promise<void> {
     if (this.#nextMs > this.#nowMs) return;
     const rows = this.#state.iterator(EXPIRY_INDEX_RANGE);
     const expired: Uint8Array[] = [];
     this.#nextMs = Infinity;
     try {
       while (this.#nextMs === Infinity) {
-        const found = await rows.nextv(most + 1 - expired.length);
+        const found = await rows.nextv(countMax + 1 - expired.length);
         if (found.length === 0) break;
         for (const [indexKey] of found) {
           const [expiresAtMs] = parseExpiryKey(indexKey);
-          if (expiresAtMs <= this.#nowMs && expired.length < most) expired.push(indexKey);
+          if (expiresAtMs <= this.#nowMs && expired.length < countMax) expired.push(indexKey);
           else {
             this.#nextMs = expiresAtMs;
             break;

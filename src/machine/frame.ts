@@ -61,7 +61,7 @@ export type FramedResult =
   | ErrorResult;
 
 /** The budget of the request limits the size. */
-const words: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8, (read) => {
+const unboundedText: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8, (read) => {
   const text = fromUtf8(read);
   if (text === null) throw new DecodeError('text is not UTF-8');
   return text;
@@ -79,7 +79,7 @@ const result: Codec<FramedResult> = union(
   RESULT_CODE,
   {
     answer: struct({ type: constant('answer'), bytes: restBytes(limits.resultBytesMax, 'answer') }),
-    rejected: struct({ type: constant('rejected'), code: words, text: words }),
+    rejected: struct({ type: constant('rejected'), code: unboundedText, text: unboundedText }),
     error: errorResultCodec,
   },
   'no result of a machine',

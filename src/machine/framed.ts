@@ -54,7 +54,7 @@ class FramedMachine implements RawMachine {
         return context.written;
       },
       get room() {
-        return roomOf(context).room;
+        return queryContextOf(context).room;
       },
     };
     const result = await this.#run(context, store, () =>
@@ -81,7 +81,7 @@ class FramedMachine implements RawMachine {
     if (!isPlainRole(context.client.role)) return encodeError('forbidden');
     const reader = new BoundedStore(context, null, this.#onLate);
     const answer = (): Answer | Promise<Answer> => {
-      const asked = machine.query?.(new Uint8Array(body), reader, roomOf(context));
+      const asked = machine.query?.(new Uint8Array(body), reader, queryContextOf(context));
       if (limit === null) return asked;
       // A6: waiting for the disk does not count, or a node with a slow disk would store another result than its peers.
       return withQueryTimeout(Promise.resolve(asked), limit, () => !reader.isReading);
@@ -120,10 +120,10 @@ class FramedMachine implements RawMachine {
       this.#report('command-failed', new Error(text));
     }
     if (code !== null) return errorResult(code);
-    return failure === null ? { type: 'answer', bytes } : this.#refused(failure.error);
+    return failure === null ? { type: 'answer', bytes } : this.#resultOfError(failure.error);
   }
 
-  #refused(error: unknown): FramedResult {
+  #resultOfError(error: unknown): FramedResult {
     try {
       // Compared by name, because a program may have loaded the library twice.
       if (isError(error) && error.name === 'Rejected')
@@ -141,7 +141,7 @@ class FramedMachine implements RawMachine {
   };
 }
 
-function roomOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
+function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
   return { room: Math.max(0, budget.room() - FRAME_OVERHEAD_BYTES) };
 }
 

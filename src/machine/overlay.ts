@@ -14,7 +14,7 @@ import type { PendingWrite } from './merge.ts';
 interface Mark {
   readonly key: Uint8Array;
   readonly isSet: boolean;
-  readonly place: number;
+  readonly writesBefore: number;
 }
 
 /** `before` and `after` are null if the record does not exist. */
@@ -69,7 +69,7 @@ export class WriteOverlay implements DatabaseReader {
 
   /** Sets or deletes a mark. It goes into the database with the writes, but not into the digest. */
   mark(key: Uint8Array, isSet: boolean): void {
-    this.#marks.push({ key, isSet, place: this.#writes.length });
+    this.#marks.push({ key, isSet, writesBefore: this.#writes.length });
   }
 
   writesSince(count: number): readonly PendingWrite[] {
@@ -78,7 +78,7 @@ export class WriteOverlay implements DatabaseReader {
 
   /** Undoes all writes but the first `count`. */
   undo(count: number): void {
-    while ((this.#marks.at(-1)?.place ?? -1) >= count) this.#marks.pop();
+    while ((this.#marks.at(-1)?.writesBefore ?? -1) >= count) this.#marks.pop();
     for (; this.#indexed > count; this.#indexed--) {
       const { key } = this.#writes[this.#indexed - 1] as PendingWrite;
       this.#newest.set(toBinaryString(key), this.#replaced.pop());

@@ -64,8 +64,8 @@ export class RecordStore implements RawStore {
   }
 
   async *#rows(range: KeyRange): AsyncGenerator<DatabaseRow, void, undefined> {
-    const { state, scans, place } = this.#execution;
-    const { iterator, first } = scans.take(range, place);
+    const { state, scans, commandIndex } = this.#execution;
+    const { iterator, first } = scans.take(range, commandIndex);
     try {
       const own = state.range(itemRange(range.start, range.end));
       let stored = await first;

@@ -18,7 +18,7 @@ export function voidRequestResults(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }
 
-async function runAll(
+async function runCommands(
   { commands, client, role }: MachineRequest,
   machine: RawMachine,
   execution: EntryExecution,
@@ -40,7 +40,7 @@ async function runAll(
     }
     budget.end(result.length);
     results.push(result);
-    execution.place++;
+    execution.commandIndex++;
   }
   return { results, work: budget.work };
 }
@@ -69,7 +69,7 @@ export async function executeRequest(
     const bytes = results.reduce((sum, result) => sum + result.length, 0);
     return outcome(status.of.index, budget.repeat(bytes) ? results : null);
   }
-  const { results, work } = await runAll(request, machine, execution);
+  const { results, work } = await runCommands(request, machine, execution);
   const last = first + BigInt(commands.length) - 1n;
   const executed: ExecutedRequest = { first, last, digest, index: state.index };
   sessions.record(request, { request: executed, results }, execution);

@@ -22,32 +22,32 @@ export interface PrefetchedScan {
 }
 
 export interface PlannedScan extends KeyRange {
-  readonly place: number;
+  readonly commandIndex: number;
 }
 
 export class ScanPrefetcher {
   readonly #database: Pick<DatabaseReader, 'iterator'>;
-  readonly #announced: readonly PlannedScan[];
+  readonly #planned: readonly PlannedScan[];
   /** The index of the first planned scan that may still be used, and the scans that were started from there on. */
   #at = 0;
   readonly #begun: PrefetchedScan[] = [];
   readonly #closing: Promise<void>[] = [];
 
   /** `planned` is in the order in which the commands run. */
-  constructor(database: Pick<DatabaseReader, 'iterator'>, announced: readonly PlannedScan[] = []) {
+  constructor(database: Pick<DatabaseReader, 'iterator'>, planned: readonly PlannedScan[] = []) {
     this.#database = database;
-    this.#announced = announced;
+    this.#planned = planned;
   }
 
   /** The command must close the returned scan. Drops the unused scans of earlier commands. */
-  take(range: KeyRange, place: number): PrefetchedScan {
-    const ahead = this.#announced;
+  take(range: KeyRange, commandIndex: number): PrefetchedScan {
+    const ahead = this.#planned;
     let at = this.#at;
-    while ((ahead[at]?.place ?? Infinity) < place) at++;
+    while ((ahead[at]?.commandIndex ?? Infinity) < commandIndex) at++;
     this.#drop(at - this.#at);
     this.#at = at;
     const next = ahead[at];
-    if (next?.place !== place || !isSame(next, range)) return this.#begin(range);
+    if (next?.commandIndex !== commandIndex || !isSame(next, range)) return this.#begin(range);
     for (const each of ahead.slice(at + this.#begun.length, at + AHEAD))
       this.#begun.push(this.#begin(each));
     this.#at++;

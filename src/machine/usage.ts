@@ -38,12 +38,12 @@ export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
   return record === undefined ? [] : SUMS.decode(USAGE_KEY, record).prefixes;
 }
 
-const UNBOUNDED: Pick<RequestBudget, 'begin'> = { begin: () => null };
+const EXECUTOR_BUDGET: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
 /** The key under which a record counts, and its size. Null for a record that does not count. */
 export type RecordSizeFunction = NonNullable<RawMachine['sizeOf']>;
 
-const usualSize: RecordSizeFunction = (key, record) => ({
+const defaultSizeOf: RecordSizeFunction = (key, record) => ({
   key,
   bytes: key.length + record.length + RECORD_OVERHEAD_BYTES,
 });
@@ -68,42 +68,42 @@ export class SpaceAccounting {
   /** Returns null if there are no limits. */
   static of(
     state: WriteOverlay,
-    wanted: readonly SpaceLimit[],
+    spaceLimits: readonly SpaceLimit[],
     machine: RawMachine,
   ): SpaceAccounting | null {
     const record = state.getSync(USAGE_KEY);
-    if (wanted.length > 0) return new SpaceAccounting(state, wanted, machine, record);
+    if (spaceLimits.length > 0) return new SpaceAccounting(state, spaceLimits, machine, record);
     if (record !== undefined) state.delete(USAGE_KEY);
     return null;
   }
 
   private constructor(
     state: WriteOverlay,
-    wanted: readonly SpaceLimit[],
-    { sizeOf = usualSize, expiryOf }: RawMachine,
+    spaceLimits: readonly SpaceLimit[],
+    { sizeOf = defaultSizeOf, expiryOf }: RawMachine,
     record: Uint8Array | undefined,
   ) {
     const sums = record === undefined ? null : SUMS.decode(USAGE_KEY, record);
     const known = new Map((sums?.prefixes ?? []).map((each) => [each.prefix, each]));
-    const isNew = wanted.some(({ prefix }) => !known.has(prefix));
+    const isNew = spaceLimits.some(({ prefix }) => !known.has(prefix));
     this.#state = state;
     this.#sizeOf = sizeOf;
     this.#expiryOf = expiryOf;
     // If there are new prefixes, counting starts again for all prefixes that are not completely counted.
     this.#next = isNew ? new Uint8Array() : (sums?.next ?? null);
-    this.#limits = wanted.map(({ prefix, bytes: most }) => {
+    this.#limits = spaceLimits.map(({ prefix, bytes: max }) => {
       const { used = 0, isCounted = false } = known.get(prefix) ?? {};
       const isKept = isCounted || !isNew;
-      return { prefix, start: utf8(prefix), bytes: most, used: isKept ? used : 0, isCounted };
+      return { prefix, start: utf8(prefix), bytes: max, used: isKept ? used : 0, isCounted };
     });
-    this.#hasChanged = isNew || known.size !== wanted.length;
+    this.#hasChanged = isNew || known.size !== spaceLimits.length;
   }
 
   /**
    * Q2: charges a command's writes, from index `begin` on. Returns an error if they increase the usage of a prefix
    * beyond its limit. Then nothing is charged, and the caller must undo the command.
    */
-  charge(begin: number, budget: Pick<RequestBudget, 'begin'> = UNBOUNDED): ResultCode | null {
+  charge(begin: number, budget: Pick<RequestBudget, 'begin'> = EXECUTOR_BUDGET): ResultCode | null {
     if (this.#state.count === begin) return null;
     const changes = [...this.#state.changesSince(begin)].filter(({ key }) => isItemKey(key));
     const refusal = budget.begin(0, changes.length);
@@ -114,8 +114,8 @@ export class SpaceAccounting {
       this.#add(added, key, after, 1);
     }
     const isOver = this.#limits.some(
-      ({ isCounted, used, bytes: most }, i) =>
-        isCounted && (added[i] as number) > 0 && used + (added[i] as number) > most,
+      ({ isCounted, used, bytes: max }, i) =>
+        isCounted && (added[i] as number) > 0 && used + (added[i] as number) > max,
     );
     if (isOver) return 'no-space';
     for (const [i, limit] of this.#limits.entries()) limit.used += added[i] as number;
@@ -149,11 +149,11 @@ export class SpaceAccounting {
   }
 
   async #countOlder(from: Uint8Array): Promise<void> {
-    const most = COUNTED_ROWS + 2 * this.#state.count;
+    const max = COUNTED_ROWS + 2 * this.#state.count;
     const iterator = this.#state.iterator(itemRange(from, null));
     const sums = this.#limits.map(() => 0);
     let last: Uint8Array | null = null;
-    let left = most;
+    let left = max;
     this.#next = null;
     try {
       while (left > 0) {

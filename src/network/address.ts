@@ -42,10 +42,10 @@ export function ipv6Groups(address: string): readonly string[] {
 }
 
 /** The IPv4 /24 or IPv6 /48 that contains a source. Its addresses often have one owner. */
-export function subnetOf(origin: string): string {
-  return origin.endsWith('::/64')
-    ? `${origin.split(':').slice(0, 3).join(':')}::/48`
-    : origin.replace(/^(\d+\.\d+\.\d+)\.\d+$/u, '$1.0/24');
+export function subnetOf(source: string): string {
+  return source.endsWith('::/64')
+    ? `${source.split(':').slice(0, 3).join(':')}::/48`
+    : source.replace(/^(\d+\.\d+\.\d+)\.\d+$/u, '$1.0/24');
 }
 
 export const LISTEN_ERRORS = {

@@ -11,7 +11,7 @@ import { limits } from '../base/limits.ts';
 import { subnetOf } from './address.ts';
 
 const DECAY_PER_SECOND = 1 / 8;
-const NEGLIGIBLE = 0.01;
+const NEGLIGIBLE_CHARGE = 0.01;
 
 export class ConnectionAdmission {
   readonly #unknownQuota = new SharedQuota();
@@ -19,7 +19,7 @@ export class ConnectionAdmission {
   /** Addresses that have authenticated before, the most recent last. */
   readonly #known = new Set<string>();
   /** The extra attempts that the addresses of disconnected peers have used in this second. */
-  #triesForPeers = 0;
+  #peerAttempts = 0;
 
   /** Returns null if the connection is refused, otherwise a function to call once it has authenticated. */
   admit(address: string, isPeerMissing: () => boolean): (() => void) | null {
@@ -29,14 +29,14 @@ export class ConnectionAdmission {
         quota.refund(address);
         this.#remember(address);
       };
-    if (this.#triesForPeers >= limits.unauthenticatedMax || !isPeerMissing()) return null;
-    this.#triesForPeers++;
+    if (this.#peerAttempts >= limits.unauthenticatedMax || !isPeerMissing()) return null;
+    this.#peerAttempts++;
     return () => this.#remember(address);
   }
 
   /** Called once a second. */
   expire(): void {
-    this.#triesForPeers = 0;
+    this.#peerAttempts = 0;
     this.#unknownQuota.expire();
     this.#knownQuota.expire();
   }
@@ -65,13 +65,13 @@ class SharedQuota {
   /** Returns false if the address has to wait. */
   take(address: string): boolean {
     const charge = this.#charges.get(address) ?? { network: subnetOf(address), amount: 0 };
-    let left: number = limits.unauthenticatedMax;
-    let ofNetwork = 0;
+    let unused: number = limits.unauthenticatedMax;
+    let subnetCharges = 0;
     for (const { network, amount } of this.#charges.values()) {
-      left -= amount;
-      if (network === charge.network) ofNetwork += amount;
+      unused -= amount;
+      if (network === charge.network) subnetCharges += amount;
     }
-    if (charge.amount + ofNetwork >= left) return false;
+    if (charge.amount + subnetCharges >= unused) return false;
     charge.amount++;
     this.#charges.set(address, charge);
     return true;
@@ -85,7 +85,7 @@ class SharedQuota {
   expire(): void {
     for (const [address, charge] of this.#charges) {
       charge.amount *= 1 - DECAY_PER_SECOND;
-      if (charge.amount < NEGLIGIBLE) this.#charges.delete(address);
+      if (charge.amount < NEGLIGIBLE_CHARGE) this.#charges.delete(address);
     }
   }
 }

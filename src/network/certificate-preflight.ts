@@ -13,9 +13,10 @@ import { CLOSED_BEFORE_TLS_MESSAGE, isValidityPeriodError, NO_TLS_MESSAGE } from
 import type { NodeTls } from './tls/demultiplexer.ts';
 import { isCertificateValidAt } from './tls/expiry.ts';
 
-const ADVICE =
+const AUTHORITY_ADVICE =
   'If its authority is new, let all other nodes trust that authority first; if it is an old one, make a new certificate for this node (docs/tls.md)';
-const PLAIN = 'Restart all nodes with --plain first (docs/tls.md, "Move a running cluster to TLS")';
+const PLAIN_ADVICE =
+  'Restart all nodes with --plain first (docs/tls.md, "Move a running cluster to TLS")';
 
 const RESETS: readonly (string | null)[] = [
   describeNetworkError('ECONNRESET'),
@@ -51,32 +52,32 @@ export async function diagnoseTlsIsolation(
   const peers = members.filter(({ id }) => voters.includes(id) && id !== self);
   const accepting = new Set<NodeId>([self]);
   const refusing = new Map<NodeId, string>();
-  const ask = async ({ id, address }: (typeof peers)[number]): Promise<void> => {
+  const probe = async ({ id, address }: (typeof peers)[number]): Promise<void> => {
     const target = parseAddress(address);
     if (target === null) return;
     const node = { kind: 'node', name: id, host: target.host } as const;
     const over = { node, credentials: credentials.current };
-    let found = await probeNode(id, target, handshakes, over);
+    let result = await probeNode(id, target, handshakes, over);
     // A node without certificates closes a TLS connection, but other causes have the same symptom. An answer without
     // TLS confirms this cause.
-    if (RESETS.includes(found.reason)) {
+    if (RESETS.includes(result.reason)) {
       const { answer } = await probeNode(id, target, handshakes, null);
-      if (answer === 'challenge') found = { ...found, reason: NO_TLS_MESSAGE };
+      if (answer === 'challenge') result = { ...result, reason: NO_TLS_MESSAGE };
     }
-    if (isTrustFailure(found)) refusing.set(id, found.reason);
-    else if (found.answer !== null) accepting.add(id);
+    if (isTrustFailure(result)) refusing.set(id, result.reason);
+    else if (result.answer !== null) accepting.add(id);
   };
   await new Promise<void>((resolve) => {
-    const asked = peers.map(async (peer) => {
-      await ask(peer);
+    const probes = peers.map(async (peer) => {
+      await probe(peer);
       // If enough peers accept the node, it does not wait for machines that are switched off.
       if (isQuorum(voters, accepting)) resolve();
     });
-    void Promise.all(asked).then(() => resolve());
+    void Promise.all(probes).then(() => resolve());
   });
   const others = new Set(voters.filter((id) => !refusing.has(id)));
   if (refusing.size === 0 || isQuorum(voters, others)) return null;
   const [[first, reason] = ['', '']] = refusing;
-  const advice = reason === NO_TLS_MESSAGE ? PLAIN : ADVICE;
+  const advice = reason === NO_TLS_MESSAGE ? PLAIN_ADVICE : AUTHORITY_ADVICE;
   return `${self} would have no links to ${formatList([...refusing.keys()])} (${first}: ${reason}), so it does not start. ${advice}`;
 }

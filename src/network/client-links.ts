@@ -6,7 +6,7 @@ import type { Log } from '../replica/ports.ts';
 import { CLOSE_CODES } from './connection.ts';
 import type { Connection, ConnectionHandlers, KeepaliveOptions } from './connection.ts';
 
-export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'frame' | 'heard'> {
+export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'frame' | 'read'> {
   /** Called when the client's last connection has ended. */
   readonly disconnected: () => void;
 }
@@ -37,7 +37,7 @@ export class ClientLinks {
     this.connections++;
     connection.handlers = {
       frame: handlers.frame,
-      heard: handlers.heard,
+      read: handlers.read,
       malformed: (reason) => this.close(client, reason),
       closed: (reason) => {
         connections.delete(connection);

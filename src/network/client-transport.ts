@@ -130,9 +130,9 @@ function credentialsOf({ ca, cert, key }: ClientTls): TlsDialOptions['credential
       ...(cert !== undefined && { cert: blocksIn(cert, 'CERTIFICATE') }),
       ...(key !== undefined && { key: blocksIn(key, 'PRIVATE KEY') }),
     };
-    const family =
+    const uriPrefix =
       pem.cert === undefined ? null : spiffePrefixOf(new X509Certificate(pem.cert as string));
-    return { context: secureContext(pem), family };
+    return { context: secureContext(pem), uriPrefix };
   } catch (error) {
     throw notSentError(
       'invalid-argument',
@@ -145,9 +145,11 @@ function credentialsOf({ ca, cert, key }: ClientTls): TlsDialOptions['credential
  * The PEM blocks with this label, in any encoding of the file. A file without any is returned unchanged, so that
  * OpenSSL reports the error.
  */
-function blocksIn(file: string | Uint8Array, wanted: string): string | Buffer {
+function blocksIn(file: string | Uint8Array, labelSuffix: string): string | Buffer {
   const blocks = pemBlocks(typeof file === 'string' ? utf8(file) : file);
-  const text = blocks.flatMap(({ label, pem }) => (label.endsWith(wanted) ? [pem] : [])).join('');
+  const text = blocks
+    .flatMap(({ label, pem }) => (label.endsWith(labelSuffix) ? [pem] : []))
+    .join('');
   return text === '' ? Buffer.from(file as Uint8Array) : text;
 }
 
@@ -162,17 +164,17 @@ function dial(
     return NO_CONNECTION;
   }
   let fault = '';
-  let isOver = false;
+  let isClosed = false;
   let socket: Socket | null = null;
   const over = (reason: string): void => {
-    if (isOver) return;
-    isOver = true;
+    if (isClosed) return;
+    isClosed = true;
     events.closed(reason);
   };
   ws.on('upgrade', (response) => (socket = response.socket));
   ws.on('open', () => events.opened());
   ws.on('message', (data, isBinary) => {
-    if (isOver) return;
+    if (isClosed) return;
     if (isBinary) return events.received(rawDataToBytes(data));
     // Does not wait until the node agrees to close, because a faulty node may never do so.
     ws.close(1000);

@@ -25,7 +25,7 @@ export interface ConnectionHandlers {
    * Called when `bytes` bytes of frames, or a control frame, were read. Returns for how many milliseconds to pause
    * reading. Meanwhile TCP backpressure holds further data at the sender.
    */
-  readonly heard: (bytes: number, isControl: boolean) => number;
+  readonly read: (bytes: number, isControl: boolean) => number;
   readonly closed: (reason: string) => void;
   readonly pong?: (payload: Uint8Array) => void;
 }
@@ -46,13 +46,13 @@ const CLOSE_REASON_CHARACTERS = 120;
 const MASKED_HEADER_BYTES = 6;
 
 /** If the other end reads none of the queued bytes for this long, the connection is ended. */
-const STUCK_MS = 30_000;
+const WRITE_STALL_MS = 30_000;
 
 /** The part of Node's internal socket handle that is used here. */
-interface Handle {
+interface SocketHandle {
   readonly bytesWritten: number;
   readonly writeQueueSize: number;
-  readonly _parent?: Handle;
+  readonly _parent?: SocketHandle;
 }
 
 export class Connection {
@@ -94,13 +94,13 @@ export class Connection {
     this.#flushedMs = this.lastHeardMs;
     // This listener runs after that of `ws`, which has then handled the complete frames.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
-    ws.on('message', (data, isBinary) => this.#message(data, isBinary));
+    ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on('ping', (data) => {
-      this.#control(data);
+      this.#onControlFrame(data);
       this.pong(data);
     });
     ws.on('pong', (data) => {
-      this.#control(data);
+      this.#onControlFrame(data);
       this.#roundTrips.pong(data, nowMs());
       this.handlers.pong?.(data);
     });
@@ -186,7 +186,7 @@ export class Connection {
       this.#flushedBytes = flushed;
       this.#flushedMs = now;
     }
-    if (now - this.#flushedMs >= STUCK_MS) this.terminate('stopped reading');
+    if (now - this.#flushedMs >= WRITE_STALL_MS) this.terminate('stopped reading');
     else if (this.#pingedMs !== null && now - this.#pingedMs >= keepalive.silenceMs)
       this.terminate('silent');
     else if (this.#pingedMs === null && now - this.lastHeardMs >= keepalive.pingIntervalMs)
@@ -199,7 +199,7 @@ export class Connection {
    * from that of the underlying socket.
    */
   get #flushed(): number {
-    const { _handle: own } = this.#socket as { readonly _handle?: Handle | null };
+    const { _handle: own } = this.#socket as { readonly _handle?: SocketHandle | null };
     const handle = own?._parent ?? own;
     return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
   }
@@ -211,7 +211,7 @@ export class Connection {
     this.#ws.ping();
   }
 
-  #message(data: RawData, isBinary: boolean): void {
+  #onMessage(data: RawData, isBinary: boolean): void {
     // The connection is closing. This frame was read together with the one that caused the close.
     if (!this.#isOpen) return;
     this.#noteActivity();
@@ -220,7 +220,7 @@ export class Connection {
     else this.handlers.malformed('a text frame; all frames are binary');
   }
 
-  #control({ length }: Uint8Array): void {
+  #onControlFrame({ length }: Uint8Array): void {
     if (!this.#isOpen) return;
     this.#noteActivity();
     this.#controlBytes += MASKED_HEADER_BYTES + length;
@@ -236,7 +236,7 @@ export class Connection {
 
   #charge(bytes: number, isControl: boolean): void {
     if (!this.#isOpen) return;
-    const pauseMs = this.handlers.heard(bytes, isControl);
+    const pauseMs = this.handlers.read(bytes, isControl);
     if (pauseMs <= 0 || this.#pause !== undefined) return;
     this.#ws.pause();
     this.#pause = setTimeout(() => {

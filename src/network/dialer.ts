@@ -24,7 +24,7 @@ import { dialWebSocket } from './web-socket.ts';
 export interface DialerOptions {
   readonly peer: NodeId;
   /** Called before each attempt. Returns false if there is a link, or if the other end should dial. */
-  readonly isWanted: () => boolean;
+  readonly shouldDial: () => boolean;
   /** Called before each attempt. */
   readonly address: () => Address;
 }
@@ -33,7 +33,7 @@ export interface DialerDeps extends Pick<HandshakeFactory, 'initiate' | 'context
   readonly log: Log;
   readonly nowMs: () => number;
   /** Uniformly distributed in [0, 1). */
-  readonly chance: () => number;
+  readonly random: () => number;
   /** Null without TLS. */
   readonly tls: () => NodeTls | null;
   /** Whether the newest known configuration demands encrypted links. */
@@ -77,7 +77,7 @@ export class Dialer {
   #dial(): void {
     this.#upSinceMs = null;
     this.#failure = null;
-    if (!this.#options.isWanted()) {
+    if (!this.#options.shouldDial()) {
       this.#timer = setTimeout(() => this.#dial(), REDIAL_BACKOFF.maxMs);
       return;
     }
@@ -138,7 +138,7 @@ export class Dialer {
   #ended(reason: string): void {
     clearTimeout(this.#timer);
     if (this.#isStopped) return;
-    const { log, nowMs, chance } = this.#deps;
+    const { log, nowMs, random } = this.#deps;
     const { peer, address } = this.#options;
     if (this.#upSinceMs === null && reason !== this.lastFailure) {
       this.lastFailure = reason;
@@ -146,12 +146,12 @@ export class Dialer {
     }
     if (this.#upSinceMs !== null && nowMs() - this.#upSinceMs >= REDIAL_BACKOFF.stableMs)
       this.#failures = 0;
-    this.#timer = setTimeout(() => this.#dial(), dialDelayMs(this.#failures, chance()));
+    this.#timer = setTimeout(() => this.#dial(), dialDelayMs(this.#failures, random()));
     this.#failures++;
   }
 }
 
 /** Exponential backoff with jitter: between half and all of the delay. `random` is in [0, 1). */
-export function dialDelayMs(failures: number, chance: number): number {
-  return backoffMs(REDIAL_BACKOFF, failures) * (0.5 + chance / 2);
+export function dialDelayMs(failures: number, random: number): number {
+  return backoffMs(REDIAL_BACKOFF, failures) * (0.5 + random / 2);
 }

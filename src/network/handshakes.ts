@@ -3,7 +3,7 @@ import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { chainHasher } from '../consensus/model/entry.ts';
 import type { HandshakeFrame } from '../consensus/model/handshake.ts';
-import { NONCE_BYTES } from '../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES } from '../consensus/model/handshake.ts';
 import type { ClusterId, NodeId } from '../consensus/model/ids.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
@@ -44,7 +44,7 @@ export function createHandshakeFactory(
     sign,
     ...epochs.forHandshakes({ clusterId, digest }, { ed25519 }),
   };
-  const nonce = (): string => toHex(randomBytes(NONCE_BYTES));
+  const nonce = (): string => toHex(randomBytes(LINK_NONCE_BYTES));
   return {
     accept: (channel) => new HandshakeAcceptor({ clusterId, self, nonce: nonce(), channel }, ours),
     initiate: (acceptor, channel) =>
@@ -74,7 +74,7 @@ export function handshakeHandlers(
       if (decoded.ok) receive(decoded.value);
       else malformed(decoded.reason);
     },
-    heard: (bytes, isControl) => {
+    read: (bytes, isControl) => {
       bytesReceived += bytes;
       const max = limits.handshakeBytesMax + (side.takesEpochs ? limits.epochProofBytesMax : 0);
       // Thousands of control frames would fit into the limit, and honest nodes and clients send none during a

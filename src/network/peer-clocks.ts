@@ -38,7 +38,7 @@ export class PeerClocks {
     this.#deps = deps;
   }
 
-  encode(): Uint8Array {
+  encodeTime(): Uint8Array {
     const bytes = Buffer.alloc(TIME_BYTES);
     bytes.writeUIntBE(Math.max(0, Math.round(this.#deps.clock.now().wallMs)), 0, TIME_BYTES);
     return bytes;
@@ -71,8 +71,8 @@ export class PeerClocks {
       const count = (this.#checks.get(subject) ?? 0) + 1;
       checks.set(subject, count);
       if (count !== CHECKS_BEFORE_LOG) continue;
-      const whose = isOutvoted && node === self ? `this node's clock is wrong: ` : '';
-      const text = `${whose}${describeClockSkew(difference)}`;
+      const prefix = isOutvoted && node === self ? `this node's clock is wrong: ` : '';
+      const text = `${prefix}${describeClockSkew(difference)}`;
       this.#deps.log('warn', 'clock-differs', text, { peer: node, aheadMs, others });
     }
     this.#checks = checks;

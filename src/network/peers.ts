@@ -16,7 +16,7 @@ import type { DialerDeps } from './dialer.ts';
 import type { PeerFeature } from '../replica/ports.ts';
 import type { HandshakesOptions } from './handshakes.ts';
 
-export interface Peer {
+export interface PeerLinkState {
   readonly dialer: Dialer;
   connection: Connection | null;
   /** The node that dialed the last connection, and when that connection came up. */
@@ -43,10 +43,10 @@ export function describeReplacedKey(id: NodeId): string {
   return `this key of ${id} is not listed any more`;
 }
 
-export class Peers {
+export class PeerTable {
   readonly #options: HandshakesOptions;
   readonly #deps: PeersDeps;
-  readonly all: Map<NodeId, Peer> = new Map();
+  readonly all: Map<NodeId, PeerLinkState> = new Map();
   #isDialing = false;
 
   constructor(options: HandshakesOptions, deps: PeersDeps) {
@@ -89,7 +89,7 @@ export class Peers {
   }
 
   /** Creates the record if necessary. A peer that is not listed must have authenticated. */
-  of(id: NodeId): Peer {
+  of(id: NodeId): PeerLinkState {
     const peer = this.all.get(id) ?? this.#make(id);
     this.all.set(id, peer);
     return peer;
@@ -100,11 +100,11 @@ export class Peers {
    * never replaces one with a newer key.
    */
   isOutdated(id: NodeId, key: PublicKey): boolean {
-    const { connection, key: present } = this.of(id);
-    if (connection === null || present === null) return false;
+    const { connection, key: currentKey } = this.of(id);
+    if (connection === null || currentKey === null) return false;
     const keys = this.#options.epochs.keysOf('peer', id);
     const ageOf = (each: PublicKey): number => keys.findIndex((known) => equalBytes(known, each));
-    return ageOf(key) > ageOf(present);
+    return ageOf(key) > ageOf(currentKey);
   }
 
   /**
@@ -112,11 +112,11 @@ export class Peers {
    * the present link may be half open, and the new one replaces it.
    */
   isCrossed(id: NodeId, key: PublicKey, dialedBy: NodeId): boolean {
-    const { connection, key: present, ...last } = this.of(id);
+    const { connection, key: currentKey, ...last } = this.of(id);
     return (
       connection !== null &&
-      present !== null &&
-      equalBytes(key, present) &&
+      currentKey !== null &&
+      equalBytes(key, currentKey) &&
       last.dialedBy !== null &&
       last.dialedBy < dialedBy &&
       this.#deps.nowMs() - last.upSinceMs < limits.handshakeTimeoutMs
@@ -130,13 +130,13 @@ export class Peers {
     );
   }
 
-  #make(id: NodeId): Peer {
+  #make(id: NodeId): PeerLinkState {
     const { self } = this.#options;
     const address = (): Address => this.#addressOf(id);
-    const isWanted = (): boolean =>
+    const shouldDial = (): boolean =>
       peer.connection === null && (self < id || this.#isOverdue(peer));
-    const peer: Peer = {
-      dialer: new Dialer({ peer: id, isWanted, address }, this.#deps),
+    const peer: PeerLinkState = {
+      dialer: new Dialer({ peer: id, shouldDial, address }, this.#deps),
       connection: null,
       dialedBy: null,
       upSinceMs: 0,
@@ -149,7 +149,7 @@ export class Peers {
     return peer;
   }
 
-  #isOverdue({ missingSinceMs }: Peer): boolean {
+  #isOverdue({ missingSinceMs }: PeerLinkState): boolean {
     const { electionTimeoutMs } = this.#options.epochs.configuration.parameters;
     return this.#deps.nowMs() - missingSinceMs > electionTimeoutMs;
   }

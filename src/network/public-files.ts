@@ -85,13 +85,12 @@ export async function fetchPublicFiles(
     if (bytes > BYTES_MAX) return `sends more than ${BYTES_MAX} bytes`;
     chunks.push(chunk);
   }
-  const files = filesIn(Buffer.concat(chunks).toString());
-  const isWanted =
-    files !== null && clusterFingerprint(files.genesis, files.epochs) === fingerprint;
-  return isWanted ? files : 'sends other files than those of this fingerprint';
+  const files = parseFiles(Buffer.concat(chunks).toString());
+  const isMatch = files !== null && clusterFingerprint(files.genesis, files.epochs) === fingerprint;
+  return isMatch ? files : 'sends other files than those of this fingerprint';
 }
 
-function filesIn(text: string): PublicFiles | null {
+function parseFiles(text: string): PublicFiles | null {
   try {
     const { genesis: document, epochs: proofs } = toJsonFields(parseJson(text));
     if (typeof document !== 'string' || typeof proofs !== 'string') return null;

@@ -83,7 +83,7 @@ const UPGRADE = createRejectFrame(
   'version',
   'the links of this cluster are encrypted: upgrade to release 0.4.0 or later. A browser needs wss, and a node with a certificate',
 );
-const NOT_ENCRYPTED = createRejectFrame(
+const NEEDS_CERTIFICATE = createRejectFrame(
   'certificate',
   'this node accepts only links with certificates',
 );
@@ -103,7 +103,7 @@ export class LinkServer {
   /** Created once this node has a certificate. */
   #demultiplexer: TlsDemultiplexer | null = null;
   /** Created on first use, and only while this node has no certificate. */
-  #keyed: TlsServer | null = null;
+  #listedKeyServer: TlsServer | null = null;
   readonly #pending = new Map<Socket, PendingConnection>();
 
   constructor(deps: LinkServerDeps) {
@@ -132,7 +132,7 @@ export class LinkServer {
   get #currentDemultiplexer(): TlsDemultiplexer | null {
     const { tls, ownerOf } = this.#deps;
     const options = tls();
-    const secured = (socket: Socket): void => this.#secured(socket);
+    const secured = (socket: Socket): void => this.#onTlsEstablished(socket);
     return (this.#demultiplexer ??= options && new TlsDemultiplexer(options, { ownerOf, secured }));
   }
 
@@ -216,11 +216,11 @@ export class LinkServer {
     if (this.#currentDemultiplexer !== null)
       return this.#currentDemultiplexer.accept(socket, record);
     if (!record.includes(ALPN_WITH_LISTED_KEYS)) return void socket.destroy();
-    this.#keyed ??= createListedKeyServer((secure) => this.#secured(secure));
-    this.#keyed.emit('connection', socket);
+    this.#listedKeyServer ??= createListedKeyServer((secure) => this.#onTlsEstablished(secure));
+    this.#listedKeyServer.emit('connection', socket);
   }
 
-  #secured(secure: Socket): void {
+  #onTlsEstablished(secure: Socket): void {
     const { remoteAddress, remotePort } = secure;
     const pending = [...this.#pending.values()].find(
       ({ socket }) => socket.remoteAddress === remoteAddress && socket.remotePort === remotePort,
@@ -246,13 +246,13 @@ export class LinkServer {
       if (end < 0 && head.length <= limits.handshakeBytesMax) return;
       // The head is too long, or data follows it.
       if (end + HEAD_END.length !== head.length) return void socket.destroy();
-      socket.off('data', read).off('end', leave).pause();
+      socket.off('data', read).off('end', onEnd).pause();
       socket.unshift(head);
       this.#http.emit('connection', socket);
       socket.resume();
     };
-    const leave = (): void => void socket.destroy();
-    socket.on('data', read).on('end', leave).resume();
+    const onEnd = (): void => void socket.destroy();
+    socket.on('data', read).on('end', onEnd).resume();
   }
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
@@ -310,7 +310,7 @@ export class LinkServer {
       return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;
     }
     // An upgrade must not disable the certificate checks on which an operator relies.
-    return usesListedKeys(socket) && this.#deps.tls()?.plain === false ? NOT_ENCRYPTED : null;
+    return usesListedKeys(socket) && this.#deps.tls()?.plain === false ? NEEDS_CERTIFICATE : null;
   }
 
   #timeOut(pending: PendingConnection): void {

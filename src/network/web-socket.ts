@@ -23,7 +23,7 @@ const CONNECT_TIMEOUT_MS = 5_000;
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
 export const ENCRYPTION_HEADER = 'tangaroa-encryption';
 
-const AT_ONCE = 4;
+const CONCURRENT_DIALS = 4;
 
 /**
  * Limits how many connections to one address are opened at the same time, so that each of them completes soon. If
@@ -32,18 +32,18 @@ const AT_ONCE = 4;
  */
 export class DialLimiter {
   /** The queue for each address, in order of arrival. The first `CONCURRENT_DIALS` in it have started. */
-  readonly #all = new Map<string, Set<() => void>>();
+  readonly #queues = new Map<string, Set<() => void>>();
 
   /** Calls `begin` when a slot is free. Returns a function that releases the slot, or cancels the wait. */
   acquire(address: string, begin: () => void): () => void {
-    const queue = this.#all.get(address) ?? new Set();
-    this.#all.set(address, queue.add(begin));
-    if (queue.size <= AT_ONCE) begin();
+    const queue = this.#queues.get(address) ?? new Set();
+    this.#queues.set(address, queue.add(begin));
+    if (queue.size <= CONCURRENT_DIALS) begin();
     return () => {
       const before = [...queue];
       if (!queue.delete(begin)) return;
-      if (before.indexOf(begin) < AT_ONCE) before[AT_ONCE]?.();
-      if (queue.size === 0) this.#all.delete(address);
+      if (before.indexOf(begin) < CONCURRENT_DIALS) before[CONCURRENT_DIALS]?.();
+      if (queue.size === 0) this.#queues.delete(address);
     };
   }
 }
@@ -95,9 +95,9 @@ export function dialWebSocket(
 function openSocket(to: TcpSocketConnectOpts, tls: TlsDialOptions | null): Socket {
   const { host = '', port, localAddress } = to;
   const socket = tls === null ? connect({ host, port, localAddress }) : dialTls(tls, to);
-  const late = Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' });
+  const timeout = Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' });
   return socket
-    .setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(late))
+    .setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(timeout))
     .once('connect', () => socket.setTimeout(0));
 }
 

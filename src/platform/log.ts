@@ -7,7 +7,7 @@ import type { Log } from '../replica/ports.ts';
 const STANDARD_ERROR = 2;
 
 /** Lines that cannot be written yet are buffered. Those beyond the limit are dropped and counted. */
-const KEPT_BYTES_MAX = 1_048_576;
+const BUFFER_BYTES_MAX = 1_048_576;
 const RETRY_MS = 50;
 
 /**
@@ -23,7 +23,7 @@ export function makeLog(
   const lines = destination({
     fd,
     sync: true,
-    maxLength: KEPT_BYTES_MAX,
+    maxLength: BUFFER_BYTES_MAX,
     retryEAGAIN: () => false,
   });
   const logger = pino(

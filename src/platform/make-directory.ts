@@ -9,8 +9,8 @@ import { syncDirectory } from './replace-file.ts';
 /** Node's `recursive` option would report ENOENT on a read-only file system. */
 export async function makeDirectories(path: string, mode = 0o777): Promise<void> {
   await mkdir(path, { mode }).catch(async (error: unknown) => {
-    const isThere = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
-    if (isThere) return;
+    const exists = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
+    if (exists) return;
     if (errorCode(error) !== 'ENOENT' || dirname(path) === path) throw error;
     await makeDirectories(dirname(path), mode);
     await mkdir(path, { mode });
@@ -23,7 +23,7 @@ export function temporaryName(kind: 'copies' | 'new'): string {
 }
 
 /** In containers, successive commands often get the same process id. */
-function isOtherProcess(pid: number): boolean {
+function isOtherLiveProcess(pid: number): boolean {
   if (pid === process.pid) return false;
   try {
     return process.kill(pid, 0);
@@ -41,8 +41,8 @@ export async function removeStaleTemporaries(own: string): Promise<void> {
   const folder = dirname(own);
   for (const name of existsSync(folder) ? await readdir(folder) : []) {
     const pid = name.slice(before.length, -after.length);
-    const isLike = name === before + pid + after && /^\d+$/u.test(pid);
-    if (isLike && !isOtherProcess(Number(pid)))
+    const isMatch = name === before + pid + after && /^\d+$/u.test(pid);
+    if (isMatch && !isOtherLiveProcess(Number(pid)))
       await rm(join(folder, name), { recursive: true, force: true });
   }
 }

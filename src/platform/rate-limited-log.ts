@@ -8,30 +8,30 @@ import type { Log } from '../replica/ports.ts';
 
 /** The limits of one log code. */
 export const LOG_RATE_LIMITS = {
-  ofOne: { max: 64, perSecond: 4 },
-  ofAll: { max: 1_024, perSecond: 64 },
+  perMember: { max: 64, perSecond: 4 },
+  total: { max: 1_024, perSecond: 64 },
 } as const;
 
 /** The maps are bounded, because codes are constants of this program, and ids belong to authenticated members. */
 export function rateLimitedLog(log: Log, deps: { readonly nowMs: () => number }): Log {
-  const ofAll = new Map<string, TokenBucket>();
+  const byCode = new Map<string, TokenBucket>();
   /** By code, and the id of the peer or client. */
-  const ofOne = new Map<string, TokenBucket>();
+  const byMember = new Map<string, TokenBucket>();
   const leftOut = new Map<string, number>();
   return (level, code, text, detail) => {
     const id = detail?.['peer'] ?? detail?.['client'];
-    const about = typeof id === 'string' ? `${code} ${id}` : `${code} `;
+    const key = typeof id === 'string' ? `${code} ${id}` : `${code} `;
     const buckets = [
-      ofAll.get(code) ?? new TokenBucket(LOG_RATE_LIMITS.ofAll),
-      ofOne.get(about) ?? new TokenBucket(LOG_RATE_LIMITS.ofOne),
+      byCode.get(code) ?? new TokenBucket(LOG_RATE_LIMITS.total),
+      byMember.get(key) ?? new TokenBucket(LOG_RATE_LIMITS.perMember),
     ] as const;
-    ofAll.set(code, buckets[0]);
-    ofOne.set(about, buckets[1]);
+    byCode.set(code, buckets[0]);
+    byMember.set(key, buckets[1]);
     const now = deps.nowMs();
-    const omitted = leftOut.get(about) ?? 0;
-    if (!buckets.every((each) => each.has(now))) return void leftOut.set(about, omitted + 1);
+    const omitted = leftOut.get(key) ?? 0;
+    if (!buckets.every((each) => each.has(now))) return void leftOut.set(key, omitted + 1);
     for (const each of buckets) each.take(1, now);
-    leftOut.delete(about);
+    leftOut.delete(key);
     log(level, code, text, omitted === 0 ? detail : { ...detail, leftOut: omitted });
   };
 }

@@ -14,41 +14,41 @@ export function replaceFile(
   content: string | Uint8Array,
   mode = 0o666,
 ): Promise<void> {
-  return writeBeside(path, content, mode, (fresh) => rename(fresh, path));
+  return writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
 }
 
 /** Creates a file with exactly this mode. @throws EEXIST: it never replaces a file, and never follows a link */
 export function createFile(path: string, text: string, mode: number): Promise<void> {
-  return writeBeside(path, text, mode, async (fresh, file) => {
+  return writeViaTemporary(path, text, mode, async (temporary, file) => {
     // The umask restricts the mode given to `open`, and the file system may change it, so it is set here.
     await file.chmod(mode);
     try {
-      await link(fresh, path);
-      await rm(fresh);
+      await link(temporary, path);
+      await rm(temporary);
     } catch (error) {
       if (errorCode(error) === 'EEXIST') throw error;
       // A file system without hard links.
       await (await open(path, 'wx', mode)).close();
-      await rename(fresh, path);
+      await rename(temporary, path);
     }
   });
 }
 
-async function writeBeside(
+async function writeViaTemporary(
   path: string,
   content: string | Uint8Array,
   mode: number,
-  name: (fresh: string, file: FileHandle) => Promise<void>,
+  name: (temporary: string, file: FileHandle) => Promise<void>,
 ): Promise<void> {
-  const fresh = `${path}.${process.pid}${UNFINISHED}`;
+  const temporary = `${path}.${process.pid}${UNFINISHED}`;
   try {
-    await rm(fresh, { force: true });
-    await using file = await open(fresh, 'wx', mode);
+    await rm(temporary, { force: true });
+    await using file = await open(temporary, 'wx', mode);
     await file.writeFile(content);
     await file.sync();
-    await name(fresh, file);
+    await name(temporary, file);
   } catch (error) {
-    await rm(fresh, { force: true });
+    await rm(temporary, { force: true });
     throw error;
   }
   await syncDirectory(dirname(path));

@@ -20,7 +20,7 @@ const DAMAGED_UTF16 = 'damaged UTF-16: copy or save the file again';
  * Without a byte order mark, the first character decides: it is ASCII in all our formats, so in UTF-16 one byte is
  * zero.
  */
-function encodingOf([first, second]: Uint8Array): Encoding {
+function detectEncoding([first, second]: Uint8Array): Encoding {
   if (second === undefined) return 'utf-8';
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
@@ -45,7 +45,7 @@ export type DecodedText =
 
 /** The text of a whole file, without a byte order mark. */
 export function decodeText(bytes: Uint8Array): DecodedText {
-  const encoding = encodingOf(bytes);
+  const encoding = detectEncoding(bytes);
   const text = decode(bytes, encoding);
   if (text !== null) return { ok: true, text };
   if (encoding !== 'utf-8') return { ok: false, reason: DAMAGED_UTF16 };
@@ -92,7 +92,7 @@ export async function* transcodeToUtf8(
       if (bytes.length < 2) continue;
       isKnown = true;
       if (bytes[0] === 0x1f && bytes[1] === 0x8b) throw new EncodingError(GZIP);
-      const encoding = encodingOf(bytes);
+      const encoding = detectEncoding(bytes);
       if (encoding !== 'utf-8') decoder = new TextDecoder(encoding, { fatal: true });
     }
     yield decoder === null ? bytes : convert(bytes);

@@ -49,7 +49,7 @@ export class AwaitedReads {
     return true;
   }
 
-  applied(index: number): void {
+  onApplied(index: number): void {
     if (index >= this.#lowest) this.#release((waiting) => waiting.index <= index);
   }
 
@@ -82,8 +82,8 @@ export class AwaitedReads {
     for (const read of due) this.#deps.answer(read);
   }
 
-  #count(more: number): void {
-    this.#length += more;
+  #count(delta: number): void {
+    this.#length += delta;
     this.#deps.replyKinds.readsWaiting = this.#length;
   }
 }

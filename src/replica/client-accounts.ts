@@ -7,7 +7,7 @@
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 
-const DELAY_WEIGHT = 0.1;
+const LOOP_DELAY_EWMA_WEIGHT = 0.1;
 /** A node stays busy for this long after the event loop was last late. */
 const BUSY_MS = 1_000;
 /** A client counts as active for this long after its last charge. */
@@ -24,12 +24,12 @@ const TOLERANCE = 1.25;
 const FREE_SHARE = 0.1;
 /** The longest wait. A client closes a connection on which it receives nothing for 15 s. */
 const WAIT_MS_MAX = 10_000;
-const RECHECK_MS = 25;
+const WAIT_RECHECK_MS = 25;
 
 class Account {
   usedUs = 0;
   chargedMs = 0;
-  requestUs = 0;
+  lastRequestUs = 0;
   /** Charges in advance, for requests that are not executed yet. */
   expectedUs = 0;
 }
@@ -42,7 +42,7 @@ export class ClientFairScheduler {
   /** The usage of all clients since the last check. */
   #spentUs = 0;
   #updatedMs = 0;
-  #lateMs = 0;
+  #averageDelayMs = 0;
   #busyUntilMs = -Infinity;
   /** Whether the node is busy and more than one client is active. */
   #isShared = false;
@@ -56,8 +56,8 @@ export class ClientFairScheduler {
   /** Begins a turn of the event loop, which started `lateMs` late. */
   beginTurn(lateMs: number, nowMs: number): void {
     this.#turnUs = 0;
-    this.#lateMs += DELAY_WEIGHT * (lateMs - this.#lateMs);
-    if (this.#lateMs > limits.turnLateMs) this.#busyUntilMs = nowMs + BUSY_MS;
+    this.#averageDelayMs += LOOP_DELAY_EWMA_WEIGHT * (lateMs - this.#averageDelayMs);
+    if (this.#averageDelayMs > limits.turnLateMs) this.#busyUntilMs = nowMs + BUSY_MS;
     if (nowMs - this.#updatedMs >= SHARE_UPDATE_MS) this.#updateShares(nowMs);
   }
 
@@ -91,9 +91,9 @@ export class ClientFairScheduler {
    * the cost of its previous request, so that dozens of expensive requests cannot be in flight at once.
    */
   ordered(client: ClientId, nowMs: number): void {
-    const { requestUs } = this.#accounts.get(client) ?? new Account();
-    this.charge(client, requestUs, nowMs);
-    (this.#accounts.get(client) as Account).expectedUs += requestUs;
+    const { lastRequestUs } = this.#accounts.get(client) ?? new Account();
+    this.charge(client, lastRequestUs, nowMs);
+    (this.#accounts.get(client) as Account).expectedUs += lastRequestUs;
   }
 
   /** Charges the actual cost of an executed request, whichever node ordered it. */
@@ -102,13 +102,13 @@ export class ClientFairScheduler {
     const chargedUs = Math.min(us, expectedUs);
     this.charge(client, us - chargedUs, nowMs);
     const account = this.#accounts.get(client) as Account;
-    account.requestUs = us;
+    account.lastRequestUs = us;
     account.expectedUs -= chargedUs;
   }
 
   /** How long a client has to wait before it is served or read again. */
   waitMs(client: ClientId): number {
     const usedUs = this.#accounts.get(client)?.usedUs ?? 0;
-    return this.#isShared && usedUs > this.#fairUs + BURST_US ? RECHECK_MS : 0;
+    return this.#isShared && usedUs > this.#fairUs + BURST_US ? WAIT_RECHECK_MS : 0;
   }
 }

@@ -66,7 +66,7 @@ const UNITS = [
 ] as const;
 
 /** Uses the largest unit that gives at least 2: `90 min`, `12 s`. */
-function span(ms: number): string {
+function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1];
   return `${Math.round(ms / size)} ${unit}`;
 }
@@ -74,9 +74,9 @@ function span(ms: number): string {
 /** Returns a sentence without the final full stop. */
 export function describeClockSkew(difference: ClockDifference): string {
   const { node, aheadMs: ms, others, isOutvoted, allowedMs } = difference;
-  const by = span(Math.abs(ms));
+  const by = formatDuration(Math.abs(ms));
   const text = isOutvoted
     ? `${node}'s clock is ${by} ${ms > 0 ? 'ahead of' : 'behind'} those of ${formatList(others)}`
     : `the clocks of ${node} and ${formatList(others)} differ by ${by}`;
-  return `${text}, according to each node's own report (allowed: ${span(allowedMs)})`;
+  return `${text}, according to each node's own report (allowed: ${formatDuration(allowedMs)})`;
 }

@@ -53,13 +53,13 @@ export class EarlyReplies {
       digests.add(digest);
       const reply = encodeEarlyReply({ term, index, requestDigest: digest, results });
       const nonce = sessionNonce(session);
-      const asked = { kind: 'read', client, nonce, queryDigest: this.#queryDigest } as const;
-      answers.readReply({ statement: asked }, machine.applied.index as LogIndex, reply);
+      const read = { kind: 'read', client, nonce, queryDigest: this.#queryDigest } as const;
+      answers.readReply({ statement: read }, machine.applied.index as LogIndex, reply);
     }
   }
 
   /** Called when a client repeats a request, because its early reply was lost or too few voters sent one. */
-  asked({ digest }: Pick<ClientRequest, 'digest'>): void {
+  onRequest({ digest }: Pick<ClientRequest, 'digest'>): void {
     for (const { digests } of this.#answered.values()) digests.delete(digest);
   }
 

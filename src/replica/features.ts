@@ -53,13 +53,14 @@ export function acceptsProcessSessions(
   return deps.machine.hasProcesses || isSupportedByAll('sessions', voting, deps);
 }
 
-const OLD_OR_AWAY = 'a node of this cluster is of an earlier release or away, and could not read';
+const OUTDATED_OR_OFFLINE =
+  'a node of this cluster is of an earlier release or away, and could not read';
 /** Why a node refuses a change whose feature not all nodes support. */
-export const UNSUPPORTED_FEATURE: Readonly<Record<GatedFeature, string>> = {
-  prefixes: `${OLD_OR_AWAY} prefixes in roles and limits`,
-  exchanges: `${OLD_OR_AWAY} that standbys replace convicted voters`,
-  sealing: `${OLD_OR_AWAY} which keys have sealed values`,
-  encryption: `${OLD_OR_AWAY} that links are encrypted`,
-  duties: `${OLD_OR_AWAY} the roles signer, backup and compactor`,
-  parameters: `${OLD_OR_AWAY} a change of timeouts`,
+export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<GatedFeature, string>> = {
+  prefixes: `${OUTDATED_OR_OFFLINE} prefixes in roles and limits`,
+  exchanges: `${OUTDATED_OR_OFFLINE} that standbys replace convicted voters`,
+  sealing: `${OUTDATED_OR_OFFLINE} which keys have sealed values`,
+  encryption: `${OUTDATED_OR_OFFLINE} that links are encrypted`,
+  duties: `${OUTDATED_OR_OFFLINE} the roles signer, backup and compactor`,
+  parameters: `${OUTDATED_OR_OFFLINE} a change of timeouts`,
 };

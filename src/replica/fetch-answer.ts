@@ -40,11 +40,11 @@ export async function readFetchAnswer(
   const last = read.at(-1);
   if (highest === null || last === undefined) return NOTHING;
   const { index } = last.header;
-  const { committed, headers: above, leader, commit } = await nearest(store, index, highest);
+  const { committed, headers: above, leader, commit } = await nearestProof(store, index, highest);
   const missing = committed.index - index;
   if (missing + above.length > limits.fetchHeadersMax) {
     // Certificates are usually closer together (`limits.certificateSpacing`), so a lower one may suffice.
-    const lower = await nearest(store, from, highest);
+    const lower = await nearestProof(store, from, highest);
     const entries = read.filter(({ header }) => header.index <= lower.committed.index);
     const body = { entries, headers: [], leader: null, commit: lower.commit };
     return { body: entries.length < read.length ? body : null, read };
@@ -84,7 +84,7 @@ async function readEntries(
 }
 
 /** The lowest stored certificate at or above an index, or `highest`. */
-async function nearest(
+async function nearestProof(
   store: CommittedLogReader,
   index: LogIndex,
   highest: CommittedEntriesProof,

@@ -67,7 +67,7 @@ export class FetchServer {
     return this.#serving === 0;
   }
 
-  ask(to: NodeId, request: FetchRequest | UncommittedAnswer): void {
+  enqueue(to: NodeId, request: FetchRequest | UncommittedAnswer): void {
     const { core, epochs, mayRead } = this.#deps;
     const ended = 'body' in request ? null : epochs.endAbove(request.from);
     if (!mayRead(to, ended?.entry.header.epoch ?? epochs.configuration.epoch)) return;

@@ -72,14 +72,14 @@ export function recordRefusedResults(
   results.forEach((result, at) => {
     const code = readErrorCode(result);
     const command = commands[at];
-    if (code === null || (command !== undefined && isOwn(command))) return;
+    if (code === null || (command !== undefined && isInternalCommand(command))) return;
     remember(refusals, client, { code, detail: RESULT_ERRORS[code] }, atMs);
   });
 }
 
 const EPOCH_QUERY_COMMAND = encodeCommand(EPOCH_PROBE);
 
-function isOwn(command: Uint8Array): boolean {
+function isInternalCommand(command: Uint8Array): boolean {
   return isSnapshotCommand(command) || equalBytes(command, EPOCH_QUERY_COMMAND);
 }
 

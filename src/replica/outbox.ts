@@ -12,14 +12,14 @@ interface OutboxDeps<M> extends Pick<ReplicaComponentDeps, 'links' | 'counters'>
 }
 
 export class Outbox<M> {
-  #all: readonly NodeId[];
+  #broadcastPeers: readonly NodeId[];
   readonly #deps: OutboxDeps<M>;
   /** Messages that wait for the disk, in the order in which the core sent them. */
   #held: Send<M>[] = [];
   #isOpen = true;
 
   constructor(options: { readonly others: readonly NodeId[] }, deps: OutboxDeps<M>) {
-    this.#all = options.others;
+    this.#broadcastPeers = options.others;
     this.#deps = deps;
   }
 
@@ -33,7 +33,8 @@ export class Outbox<M> {
    * later epoch.
    */
   addPeer(peer: NodeId): void {
-    if (!this.#all.includes(peer)) this.#all = [...this.#all, peer];
+    if (!this.#broadcastPeers.includes(peer))
+      this.#broadcastPeers = [...this.#broadcastPeers, peer];
   }
 
   get waiting(): number {
@@ -73,7 +74,7 @@ export class Outbox<M> {
     if (!this.#isOpen) return;
     const { links, counters, wire } = this.#deps;
     const frame = wire.encode(message);
-    const peers = to === 'all' ? this.#all : [to];
+    const peers = to === 'all' ? this.#broadcastPeers : [to];
     for (const peer of peers) if (links.sendToPeer(peer, frame)) counters.framesOut++;
   }
 }

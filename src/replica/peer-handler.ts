@@ -21,7 +21,7 @@ export interface PeerHandlerDeps<M> {
   /** Monotonic milliseconds. */
   readonly nowMs: () => number;
   readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
-  readonly happened: (event: CoreEvent<M>) => void;
+  readonly onEvent: (event: CoreEvent<M>) => void;
 }
 
 /** `us`: the cost of decoding the message. */
@@ -127,7 +127,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   #verifyAndDeliver({ from, message, bytes, us }: DecodedArrival<M>, nowMs: number): void {
-    const { accounts, core, counters, wire, happened } = this.#deps;
+    const { accounts, core, counters, wire, onEvent } = this.#deps;
     if (!core.wants(message, from)) {
       counters.unwanted++;
       const isWithinQuota = message.kind === 'forward' && this.#isWithinQuota(from, message, bytes);
@@ -136,24 +136,24 @@ export class PeerHandler<M extends AnyPeerMessage> {
     }
     const before = wire.checked();
     const verdict = wire.verify(message, () => core.proven());
-    if (verdict.type !== 'verified' || !wire.isNews(message, core.basicStatus().term))
+    if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus().term))
       accounts.charge(from, us + (wire.checked() - before) * WORK_COST_US.signature, nowMs);
     switch (verdict.type) {
       case 'verified':
         counters.verified++;
-        return happened({ type: 'received', from, message: verdict.value });
+        return onEvent({ type: 'received', from, message: verdict.value });
       case 'invalid':
         return this.#reject(from, `invalid ${message.kind}: ${verdict.reason}`);
       case 'accused':
         counters.rejected++;
-        return happened(verdict);
+        return onEvent(verdict);
       case 'unknown':
         // The peer only passed the message on, and may be honest.
         counters.rejected++;
         return;
       case 'other-epoch':
         counters.unwanted++;
-        happened({ type: 'other-epoch', from, epoch: verdict.epoch });
+        onEvent({ type: 'other-epoch', from, epoch: verdict.epoch });
     }
   }
 

@@ -31,7 +31,7 @@ export interface PeerMessageCodec<M> {
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
   /** Whether a verified message contains entries or requests that a node in this term needs. */
-  readonly isNews: (message: M, term: Term) => boolean;
+  readonly isUseful: (message: M, term: Term) => boolean;
   /** `proven`: see `Core.proven`. */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */

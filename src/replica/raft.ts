@@ -19,7 +19,7 @@ export function raftMessageCodec({
     signatures: () => 0,
     checked: () => 0,
     forwarded: () => [],
-    isNews: () => true,
+    isUseful: () => true,
     verify: assumeVerified,
     entries: () => {
       throw new AssertionError('a leader of plain Raft sends old entries itself (`load`)');

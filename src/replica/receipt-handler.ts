@@ -52,7 +52,7 @@ export class ReceiptHandler {
    * R2: sends an unsolicited receipt reply instead of the usual reply, if the session has asked for that. Returns false
    * if the usual reply is still needed.
    */
-  sendIfWanted(
+  sendIfRequested(
     request: ClientRequest,
     { index, results }: RequestOutcome,
     header: EntryHeader,
@@ -74,11 +74,11 @@ export class ReceiptHandler {
   /** R1: answers a query for the receipt of `request`. */
   async answer(
     request: RequestStatement,
-    asker: RequestingClient,
+    requester: RequestingClient,
     nonce: string,
   ): Promise<DiskQueryResult> {
     const { client } = request;
-    if (client !== asker.id) return { result: encodeError('forbidden') };
+    if (client !== requester.id) return { result: encodeError('forbidden') };
     const found = await this.#find(request, nonce.slice(0, 2 * SESSION_BYTES));
     if (found === null) return { result: encodeExecution(null) };
     const header = await this.#headerAt(found.index as LogIndex, client);

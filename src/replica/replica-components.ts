@@ -36,7 +36,7 @@ interface ComponentCallbacks<M> {
   readonly onLoaded: (peer: NodeId, entries: readonly Entry[]) => void;
   readonly onIdle: () => void;
   readonly onFailure: (code: HostFailureCode, error: unknown) => void;
-  readonly happened: (event: CoreEvent<M>) => void;
+  readonly onEvent: (event: CoreEvent<M>) => void;
   readonly wake: () => void;
   readonly status: () => HostStatus;
 }
@@ -60,15 +60,15 @@ export interface ReplicaComponents<M extends AnyPeerMessage> {
 export function createReplicaComponents<M extends AnyPeerMessage>(
   { self, configuration }: ReplicaOptions,
   deps: ReplicaDeps<M>,
-  measures: NodeMetrics,
+  metrics: NodeMetrics,
   replica: ComponentCallbacks<M>,
 ): ReplicaComponents<M> {
   const { core, wire, signer, verifier, replyPolicy, machine, store, links, context, epochs } =
     deps;
   const { clock, log, replyKinds = new ReplyModeRegistry() } = deps;
-  const { counters, refusals, syncs } = measures;
+  const { counters, refusals, syncs } = metrics;
   const { epoch, members, parameters } = configuration;
-  const { onIdle, happened } = replica;
+  const { onIdle, onEvent } = replica;
   const onMachineFailure = (error: unknown): void => replica.onFailure('machine-failed', error);
   const onStoreFailure = (error: unknown): void => replica.onFailure('store-failed', error);
   const nowMs = (): number => clock.now().monotonicMs;
@@ -157,7 +157,7 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
     },
     peers: new PeerHandler<M>(
       { shareBytes: parameters.capacityBytes / members.length },
-      { core, wire, links, counters, nowMs, accounts: peerAccounts, happened },
+      { core, wire, links, counters, nowMs, accounts: peerAccounts, onEvent },
     ),
     clients: new ClientHandler({
       context,
@@ -178,23 +178,23 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
       receipts,
       status: replica.status,
       takesSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
-      unreadIn: (next) =>
+      findUnsupported: (next) =>
         newGatedFeatures(configuration, next).find(
-          (novelty) => !isSupportedByAll(novelty, { self, ...configuration }, deps),
+          (feature) => !isSupportedByAll(feature, { self, ...configuration }, deps),
         ),
       isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
       onRequest: (request) => {
-        replyPolicy?.asked(request);
-        early.asked(request);
-        shared.asked(request);
-        happened({ type: 'requested', request });
+        replyPolicy?.onRequest(request);
+        early.onRequest(request);
+        shared.onRequest(request);
+        onEvent({ type: 'requested', request });
       },
       isPastEpoch: () => core.basicStatus().isPastEpoch === true,
       // N3: a client is reading, so it needs the prepared entries to be committed soon.
       onRead: () => {
-        if (core.basicStatus().isHolding === true) happened({ type: 'read' });
+        if (core.basicStatus().isHolding === true) onEvent({ type: 'read' });
       },
-      onChange: (change) => happened({ type: 'change', change }),
+      onChange: (change) => onEvent({ type: 'change', change }),
       wake: replica.wake,
       onFailure: onMachineFailure,
     }),
@@ -217,7 +217,7 @@ export function runEffect<M extends AnyPeerMessage>(
       return parts.applier.push(effect.entries);
     case 'answer':
     case 'serve':
-      return parts.fetches.ask(effect.to, effect);
+      return parts.fetches.enqueue(effect.to, effect);
     case 'load':
       return parts.load(effect);
     case 'settled':

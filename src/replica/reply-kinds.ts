@@ -16,13 +16,13 @@ export type ReplyKind = Exclude<ReplyMode, 'early-shared' | 'early-spared'> | 's
 /** The reply modes of connected clients, by session. They remain valid when the epoch changes. */
 export class ReplyModeRegistry {
   readonly #modes = new Map<ClientId, Map<string, ReplyMode>>();
-  readonly #crowd: number;
+  readonly #threshold: number;
   /** C8: how many queries wait until this node has applied more entries. */
   readsWaiting = 0;
 
   /** C10: replies share a signature if their entry has at least `threshold` requests. */
-  constructor(crowd: number = limits.crowdedRequests) {
-    this.#crowd = crowd;
+  constructor(threshold: number = limits.crowdedRequests) {
+    this.#threshold = threshold;
   }
 
   get hasEarly(): boolean {
@@ -37,9 +37,9 @@ export class ReplyModeRegistry {
     { length }: readonly ClientRequest[],
   ): ReplyKind {
     const mode = session === undefined ? undefined : this.#modes.get(client)?.get(session);
-    const isCrowded = length >= this.#crowd;
-    if (mode === 'early-shared') return isCrowded ? 'shared' : 'early';
-    if (mode === 'early-spared') return isCrowded ? 'spared' : 'early';
+    const isLargeBatch = length >= this.#threshold;
+    if (mode === 'early-shared') return isLargeBatch ? 'shared' : 'early';
+    if (mode === 'early-spared') return isLargeBatch ? 'spared' : 'early';
     return mode ?? 'usual';
   }
 

@@ -7,7 +7,7 @@ export const DIRECT_REQUESTS_MAX = 65_536;
 export class DirectRequestTracker {
   readonly #digests = new Set<string>();
 
-  asked({ digest }: ClientRequest): void {
+  onRequest({ digest }: ClientRequest): void {
     this.#digests.add(digest);
     if (this.#digests.size <= DIRECT_REQUESTS_MAX) return;
     // Evicts the oldest request. Its client will retry, and the session has the result.

@@ -23,15 +23,15 @@ export interface SharedRepliesDeps extends Pick<
 
 export class SharedReplies {
   readonly #deps: SharedRepliesDeps;
-  readonly #asked = new DirectRequestTracker();
+  readonly #direct = new DirectRequestTracker();
 
   constructor(deps: SharedRepliesDeps) {
     this.#deps = deps;
   }
 
   /** A client that sends a request directly to this node gets a reply from it in any case. */
-  asked(request: ClientRequest): void {
-    if (this.#deps.replyPolicy === undefined) this.#asked.asked(request);
+  onRequest(request: ClientRequest): void {
+    if (this.#deps.replyPolicy === undefined) this.#direct.onRequest(request);
   }
 
   /**
@@ -47,13 +47,13 @@ export class SharedReplies {
     const shared: SharedResult[] = [];
     for (const [at, request] of requests.entries()) {
       const { digest, statement } = request;
-      const wasAsked = this.#asked.repliesTo(digest);
+      const isDirect = this.#direct.repliesTo(digest);
       const { index, results } = outcomes[at] as RequestOutcome;
       // A request that was void, or that was executed before, gets a usual reply.
       if (index !== entry.header.index || results === null) continue;
       const kind = replyKinds.of(request, requests);
       if (kind !== 'shared' && kind !== 'spared') continue;
-      const mustReply = kind === 'shared' || wasAsked;
+      const mustReply = kind === 'shared' || isDirect;
       if (mustReply && bytesOf(results) > RESULT_BYTES_MAX) continue;
       done.add(digest);
       if (mustReply) shared.push({ client: statement.client, requestDigest: digest, results });

@@ -22,7 +22,7 @@ export function tangaroaMessageCodec(deps: {
     signatures: (message) => countMessageSignatures(message, context.digest),
     checked: () => verifier.checked,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
-    isNews,
+    isUseful,
     // Only the entries of a fetch answer can be proven already (N2).
     verify: (message, proven) =>
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
@@ -31,7 +31,7 @@ export function tangaroaMessageCodec(deps: {
 }
 
 /** M6 has already dropped useless Entries and Forwards. */
-function isNews(message: PeerMessage, term: Term): boolean {
+function isUseful(message: PeerMessage, term: Term): boolean {
   switch (message.kind) {
     case 'append-entries':
       return message.entries.length > 0 && message.signed.statement.term <= term;

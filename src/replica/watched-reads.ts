@@ -37,14 +37,14 @@ export interface WatchedReadsDeps extends Pick<
 > {
   readonly answers: Pick<ClientResponder, 'readReply'>;
   readonly charge: (client: ClientId, us: number) => void;
-  readonly readSoon: (client: ClientId, read: QueuedRead) => void;
+  readonly enqueueRead: (client: ClientId, read: QueuedRead) => void;
 }
 
 export class WatchedReads {
   readonly #deps: WatchedReadsDeps;
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
-  readonly #keys = new PrefixTree<Watchers>();
-  readonly #prefixes = new PrefixTree<Watchers>();
+  readonly #keyWatchers = new PrefixTree<Watchers>();
+  readonly #prefixWatchers = new PrefixTree<Watchers>();
   /** The watchers that are already marked for the current entry, which may write many keys with the same prefix. */
   readonly #marked = new Set<Watchers>();
   readonly #due = new Set<Subscription>();
@@ -96,8 +96,8 @@ export class WatchedReads {
   /** Called when an entry writes or deletes a key. */
   wrote(key: Uint8Array): void {
     if (this.#subscriptions.size === 0) return;
-    this.#mark(this.#keys.get(key));
-    this.#prefixes.visitPrefixes(key, this.#mark);
+    this.#mark(this.#keyWatchers.get(key));
+    this.#prefixWatchers.visitPrefixes(key, this.#mark);
   }
 
   /** Called when reads see all writes of the last entry. */
@@ -140,7 +140,7 @@ export class WatchedReads {
   /** The tree that indexes the queries for this range, and their key in that tree. */
   #groupOf({ start, end }: WatchedRead): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
-    return isKey ? [this.#keys, start] : [this.#prefixes, prefixOf(start, end)];
+    return isKey ? [this.#keyWatchers, start] : [this.#prefixWatchers, prefixOf(start, end)];
   }
 
   /** Returns all queries for the same keys. */
@@ -186,7 +186,7 @@ export class WatchedReads {
     if (subscription.isEvaluating || this.#deps.machine.applied.index < subscription.since) return;
     const { client } = subscription.read.statement;
     subscription.isEvaluating = true;
-    this.#deps.readSoon(client, {
+    this.#deps.enqueueRead(client, {
       run: () => this.#evaluate(subscription),
       // The subscription is still due, so the next `tick` tries again.
       refuse: () => (subscription.isEvaluating = false),
@@ -205,8 +205,8 @@ export class WatchedReads {
     for (const queryIndex of queryIndexes) {
       const watched = open.get(queryIndex);
       if (watched === undefined) continue;
-      const asker = { id: client, role: roleOf(client) ?? '' };
-      const { result, work, holdsMs = Infinity } = await machine.query(watched.query, asker);
+      const requester = { id: client, role: roleOf(client) ?? '' };
+      const { result, work, holdsMs = Infinity } = await machine.query(watched.query, requester);
       charge(client, work * WORK_COST_US.operation);
       subscription.expiries.delete(queryIndex);
       if (holdsMs < Infinity) subscription.expiries.set(queryIndex, nowMs() + holdsMs);

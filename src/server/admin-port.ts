@@ -54,10 +54,10 @@ function cachedSealingPrefixes(directory: string): () => readonly string[] {
 /** `missing`: returns why the node cannot serve applications yet. */
 export function connectAdminPort(
   admin: AdminPort,
-  parts: NodeComponents,
+  components: NodeComponents,
   missing: () => readonly string[],
 ): void {
-  const { host, links, epochs, context, data } = parts;
+  const { host, links, epochs, context, data } = components;
   const faults = faultModelOf(data.genesis.document.protocol);
   const knownPrefixes = cachedSealingPrefixes(data.path);
   links.adminPort = admin.portAtListedHost;

@@ -11,11 +11,11 @@ interface CheckedCommand {
   fault: Rejected | null;
 }
 
-const watched = new AsyncLocalStorage<CheckedCommand>();
+const currentCommand = new AsyncLocalStorage<CheckedCommand>();
 let isSet = false;
 
-function refuse(call: string, instead: string): void {
-  const command = watched.getStore();
+function throwIfInCommand(call: string, instead: string): void {
+  const command = currentCommand.getStore();
   if (command === undefined) return;
   const text = `the machine called ${call}, which differs from node to node: ${instead}`;
   command.fault ??= new Rejected('not-deterministic', text);
@@ -39,7 +39,7 @@ function setTraps(): void {
   ) => {
     const original = owner[name] as (...args: unknown[]) => unknown;
     const trapped = (...args: unknown[]): unknown => {
-      refuse(call, instead);
+      throwIfInCommand(call, instead);
       return Reflect.apply(original, owner, args);
     };
     Object.defineProperty(owner, name, { value: trapped, configurable: true, writable: true });
@@ -51,11 +51,11 @@ function setTraps(): void {
   trap(crypto, 'getRandomValues', 'crypto.getRandomValues()', RANDOMNESS);
   globalThis.Date = new Proxy(Date, {
     construct: (target, args, newTarget) => {
-      if (args.length === 0) refuse('new Date()', TIME);
+      if (args.length === 0) throwIfInCommand('new Date()', TIME);
       return Reflect.construct(target, args, newTarget) as Date;
     },
     apply: (target) => {
-      refuse('Date()', TIME);
+      throwIfInCommand('Date()', TIME);
       return target();
     },
   });
@@ -63,7 +63,7 @@ function setTraps(): void {
 
 /** Runs the host's own code, which may read clocks, without the check. */
 function unchecked<T>(work: () => T): T {
-  return watched.run(undefined as never, work);
+  return currentCommand.run(undefined as never, work);
 }
 
 function uncheckedStore(state: Reader & Partial<Store>): Store {
@@ -95,7 +95,7 @@ function uncheckedContext(context: Context): Context {
 
 async function watch<T>(work: () => T | Promise<T>): Promise<T> {
   const command: CheckedCommand = { fault: null };
-  const answer = Promise.resolve(watched.run(command, async () => work()));
+  const answer = Promise.resolve(currentCommand.run(command, async () => work()));
   const [settled] = await Promise.allSettled([answer]);
   // The command also fails if the machine has caught the error.
   if (command.fault !== null) throw command.fault;

@@ -19,7 +19,7 @@ export async function makeHost(
   const { data, loaded, machine, links, newest, kept, snapshotLinks = links } = deps;
   const { clock, log, context, ed25519, signer, onInstalled } = deps;
   const hostDeps = { links: snapshotLinks, newest, host: () => host, catchUp: () => catchUp };
-  const snapshots = (await kept?.forHost(loaded, hostDeps)) ?? null;
+  const snapshots = (await kept?.createManager(loaded, hostDeps)) ?? null;
   const whyRemoved: HostDeps['whyRemoved'] = (settled) => deps.whyRemoved(newest, settled);
   const isRaft = data.genesis.document.protocol === 'raft';
   const entries = isRaft

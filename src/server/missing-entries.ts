@@ -43,7 +43,7 @@ export class LostEntryFetcher {
   #pending: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
   #nextAtMs = 0;
   #attempts = 0;
-  #failures = 0;
+  #failedRequests = 0;
   #end: { readonly found: () => void; readonly failed: (error: unknown) => void } | null = null;
 
   constructor(deps: LostEntryFetcherDeps) {
@@ -86,7 +86,7 @@ export class LostEntryFetcher {
     const { monotonicMs: now } = clock.now();
     const gap = this.#gaps.at(-1);
     if (gap === undefined || now < this.#nextAtMs) return;
-    if (this.#pending !== null) this.#failures++;
+    if (this.#pending !== null) this.#failedRequests++;
     this.#pending = null;
     this.#nextAtMs = now + PAUSE_MS;
     const peers = [...links.peers()].filter(([, { connected }]) => connected);
@@ -96,14 +96,14 @@ export class LostEntryFetcher {
         linked: peers.length,
         hash: head.hash,
       });
-    const [peer] = peers[this.#failures % peers.length] ?? [];
+    const [peer] = peers[this.#failedRequests % peers.length] ?? [];
     if (peer === undefined) return;
     // An answer must reach the end of the gap, at least with headers. So each failure halves the number of requested
     // entries.
-    const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failures, 31));
+    const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failedRequests, 31));
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
     this.#pending = { peer, body };
-    const rounds = Math.floor(this.#failures / peers.length);
+    const rounds = Math.floor(this.#failedRequests / peers.length);
     this.#nextAtMs = now + backoffMs(ANSWER_TIMEOUT, rounds);
     links.sendToPeer(peer, encodePeerMessage(signer.signBody({ kind: 'fetch-entries', body })));
   }
@@ -118,14 +118,14 @@ export class LostEntryFetcher {
     const message = decoded.value;
     if (message.kind === 'fetch-entries') {
       const proof = { committed: message.body.head, headers: [], leader: null, commit: null };
-      this.#server.ask(from, { from: message.body.from, proof });
+      this.#server.enqueue(from, { from: message.body.from, proof });
     } else if (message.kind === 'entries' && from === this.#pending?.peer)
       this.#onAnswer(message.body, this.#pending.body);
   }
 
-  #onAnswer(body: EntriesBody, wanted: FetchEntriesBody): void {
+  #onAnswer(body: EntriesBody, request: FetchEntriesBody): void {
     const { store, log, clock } = this.#deps;
-    const entries = verifiedEntriesOf(body, wanted, this.#deps.context);
+    const entries = verifiedEntriesOf(body, request, this.#deps.context);
     const [first] = entries;
     const gap = this.#gaps.at(-1);
     this.#nextAtMs = clock.now().monotonicMs + (first === undefined ? PAUSE_MS : 0);

@@ -73,7 +73,7 @@ export async function openNodeComponents(
   const { clusterId, document } = genesis;
   const { log, clock, ed25519 } = deps;
   const files = await openNodeFiles(data, options.machine, deps);
-  const { context, makeReplica, machine, lastCut, loaded, newest } = files;
+  const { context, makeReplica, machine, layout, loaded, newest } = files;
   const { store, epochs } = loaded;
   const { tls: tlsOptions = {} } = options;
   const tlsArguments = [
@@ -92,7 +92,7 @@ export async function openNodeComponents(
       ed25519,
       tls,
       randomBytes: secureRandomBytes,
-      chance: Math.random,
+      random: Math.random,
       lateTls: () => openNodeTlsIfIssued(...tlsArguments),
       sign: (message) => ed25519.sign(message, handshakeKeyOf(self, data.keys, newest)),
     },
@@ -129,12 +129,12 @@ export async function openNodeComponents(
     linkKeys,
     mayRead,
     processStatus,
-    answerNextKey: (asker: RequestingClient) =>
-      answerNextKeyQuery(data, asker, { newest, ed25519, log }),
-    answerSnapshot: (query: SnapshotQuery, asker: RequestingClient) =>
-      snapshots?.answer(query, asker, options.machine.name),
-    onState: (entry: Entry, isOrdered: boolean) => {
-      snapshots?.applied(entry, machine.stateDigest as Hash, isOrdered);
+    answerNextKey: (requester: RequestingClient) =>
+      answerNextKeyQuery(data, requester, { newest, ed25519, log }),
+    answerSnapshot: (query: SnapshotQuery, requester: RequestingClient) =>
+      snapshots?.answer(query, requester, options.machine.name),
+    onState: (entry: Entry, isForBackup: boolean) => {
+      snapshots?.applied(entry, machine.stateDigest as Hash, isForBackup);
       progress.applied(entry.header.term);
     },
   };
@@ -165,7 +165,7 @@ export async function openNodeComponents(
             ed25519,
             machine,
             context,
-            lastCut,
+            layout,
             onEmptied,
           }),
     whileAbsent: createCatchUpResponder(data, {
@@ -190,7 +190,7 @@ export async function openNodeComponents(
   });
   const disk = new DiskGauge(data, clock);
   try {
-    await links.tryCertificates();
+    await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));
     await startHost(host, deps.stop);
   } catch (error) {

@@ -29,7 +29,7 @@ import type { ReplicaFactory } from './protocols.ts';
 export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
   readonly context: WireContext;
   readonly machine: EntryExecutor;
-  readonly lastCut: SnapshotLayout;
+  readonly layout: SnapshotLayout;
   readonly loaded: LoadedLog;
   /** All epochs that the files prove. */
   readonly newest: EpochHistory;
@@ -54,8 +54,8 @@ export async function openNodeFiles(
   const { naming, makeReplica } = (deps.compose ?? composeProtocol)(data, ed25519);
   const context: WireContext = { clusterId: genesis.clusterId, digest: nativeDigest, naming };
   const database = compactingDatabase(data.state, () => performance.now());
-  const lastCut = new SnapshotLayout();
-  const onWrite = (key: Uint8Array): void => lastCut.written(key);
+  const layout = new SnapshotLayout();
+  const onWrite = (key: Uint8Array): void => layout.written(key);
   const queryLimit = createQueryTimeLimit(systemClock, log);
   const machine = await dropIncompleteState(data.state)
     .then(() =>
@@ -79,7 +79,7 @@ export async function openNodeFiles(
   const isBehind = epochs.configuration.epoch < data.known.configuration.epoch;
   const newest = (isBehind ? data.known : epochs).copy();
   checkNodeKeyListed(data.path, data.keys, newest);
-  return { context, makeReplica, machine, lastCut, loaded, newest };
+  return { context, makeReplica, machine, layout, loaded, newest };
 }
 
 /** Checks the parts of a genesis that depend on the running program. */

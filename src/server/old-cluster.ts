@@ -17,7 +17,12 @@ import {
 import { etcdCertificateFile } from '../network/certificates/self-signed.ts';
 import { deriveKeyPair } from '../platform/native-crypto.ts';
 import { GENESIS_FILE_NAME, readGenesis } from '../storage/data-directory.ts';
-import { clientKeyFile, CLIENTS_DIRECTORY, KEY_SUFFIX, readKeyFile } from '../storage/key-files.ts';
+import {
+  clientKeyFile,
+  CLIENTS_DIRECTORY,
+  KEY_FILE_SUFFIX,
+  readKeyFile,
+} from '../storage/key-files.ts';
 import { copySealingFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
@@ -93,7 +98,7 @@ export async function copyClientSecrets(
     (): readonly string[] => [],
   );
   for (const { name, publicKey } of clients) {
-    if (!files.includes(`${name}${KEY_SUFFIX}`)) continue;
+    if (!files.includes(`${name}${KEY_FILE_SUFFIX}`)) continue;
     const file = clientKeyFile(from, name);
     const { secretKey } = await readKeyFile(file, 'client');
     if (toHex(deriveKeyPair(secretKey).publicKey) !== publicKey) continue;

@@ -49,17 +49,17 @@ type ProtocolOverride<M extends AnyPeerMessage> = (
   honest: ConsensusProtocol<M>,
 ) => ConsensusProtocol<M>;
 
-type Member = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
+type ReplicaOwner = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
 
 /** Uses the protocol that the genesis document names. */
-export function composeProtocol(data: Member, ed25519: Ed25519): ReplicaFactory {
+export function composeProtocol(data: ReplicaOwner, ed25519: Ed25519): ReplicaFactory {
   return data.genesis.document.protocol === 'raft'
     ? composeRaft(data)
     : composeTangaroa(data, ed25519);
 }
 
 export function composeTangaroa(
-  { self, keys, genesis: { clusterId } }: Member,
+  { self, keys, genesis: { clusterId } }: ReplicaOwner,
   ed25519: Ed25519,
   alter: ProtocolOverride<PeerMessage> = (honest) => honest,
   // Whether the node stops if peers show it a message that it has signed but does not remember (B6). False for nodes
@@ -118,7 +118,7 @@ export function composeTangaroa(
 }
 
 export function composeRaft(
-  { self, keys, genesis: { clusterId } }: Member,
+  { self, keys, genesis: { clusterId } }: ReplicaOwner,
   alter: ProtocolOverride<RaftMessage> = (honest) => honest,
   random: Random = new Random(randomBytes(4).readUInt32LE()),
 ): ReplicaFactory {

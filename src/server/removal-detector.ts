@@ -32,7 +32,7 @@ const INTERVAL_MS = 1_000;
 export class RemovalDetector {
   readonly #deps: RemovalDetectorDeps;
   /** Peers that have not answered yet. Only their answers are verified. */
-  readonly #asked = new Set<NodeId>();
+  readonly #awaited = new Set<NodeId>();
   /** The newest epoch for which a commit certificate has arrived. */
   #committed: Epoch | null = null;
   #stopClock: () => void = () => undefined;
@@ -66,19 +66,19 @@ export class RemovalDetector {
     const frame = encodePeerMessage({ kind: 'ready', signed });
     for (const [peer, { connected }] of links.peers()) {
       if (!connected) continue;
-      this.#asked.add(peer);
+      this.#awaited.add(peer);
       links.sendToPeer(peer, frame);
     }
   }
 
-  hear(from: NodeId, frame: Uint8Array): void {
-    if (!this.#asked.has(from)) return;
+  peerFrame(from: NodeId, frame: Uint8Array): void {
+    if (!this.#awaited.has(from)) return;
     const { context, ed25519, newest, links } = this.#deps;
     const decoded = decodePeerMessage(frame, context);
     if (!decoded.ok) return;
     const message = decoded.value;
     if (message.kind !== 'proof' && message.kind !== 'succession') return;
-    this.#asked.delete(from);
+    this.#awaited.delete(from);
     const { configuration, current } = newest;
     const keyring = new Keyring({ configuration, genesis: current });
     const verifier = new MessageVerifier({ keyring, ...context }, { ed25519 });

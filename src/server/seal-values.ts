@@ -20,7 +20,7 @@ import type { ServiceName } from '../wire/service.ts';
 const PAGE_ITEMS = 128;
 /** The most attempts for one value, if other clients keep overwriting it with values that need sealing. */
 const TRIES_MAX = 4;
-const NAMED_MAX = 100;
+const LISTED_FAILURES_MAX = 100;
 
 interface StoredValue {
   readonly key: Uint8Array;
@@ -218,7 +218,7 @@ export async function sealValues(
     const outcome = await sealOne(item, options, deps).catch(reasonOf);
     if (outcome !== 'skipped') summary[outcome]++;
     if (outcome === 'skipped' || outcome === 'sealed') return;
-    if (summary.left++ < NAMED_MAX) summary.named.push({ key: item.key, why: outcome });
+    if (summary.left++ < LISTED_FAILURES_MAX) summary.named.push({ key: item.key, why: outcome });
   };
   let start: Uint8Array | null = utf8(options.prefix);
   while (start !== null) {

@@ -152,7 +152,7 @@ export class StateRebuildMonitor {
   readonly #stopTimer: () => void;
   #hasEnded = false;
   #reportedMs = -Infinity;
-  #working: Promise<void> | null = null;
+  #runningCheck: Promise<void> | null = null;
 
   /** Returns null if no rebuild is in progress. */
   static async start(
@@ -174,7 +174,7 @@ export class StateRebuildMonitor {
     this.#old = old;
     this.#target = Math.max(...old.map(({ applied }) => applied));
     const check = (): void => {
-      this.#working ??= this.#check().finally(() => (this.#working = null));
+      this.#runningCheck ??= this.#check().finally(() => (this.#runningCheck = null));
     };
     this.#stopTimer = clock.every(CHECK_MS, check);
     check();
@@ -189,7 +189,7 @@ export class StateRebuildMonitor {
   /** Call this before the state is closed. */
   async stop(): Promise<void> {
     this.#stopTimer();
-    await this.#working;
+    await this.#runningCheck;
     if (!this.#hasEnded && this.#applied() >= this.#target) await this.#finish();
     this.#hasEnded = true;
   }

@@ -11,9 +11,9 @@ import type { StateDatabase } from './restore-state.ts';
 /** The ranges must be read one after another. A batch of rows ends early when it has `batchBytes`. */
 export function openFrozenState(
   database: Pick<StateDatabase, 'iterator'>,
-  roundBytes: number,
+  batchBytes: number,
 ): FrozenState {
-  const records = database.iterator({ ...STATE_RECORDS_RANGE, highWaterMarkBytes: roundBytes });
+  const records = database.iterator({ ...STATE_RECORDS_RANGE, highWaterMarkBytes: batchBytes });
   const iterator = ({ gte, lt }: DatabaseKeyRange): DatabaseIterator => {
     records.seek(gte);
     let hasEnded = false;

@@ -18,7 +18,7 @@ import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts'
 import { syncDirectory } from '../platform/replace-file.ts';
 import type { LogBatch, ScanRange } from './log-database.ts';
 import { LevelDbSnapshotTracker } from './open-snapshots.ts';
-import type { IteratorOptions, SeekingIterator } from './restore-state.ts';
+import type { StateIteratorOptions, SeekingIterator } from './restore-state.ts';
 
 export type RawLevelDb = ClassicLevel<Uint8Array, Uint8Array>;
 type LevelSnapshot = ReturnType<RawLevelDb['snapshot']>;
@@ -39,7 +39,7 @@ const PAUSE_MS = 50;
 const RETRY_MS = 1_000;
 /** The memtable's average overhead per record. */
 const RECORD_BYTES = 24;
-const CLEAR_ROUND = { rows: 4_096, bytes: 131_072 } as const;
+const CLEAR_BATCH = { rows: 4_096, bytes: 131_072 } as const;
 /** No key is this high, so a compaction from here only flushes the memtable. */
 const BEYOND_ALL_KEYS = Uint8Array.of(0xff);
 const JOURNAL = /^(\d+)\.log$/u;
@@ -91,7 +91,10 @@ export class SafeLevelDbReader implements AsyncDisposable {
     return this.close();
   }
 
-  getSync(key: Uint8Array, options?: Pick<IteratorOptions, 'snapshot'>): Uint8Array | undefined {
+  getSync(
+    key: Uint8Array,
+    options?: Pick<StateIteratorOptions, 'snapshot'>,
+  ): Uint8Array | undefined {
     if (options?.snapshot === undefined) return this.#level.getSync(key);
     return this.#level.getSync(key, { snapshot: innerOf(options.snapshot) });
   }
@@ -101,7 +104,7 @@ export class SafeLevelDbReader implements AsyncDisposable {
     return new RegisteredSnapshot(this.#level, this.#snapshots);
   }
 
-  iterator(options: IteratorOptions & ScanRange): SeekingIterator {
+  iterator(options: StateIteratorOptions & ScanRange): SeekingIterator {
     const level = this.#level;
     if (options.snapshot !== undefined) {
       const snapshot = innerOf(options.snapshot);
@@ -188,10 +191,10 @@ export class SafeLevelDb extends SafeLevelDbReader {
 
   /** classic-level's own `clear` would hold a snapshot while it writes. */
   async clear(range: DatabaseKeyRange): Promise<void> {
-    const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_ROUND.bytes });
+    const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_BATCH.bytes });
     try {
       for (;;) {
-        const rows = await keys.nextv(CLEAR_ROUND.rows);
+        const rows = await keys.nextv(CLEAR_BATCH.rows);
         if (rows.length === 0) return;
         const batch = this.batch();
         for (const [key] of rows) batch.del(key);

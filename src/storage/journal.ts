@@ -8,7 +8,7 @@ const HEADER_BYTES = 7;
 /** Types of a record's first fragment. */
 const [FULL, FIRST] = [1, 2];
 /** A write begins with its sequence number. */
-export const SEQUENCE_BYTES = 8;
+export const SEQUENCE_NUMBER_BYTES = 8;
 const SEQUENCE_MAX = 2n ** 55n;
 
 export interface JournalCheck {
@@ -33,17 +33,17 @@ export function checkJournal(bytes: Uint8Array): JournalCheck {
     for (let at = block; at + HEADER_BYTES <= blockEnd;) {
       const start = at + HEADER_BYTES;
       const end = start + view.getUint16(at + 4, true);
-      const isWhole =
+      const isIntact =
         end <= blockEnd &&
-        view.getUint32(at, true) === storedChecksum(bytes.subarray(start - 1, end));
+        view.getUint32(at, true) === maskedCrc32c(bytes.subarray(start - 1, end));
       const type = view.getUint8(start - 1);
       const isFirst = type === FULL || type === FIRST;
-      const hasSequence = isFirst && start + SEQUENCE_BYTES <= Math.min(end, blockEnd);
+      const hasSequence = isFirst && start + SEQUENCE_NUMBER_BYTES <= Math.min(end, blockEnd);
       if (hasSequence && view.getBigUint64(start, true) > SEQUENCE_MAX) {
         badSequences.push(start);
-        isDamaged ||= isWhole;
+        isDamaged ||= isIntact;
       }
-      if (!isWhole) unreadable ??= at;
+      if (!isIntact) unreadable ??= at;
       else if (unreadable !== null && isFirst) {
         isDamaged = true;
         unreadable = null;
@@ -55,7 +55,7 @@ export function checkJournal(bytes: Uint8Array): JournalCheck {
 }
 
 /** The checksum as LevelDB stores it (util/crc32c.h). */
-export function storedChecksum(bytes: Uint8Array): number {
+export function maskedCrc32c(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }

@@ -17,9 +17,9 @@ const REPAIR = `
   process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).resume();
   require(process.argv[1]).ClassicLevel.repair(process.argv[2]).then(() => process.exit());
 `;
-const REJECTED = 1;
+const UNHANDLED_REJECTION_EXIT = 1;
 /** Signals that come from outside the process, and so do not indicate a damaged table. */
-const ENDED: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SIGTERM'];
+const EXTERNAL_SIGNALS: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SIGTERM'];
 /** LevelDB's repair moves the files that it has replaced to this folder. */
 export const LEVELDB_LOST_DIRECTORY = 'lost';
 
@@ -38,8 +38,8 @@ function tryRepair(path: string): Promise<'repaired' | 'failed' | 'aborted'> {
     execFile(process.execPath, ['-e', REPAIR, library, path], (error) => {
       if (error === null) return resolve('repaired');
       // The code is a string if the process could not be started.
-      const isAbort = error.code !== REJECTED && typeof error.code !== 'string';
-      resolve(isAbort && !ENDED.includes(error.signal) ? 'aborted' : 'failed');
+      const isAbort = error.code !== UNHANDLED_REJECTION_EXIT && typeof error.code !== 'string';
+      resolve(isAbort && !EXTERNAL_SIGNALS.includes(error.signal) ? 'aborted' : 'failed');
     });
   });
 }

@@ -93,7 +93,7 @@ export class OwnerMismatchError extends LogError {
   }
 }
 
-const AFTER_HALT: Readonly<Record<string, string>> = {
+const ADVICE_BY_HALT_CODE: Readonly<Record<string, string>> = {
   'restored-copy': 'remove the directory, and let the node return under a new key',
 };
 
@@ -105,7 +105,7 @@ export class HaltedError extends LogError {
   readonly proof: readonly Uint8Array[];
 
   constructor(code: string, text: string, proof: readonly Uint8Array[]) {
-    const advice = AFTER_HALT[code] ?? 'people must decide which log is right';
+    const advice = ADVICE_BY_HALT_CODE[code] ?? 'people must decide which log is right';
     super(`this node halted (${code}): ${text} It does not start again: ${advice}`);
     this.proof = proof;
   }

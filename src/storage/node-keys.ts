@@ -35,7 +35,7 @@ export class NodeKeys {
   #next: KeyPair;
   /** The requested keys, by file name. */
   readonly #requested = new Map<string, KeyPair>();
-  #changing: Promise<unknown> = Promise.resolve();
+  #changeQueue: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string | null, name: string, present: KeyPair, next: KeyPair) {
     this.#path = path;
@@ -153,8 +153,8 @@ export class NodeKeys {
 
   #serialize<T>(change: () => Promise<T>): Promise<T> {
     // Without files, a change is complete when this returns.
-    const done = this.#path === null ? change() : this.#changing.then(change);
-    this.#changing = done.catch(() => undefined);
+    const done = this.#path === null ? change() : this.#changeQueue.then(change);
+    this.#changeQueue = done.catch(() => undefined);
     return done;
   }
 }

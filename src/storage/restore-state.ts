@@ -15,7 +15,7 @@ import type {
 } from '../machine/database.ts';
 import type { SnapshotManifest } from '../wire/snapshot.ts';
 
-export interface IteratorOptions extends DatabaseKeyRange {
+export interface StateIteratorOptions extends DatabaseKeyRange {
   readonly snapshot?: DatabaseSnapshot;
   /** If false, the values are empty. */
   readonly values?: boolean;
@@ -31,7 +31,7 @@ export interface SeekingIterator extends DatabaseIterator {
 /** The state's database, with functions that only LevelDB has. */
 export interface StateDatabase extends MachineDatabase {
   clear(range: DatabaseKeyRange): Promise<void>;
-  iterator(options: IteratorOptions): SeekingIterator;
+  iterator(options: StateIteratorOptions): SeekingIterator;
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 }
 

@@ -32,7 +32,7 @@ import {
 } from '../wire/sealing-file.ts';
 import { GENESIS_FILE_NAME } from './data-directory.ts';
 import {
-  KEY_SUFFIX,
+  KEY_FILE_SUFFIX,
   KeyFileError,
   filterKeyFiles,
   checkKeyFilePermissions,
@@ -45,7 +45,7 @@ const FILE_BYTES_MAX = 65_536;
 /** How much of a prefix a file's name shows. File systems allow 255 bytes. */
 const NAME_CHARACTERS_MAX = 100;
 /** How long a process uses its cached keys before it checks for newer ones. */
-const FRESH_MS = 1_000;
+const RELOAD_MS = 1_000;
 /** The shorter interval while a file is unusable, because the file may be in the middle of a copy. */
 const UNUSABLE_MS = 50;
 
@@ -77,12 +77,12 @@ function attempt<T>(read: () => T): T | null {
 function foldersOf(location: string): readonly [string, ...string[]] {
   const isFile = attempt(() => statSync(location).isFile()) === true;
   const directory = resolve(isFile ? dirname(location) : location);
-  const around = dirname(directory);
-  const [own, other] = [directory, around].map((each) =>
+  const parent = dirname(directory);
+  const [own, other] = [directory, parent].map((each) =>
     attempt(() => readFileSync(join(each, GENESIS_FILE_NAME))),
   );
   const isInside = own && other && own.equals(other);
-  return [join(directory, DIRECTORY), ...(isInside ? [join(around, DIRECTORY)] : [])];
+  return [join(directory, DIRECTORY), ...(isInside ? [join(parent, DIRECTORY)] : [])];
 }
 
 function readSealingFile(path: string): SealingFile | UnusableFile {
@@ -141,11 +141,11 @@ export function readSealingFiles(location: string): readonly SealingFile[] {
  * names, so the time comes before the id.
  */
 function fileNameOf({ prefix, keys }: SealingKeys): string {
-  const words = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
-  const name = words.replaceAll(/^[-.]+|-+$/gu, '') || 'all';
+  const slug = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
+  const name = slug.replaceAll(/^[-.]+|-+$/gu, '') || 'all';
   const latest = new Date(Math.max(...keys.map(({ fromMs }) => fromMs)));
   const time = latest.toISOString().replaceAll(/[-:]|\.\d+/gu, '');
-  return `${name}_${time}_${keys.at(-1)?.id}${KEY_SUFFIX}`;
+  return `${name}_${time}_${keys.at(-1)?.id}${KEY_FILE_SUFFIX}`;
 }
 
 /**
@@ -199,18 +199,18 @@ export function openSealer(location: string): Sealer {
   const folders = foldersOf(location);
   const known = new Map(readSealingFiles(location).map((file) => [contentOf(file), file]));
   let states: readonly SealingKeyFileState[] = [...known.values()];
-  let nextMs = performance.now() + FRESH_MS;
-  const present = (): readonly SealingKeyFileState[] => {
+  let nextMs = performance.now() + RELOAD_MS;
+  const currentStates = (): readonly SealingKeyFileState[] => {
     if (performance.now() < nextMs) return states;
     const files = folders.flatMap(readFolder);
     for (const file of files) if ('keys' in file) known.set(contentOf(file), file);
     const unusable = files.flatMap((file) => ('error' in file ? [stateOf(file, known)] : []));
-    nextMs = performance.now() + (unusable.length > 0 ? UNUSABLE_MS : FRESH_MS);
+    nextMs = performance.now() + (unusable.length > 0 ? UNUSABLE_MS : RELOAD_MS);
     const now = [...known.values(), ...unusable];
     if (now.map(contentOf).join() !== states.map(contentOf).join()) states = now;
     return states;
   };
-  return new Sealer(present, { randomBytes: secureRandomBytes, wallMs: () => Date.now() });
+  return new Sealer(currentStates, { randomBytes: secureRandomBytes, wallMs: () => Date.now() });
 }
 
 /** Equal for files with the same keys or the same fault. */

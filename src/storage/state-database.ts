@@ -70,17 +70,17 @@ export function compactingReader(
   /** The time that all scans have lost since the last compaction. */
   let lostMs = 0;
   /** Scans must lose as much time as the last compaction took before the next one begins. */
-  let priceMs = LOST_MS_MIN;
+  let thresholdMs = LOST_MS_MIN;
   let compacting: Promise<void> = Promise.resolve();
 
-  const compactIfSlow = async (round: ScanBatch): Promise<void> => {
+  const compactIfSlow = async (scan: ScanBatch): Promise<void> => {
     const [walks, waits]: [number[], number[]] = [[], []];
     let rows: Rows = [];
     while (walks.length < PROBES) {
       const beganMs = nowMs();
-      rows = await probe(database, round);
+      rows = await readKeysOnly(database, scan);
       const walkedMs = nowMs();
-      await probe(database, { ...round, gte: UNUSED_KEY, lt: UNUSED_KEY });
+      await readKeysOnly(database, { ...scan, gte: UNUSED_KEY, lt: UNUSED_KEY });
       walks.push(walkedMs - beganMs);
       waits.push(nowMs() - walkedMs);
     }
@@ -88,8 +88,8 @@ export function compactingReader(
     // disk.
     if (Math.min(...walks) > Math.max(...waits) + ROW_MS * rows.length) {
       const beganMs = nowMs();
-      await deps.compact(round.gte, rows[round.size - 1]?.[0] ?? round.lt);
-      priceMs = Math.max(LOST_MS_MIN, nowMs() - beganMs);
+      await deps.compact(scan.gte, rows[scan.size - 1]?.[0] ?? scan.lt);
+      thresholdMs = Math.max(LOST_MS_MIN, nowMs() - beganMs);
     }
     lostMs = 0;
   };
@@ -106,14 +106,14 @@ export function compactingReader(
         nextv: async (size) => {
           const beganMs = nowMs();
           const rows = await iterator.nextv(size);
-          const round = { gte: from, lt, size: rows.length + 1 };
+          const scan = { gte: from, lt, size: rows.length + 1 };
           from = rows.at(-1)?.[0] ?? lt;
           lostMs += Math.max(0, nowMs() - beganMs - BATCH_MS);
-          if (lostMs < priceMs) return rows;
+          if (lostMs < thresholdMs) return rows;
           // Until the compaction ends, other scans lose time for the same reason.
           lostMs = -Infinity;
           // Scans do not wait for the compaction. If the disk fails, the machine fails too, and reports it.
-          compacting = compactIfSlow(round).catch(() => undefined);
+          compacting = compactIfSlow(scan).catch(() => undefined);
           return rows;
         },
         close: () => iterator.close(),
@@ -122,7 +122,7 @@ export function compactingReader(
   };
 }
 
-async function probe(database: ReadableTables, { gte, lt, size }: ScanBatch): Promise<Rows> {
+async function readKeysOnly(database: ReadableTables, { gte, lt, size }: ScanBatch): Promise<Rows> {
   const options = { gte, lt, values: false, highWaterMarkBytes: PROBE_BYTES };
   const iterator = database.iterator(options);
   const rows = await iterator.nextv(size);

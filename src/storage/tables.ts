@@ -5,7 +5,7 @@
 import { mkdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../platform/replace-file.ts';
-import { storedChecksum } from './journal.ts';
+import { maskedCrc32c } from './journal.ts';
 import { LEVELDB_LOST_DIRECTORY } from './level-repair.ts';
 
 const FOOTER_BYTES = 48;
@@ -77,7 +77,7 @@ function isIntact(table: Buffer, { offset, size }: BlockHandle): boolean {
   const end = offset + size + 1;
   return (
     offset + size + TRAILER_BYTES <= table.length &&
-    table.readUInt32LE(end) === storedChecksum(table.subarray(offset, end))
+    table.readUInt32LE(end) === maskedCrc32c(table.subarray(offset, end))
   );
 }
 

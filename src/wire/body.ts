@@ -14,7 +14,7 @@ import {
 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { headerLayout } from '../consensus/model/header.ts';
+import { headerCodec } from '../consensus/model/header.ts';
 import { indexCodec, positionCodec } from '../consensus/model/layout.ts';
 import type { DigestSignedBody, RefusalBody } from '../consensus/model/message.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
@@ -36,7 +36,7 @@ type Bodies = {
   >;
 };
 
-const headers = list(headerLayout, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
+const headers = list(headerCodec, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
 
 export const refusalCodec: Codec<RefusalBody> = struct({
   code: oneOf(

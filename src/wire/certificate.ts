@@ -21,7 +21,7 @@ import type {
 } from '../consensus/model/certificate.ts';
 import type { VoteBundle } from '../consensus/model/entry.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
-import { hashHeader, headerLayout } from '../consensus/model/header.ts';
+import { hashHeader, headerCodec } from '../consensus/model/header.ts';
 import { indexCodec, positionCodec, rankCodec } from '../consensus/model/layout.ts';
 import type { TermProof } from '../consensus/model/message.ts';
 import { samePosition } from '../consensus/model/position.ts';
@@ -50,7 +50,7 @@ function certificateWith<P extends Phase>(
   return mapCodec(
     struct({
       phase,
-      headers: list(headerLayout, {
+      headers: list(headerCodec, {
         min: 1,
         max: limits.certificateHeadersMax,
         what: 'headers of a certificate',

@@ -17,7 +17,7 @@ import type { ClientWireContext, WireContext } from './context.ts';
 import { sentEpochProofCodec } from './epoch-proof.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 import { embeddedRequestCodec } from './request.ts';
-import { resultsLayout } from './results.ts';
+import { resultsCodec } from './results.ts';
 import { wrapSharedReply, isSharedReply, unwrapSharedReply } from './shared-reply.ts';
 import { withSignedDigest, signedCodec } from './signed.ts';
 
@@ -53,7 +53,7 @@ const nodeMessages: Codec<Exclude<NodeToClientMessage, SharedReply>, WireContext
     'client-reply': withSignedDigest(
       struct({ kind: constant('client-reply'), signed: signedCodec('client-reply') }),
       'results',
-      resultsLayout,
+      resultsCodec,
       (reply) => reply.signed.statement.resultsDigest,
     ),
     'read-reply': withSignedDigest(
@@ -70,7 +70,7 @@ const nodeMessages: Codec<Exclude<NodeToClientMessage, SharedReply>, WireContext
 
 /** Encodes results; `ReplyStatement.resultsDigest` is the digest of this encoding. */
 export function encodeResults(all: readonly Uint8Array[]): Uint8Array {
-  return encode(resultsLayout, all);
+  return encode(resultsCodec, all);
 }
 
 export function encodeClientMessage(message: ClientMessage): Uint8Array {

@@ -9,7 +9,7 @@ import { encode, struct, type Codec } from '../base/codec.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { Hash, LogIndex, Term } from '../consensus/model/ids.ts';
 import { hashCodec, indexCodec, termCodec } from '../consensus/model/layout.ts';
-import { resultsLayout } from './results.ts';
+import { resultsCodec } from './results.ts';
 
 /**
  * The last three modes belong to C10. For an entry with requests of many clients, `early-shared` acts as `shared`, and
@@ -59,7 +59,7 @@ const layout: Codec<EarlyReply> = struct({
   term: termCodec,
   index: indexCodec,
   requestDigest: hashCodec,
-  results: resultsLayout,
+  results: resultsCodec,
 });
 
 export function encodeEarlyReply(reply: EarlyReply): Uint8Array {

@@ -8,7 +8,7 @@ import { limits } from '../base/limits.ts';
 import { quoteValue } from '../base/text.ts';
 import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../consensus/model/evidence.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
-import type { EvidenceBody } from '../consensus/model/testimony.ts';
+import type { EvidenceBody } from '../consensus/model/equivocation.ts';
 import type { ClusterId, HashFunction } from '../consensus/model/ids.ts';
 import { decodeEvidence, encodeEvidence } from './evidence.ts';
 import { proofLineHeader, ProofLineError, parseProofLine } from './proof-line.ts';
@@ -29,7 +29,7 @@ export interface EvidenceLine {
 
 type FieldValue = string | readonly (string | null)[];
 
-function describeEvidence(
+function readableFields(
   clusterId: ClusterId,
   body: EvidenceBody,
   digest: HashFunction,
@@ -55,7 +55,7 @@ export function formatEvidenceLine(
 ): string {
   const line = JSON.stringify({
     ...proofLineHeader(FORMAT, clusterId),
-    ...describeEvidence(clusterId, body, digest),
+    ...readableFields(clusterId, body, digest),
     bytes: toBase64(encodeEvidence(body)),
   });
   assert(line.length <= limits.evidenceLineBytesMax, 'evidence fits a line');
@@ -73,7 +73,7 @@ function readEvidence({ clusterId, bytes, fields }: ProofLine, digest: HashFunct
   const decoded = decodeEvidence(bytes);
   if (!decoded.ok) throw new ProofLineError(`evidence.bytes holds no evidence: ${decoded.reason}`);
   const body = decoded.value;
-  const expected = describeEvidence(clusterId, body, digest);
+  const expected = readableFields(clusterId, body, digest);
   for (const [name, value] of Object.entries(expected)) checkField(name, fields[name], value);
   return { clusterId, id: expected['id'] as EvidenceId, body };
 }

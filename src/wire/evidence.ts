@@ -7,25 +7,25 @@ import { encode, list, oneOf, optional, struct } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
-import type { EvidenceBody, ConflictingStatement } from '../consensus/model/testimony.ts';
-import { headerLayout } from '../consensus/model/header.ts';
+import type { EvidenceBody, ConflictingStatement } from '../consensus/model/equivocation.ts';
+import { headerCodec } from '../consensus/model/header.ts';
 import { epochCodec, HASH_BYTES, indexCodec, nodeIdCodec } from '../consensus/model/layout.ts';
 import { signedCodec } from './signed.ts';
 
-const headers = list(headerLayout, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
+const headers = list(headerCodec, { min: 0, max: limits.fetchHeadersMax, what: 'headers' });
 
-const testimonyKind = oneOf(['append-entries', 'append-entries-response'], 'kind of statement');
-const testimonies = {
+const statementKind = oneOf(['append-entries', 'append-entries-response'], 'kind of statement');
+const byKind = {
   'append-entries': struct({ signed: signedCodec('append-entries'), headers }),
   'append-entries-response': struct({ signed: signedCodec('append-entries-response'), headers }),
 };
-const testimony: Codec<ConflictingStatement> = {
+const conflicting: Codec<ConflictingStatement> = {
   write: (writer, value) => {
     const { kind } = value.signed.statement;
-    testimonyKind.write(writer, kind);
-    (testimonies[kind] as Codec<ConflictingStatement>).write(writer, value);
+    statementKind.write(writer, kind);
+    (byKind[kind] as Codec<ConflictingStatement>).write(writer, value);
   },
-  read: (reader, context) => testimonies[testimonyKind.read(reader, context)].read(reader, context),
+  read: (reader, context) => byKind[statementKind.read(reader, context)].read(reader, context),
 };
 
 /** Evidence in a message, and in the entry that replaces a convicted voter (G10). */
@@ -33,8 +33,8 @@ export const evidenceCodec: Codec<EvidenceBody> = struct({
   culprit: nodeIdCodec,
   epoch: epochCodec,
   index: indexCodec,
-  first: testimony,
-  second: testimony,
+  first: conflicting,
+  second: conflicting,
 });
 
 /** The host answers this query itself, without the state machine. */

@@ -18,7 +18,7 @@ import {
 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { NONCE_BYTES, PROTOCOL_VERSION, REJECT_CODES } from '../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, PROTOCOL_VERSION, REJECT_CODES } from '../consensus/model/handshake.ts';
 import type { HandshakeFrame, HelloFrame } from '../consensus/model/handshake.ts';
 import { isNodeId } from '../consensus/model/ids.ts';
 import {
@@ -32,7 +32,7 @@ import type { WireContext } from './context.ts';
 import { sentEpochProofCodec } from './epoch-proof.ts';
 
 const CLIENT_ID = /^[0-9a-f]{64}$/u;
-const nonce = hex(NONCE_BYTES);
+const nonce = hex(LINK_NONCE_BYTES);
 
 /** The fields of a Hello after the version, with which the frame begins. */
 const hello = struct<Omit<HelloFrame, 'version'>>({

@@ -13,7 +13,7 @@ import { entriesCodec } from './entry.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 import { signedCodec } from './signed.ts';
 
-function alone<K extends NodeStatement['kind']>(
+function statementOnly<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<{ readonly kind: K; readonly signed: Signed<NodeStatement & StatementOf<K>> }> {
   const layout = signedCodec(kind);
@@ -33,11 +33,11 @@ const messages: Codec<PeerMessage, WireContext> = union(
       entries: entriesCodec(limits.acceptAheadMax, limits.unprovenSignaturesMax),
       commit: optional(commitCertificateCodec),
     }),
-    'append-entries-response': alone('append-entries-response'),
-    vote: alone('vote'),
-    'transfer-leadership': alone('transfer-leadership'),
-    ready: alone('ready'),
-    silent: alone('silent'),
+    'append-entries-response': statementOnly('append-entries-response'),
+    vote: statementOnly('vote'),
+    'transfer-leadership': statementOnly('transfer-leadership'),
+    ready: statementOnly('ready'),
+    silent: statementOnly('silent'),
     suspect: struct({
       kind: constant('suspect'),
       signed: signedCodec('suspect'),

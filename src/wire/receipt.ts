@@ -9,14 +9,14 @@ import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import { ByteWriter } from '../base/writer.ts';
-import { headerLayout } from '../consensus/model/header.ts';
+import { headerCodec } from '../consensus/model/header.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { HashFunction, Epoch } from '../consensus/model/ids.ts';
 import { epochCodec, indexCodec, nodeIdCodec, signatureCodec } from '../consensus/model/layout.ts';
 import type { ReadReplyStatement, RequestStatement, Signed } from '../consensus/model/statement.ts';
 import { READ_NONCE_BYTES, STATEMENT_CODECS } from '../consensus/model/signing.ts';
-import { resultsLayout } from './results.ts';
-import { commandsLayout } from './request.ts';
+import { resultsCodec } from './results.ts';
+import { commandsCodec } from './request.ts';
 
 /** The first byte of R1's query. Nodes of earlier releases answer with an error, which is shorter than any header. */
 export const RECEIPT_OPCODE: number = NODE_OPCODES.receipt;
@@ -39,7 +39,7 @@ export interface RequestExecution {
   readonly results: readonly Uint8Array[];
 }
 
-const execution: Codec<RequestExecution> = struct({ header: headerLayout, results: resultsLayout });
+const execution: Codec<RequestExecution> = struct({ header: headerCodec, results: resultsCodec });
 
 export function encodeReceiptQuery(request: RequestStatement): Uint8Array {
   return ByteWriter.toBytes((writer) => statement.write(writer.u8(RECEIPT_OPCODE), request));
@@ -75,7 +75,7 @@ export interface Receipt extends RequestExecution {
   readonly signatures: readonly ReceiptSignature[];
 }
 
-function framed<T>(inner: Codec<T>, max: number): Codec<T> {
+function lengthPrefixed<T>(inner: Codec<T>, max: number): Codec<T> {
   return {
     write: (writer, value) => {
       const within = new ByteWriter();
@@ -119,9 +119,9 @@ const signatures: Codec<readonly ReceiptSignature[]> = {
 const receipt: Codec<Receipt> = withCheck(
   struct({
     request: statement,
-    commands: framed(commandsLayout, limits.requestBytesMax),
-    header: headerLayout,
-    results: framed(resultsLayout, limits.answerBytesMax),
+    commands: lengthPrefixed(commandsCodec, limits.requestBytesMax),
+    header: headerCodec,
+    results: lengthPrefixed(resultsCodec, limits.answerBytesMax),
     epoch: epochCodec,
     signatures,
   }),

@@ -23,7 +23,7 @@ import {
 } from '../consensus/model/signing.ts';
 import type { ClientWireContext } from './context.ts';
 
-export const commandsLayout: Codec<readonly Uint8Array[]> = list(bytes(limits.requestBytesMax), {
+export const commandsCodec: Codec<readonly Uint8Array[]> = list(bytes(limits.requestBytesMax), {
   min: 1,
   max: limits.commandsPerRequestMax,
   what: 'commands',
@@ -31,14 +31,14 @@ export const commandsLayout: Codec<readonly Uint8Array[]> = list(bytes(limits.re
 const layout: Codec<Pick<ClientRequest, 'statement' | 'signature' | 'commands'>> = struct({
   statement: STATEMENT_CODECS['client-request'],
   signature: signatureCodec,
-  commands: commandsLayout,
+  commands: commandsCodec,
 });
 const COMMANDS_AT: number = REQUEST_STATEMENT_BYTES + SIGNATURE_BYTES;
 const SEQUENCE_MAX = (1n << 64n) - 1n;
 
 /** The commands as they are sent. The digest of these bytes is `RequestStatement.commandsDigest`. */
 export function encodeCommands(commands: readonly Uint8Array[]): Uint8Array {
-  return encode(commandsLayout, commands);
+  return encode(commandsCodec, commands);
 }
 
 /** Identifies a request (M1): the digest of the bytes that its client signs. */

@@ -3,7 +3,7 @@ import { bytes, list } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 
-export const resultsLayout: Codec<readonly Uint8Array[]> = list(bytes(limits.resultBytesMax), {
+export const resultsCodec: Codec<readonly Uint8Array[]> = list(bytes(limits.resultBytesMax), {
   min: 1,
   max: limits.commandsPerRequestMax,
   what: 'results',

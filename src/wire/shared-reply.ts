@@ -14,7 +14,7 @@ import { hashCodec, termCodec } from '../consensus/model/layout.ts';
 import type { ReadReply, SharedReply } from '../consensus/model/message.ts';
 import { READ_NONCE_BYTES } from '../consensus/model/signing.ts';
 import { hashLeaf, rootFromInclusionProof } from './hash-tree.ts';
-import { resultsLayout } from './results.ts';
+import { resultsCodec } from './results.ts';
 
 /** A tree has at most 2^16 leaves. */
 const PATH_MAX = 16;
@@ -27,7 +27,7 @@ export function replyLeafHash(
   digest: HashFunction,
 ): Hash {
   const leaf = ByteWriter.toBytes((writer) =>
-    resultsLayout.write(writer.hex(requestDigest), results),
+    resultsCodec.write(writer.hex(requestDigest), results),
   );
   return hashLeaf(leaf, digest);
 }
@@ -45,7 +45,7 @@ const layout: Codec<SharedReplyFields> = struct({
   root: hashCodec,
   place: u16,
   path: list(hashCodec, { min: 0, max: PATH_MAX, what: 'hashes' }),
-  results: resultsLayout,
+  results: resultsCodec,
 });
 
 /** The ReadReply carries the signature of the shared statement. */

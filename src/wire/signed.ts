@@ -11,15 +11,15 @@ import type { ClientWireContext } from './context.ts';
 export function signedCodec<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<Signed<NodeStatement & StatementOf<K>>> {
-  const statementLayout = STATEMENT_CODECS[kind];
+  const statementCodec = STATEMENT_CODECS[kind];
   return {
     write: (writer, { signer, statement, signature }) => {
-      statementLayout.write(writer.text(signer), statement);
+      statementCodec.write(writer.text(signer), statement);
       writer.raw(signature);
     },
     read: (reader, context) => ({
       signer: nodeIdCodec.read(reader, context),
-      statement: statementLayout.read(reader, context),
+      statement: statementCodec.read(reader, context),
       signature: signatureCodec.read(reader, context),
     }),
   };

@@ -5,7 +5,7 @@ import {
   PADDING_BLOCK_BYTES,
   formatSealed,
   isSealed,
-  NONCE_BYTES,
+  SEAL_NONCE_BYTES,
   parseSealed,
 } from '../../src/base/sealed-value.ts';
 
@@ -14,7 +14,7 @@ const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: 
 const parts = fc.integer({ min: 1, max: 4 }).chain((blocks) =>
   fc.record({
     keyId: fc.integer({ min: 0, max: 0xffff_ffff }).map((id) => id.toString(16).padStart(8, '0')),
-    nonce: bytes(NONCE_BYTES),
+    nonce: bytes(SEAL_NONCE_BYTES),
     box: bytes(blocks * PADDING_BLOCK_BYTES + TAG_BYTES),
   }),
 );
@@ -41,7 +41,7 @@ test('a value with another length or header is not sealed', () => {
   );
   const value = formatSealed({
     keyId: '0123abcd',
-    nonce: new Uint8Array(NONCE_BYTES),
+    nonce: new Uint8Array(SEAL_NONCE_BYTES),
     box: new Uint8Array(PADDING_BLOCK_BYTES + TAG_BYTES),
   });
   expect(isSealed(value)).toBe(true);
@@ -56,6 +56,6 @@ test('a value with another length or header is not sealed', () => {
     expect(isSealed(other), head).toBe(false);
   }
   // These lengths hold the header without a ciphertext. Even an empty value is longer once it is sealed.
-  for (const length of [0, 17, 17 + NONCE_BYTES + TAG_BYTES])
+  for (const length of [0, 17, 17 + SEAL_NONCE_BYTES + TAG_BYTES])
     expect(isSealed(value.subarray(0, length))).toBe(false);
 });

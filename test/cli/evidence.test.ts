@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { verifyEvidenceFile } from '../../src/cli/cluster/evidence.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { nativeDigest, nodeEd25519 } from '../../src/platform/native-crypto.ts';

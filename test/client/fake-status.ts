@@ -1,7 +1,7 @@
 /** The report of a fake node about itself. */
 import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
-import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { decodeEvidenceQuery, encodeEvidenceAnswer } from '../../src/wire/evidence.ts';
 import type { FakeCluster } from './fake-cluster.ts';

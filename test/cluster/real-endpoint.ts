@@ -33,7 +33,7 @@ function errorOf({ code, details }: GrpcStatus): EtcdError {
 export class RealEtcdEndpoint implements Served {
   readonly name: string;
   readonly mayReplaceState = false;
-  told = 1;
+  highestRevision = 1;
   readonly #address: string;
   readonly #grpc: GrpcClient;
   readonly #history: EtcdHistoryChecker;
@@ -122,6 +122,6 @@ export function recordWriteOrder(
       else state.set(item.key, item);
     model.states.push(state);
     model.events.push(events);
-    history.reached(model.revision);
+    history.onRevision(model.revision);
   }
 }

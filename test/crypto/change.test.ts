@@ -5,7 +5,7 @@ import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
-import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { applyReplacement } from '../../src/consensus/model/voter-replacement.ts';
 import type { Epoch, NodeId, PublicKey } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';

@@ -5,7 +5,7 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import type { EvidenceBody, ConflictingStatement } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../src/consensus/model/equivocation.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
 import { NO_POSITION } from '../../src/consensus/model/position.ts';
 import type { AppendEntriesStatement } from '../../src/consensus/model/statement.ts';

@@ -12,7 +12,7 @@ import type {
   Term,
 } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { ConflictingStatement } from '../../src/consensus/model/testimony.ts';
+import type { ConflictingStatement } from '../../src/consensus/model/equivocation.ts';
 import type { NodeStatement, Signed } from '../../src/consensus/model/statement.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';

@@ -1,14 +1,14 @@
 /** Q4: tests that nodes and clients refuse plain values below a sealed prefix. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { formatSealed, NONCE_BYTES } from '../../src/base/sealed-value.ts';
+import { formatSealed, SEAL_NONCE_BYTES } from '../../src/base/sealed-value.ts';
 import { checkSealed } from '../../src/client/refusals.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
 import { entryAt, memoryDatabase, open, request, resultsOf, resultKind } from './support.ts';
 
 const SEALED = formatSealed({
   keyId: '0123abcd',
-  nonce: new Uint8Array(NONCE_BYTES),
+  nonce: new Uint8Array(SEAL_NONCE_BYTES),
   box: new Uint8Array(48),
 });
 const put = (key: string, value: Uint8Array | bigint): KeyValueOperation => ({

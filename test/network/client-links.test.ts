@@ -19,7 +19,7 @@ const idOf = (name: string): ClientId => name as ClientId;
 
 function addTo(links: ClientLinks, client: string): Fake {
   const fake = new Fake();
-  const handlers = { frame: () => undefined, heard: () => 0, disconnected: () => undefined };
+  const handlers = { frame: () => undefined, read: () => 0, disconnected: () => undefined };
   links.add(idOf(client), fake as unknown as Connection, handlers);
   return fake;
 }

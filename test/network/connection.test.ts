@@ -31,7 +31,7 @@ function countWrites(socket: Socket): Written {
 const handlers = {
   frame: () => undefined,
   malformed: () => undefined,
-  heard: () => 0,
+  read: () => 0,
   closed: () => undefined,
 };
 const http = createServer();

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
-import { NONCE_BYTES, REJECT_CODES } from '../../src/consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, REJECT_CODES } from '../../src/consensus/model/handshake.ts';
 import type { ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
 import { CLIENT, CLUSTER, epochsAfter, keyOf, sha256 } from './harness.ts';
@@ -111,7 +111,7 @@ describe('L1: a handshake', () => {
 });
 
 const hex = fc
-  .uint8Array({ minLength: NONCE_BYTES, maxLength: NONCE_BYTES })
+  .uint8Array({ minLength: LINK_NONCE_BYTES, maxLength: LINK_NONCE_BYTES })
   .map((bytes) => Buffer.from(bytes).toString('hex'));
 const signature = fc.uint8Array({ minLength: 64, maxLength: 64 });
 const epoch = fc.nat({ max: 2 }).map((value) => value as Epoch);

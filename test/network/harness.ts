@@ -147,7 +147,7 @@ export class NetworkFixture implements AsyncDisposable {
         sign: keyOf(name).sign,
         ed25519,
         randomBytes: secureRandomBytes,
-        chance: () => 0,
+        random: () => 0,
         tls,
         lateTls,
         addressOf: (peer) => this.#addresses.get(peer) ?? { host: '127.0.0.1', port: 1 },

@@ -63,7 +63,7 @@ class Desk {
     const newest = { ...certificateAt(18), headers: [last.header] };
     const link = { committed: positionOf(last), headers: above, leader: null, commit: null };
     const proof = by === 'newest' ? serveProofOf(newest) : link;
-    this.#server.ask(peer, { from: from as LogIndex, proof });
+    this.#server.enqueue(peer, { from: from as LogIndex, proof });
   }
 
   /** Answers like the core, from memory. */
@@ -74,7 +74,7 @@ class Desk {
       leader: null,
       commit: null,
     };
-    this.#server.ask(peer, { body, after: null });
+    this.#server.enqueue(peer, { body, after: null });
   }
 
   /** Lets time pass, and calls `question` before each tick. */

@@ -44,7 +44,7 @@ class Room {
       checked: () => this.checked,
       forwarded: ({ at, beside }) =>
         Array.from({ length: beside }, () => ({ statement: { client: String(at) } }) as never),
-      isNews: () => false,
+      isUseful: () => false,
       arrange: (arrivals) => arrivals.toReversed(),
       verify: (value) => {
         this.checked++;
@@ -73,7 +73,7 @@ class Room {
           proven: () => [],
           certified: () => this.certified as LogIndex,
         },
-        happened: (event) => {
+        onEvent: (event) => {
           if (event.type === 'received') this.onMessage(event.from, event.message);
         },
       },

@@ -43,12 +43,12 @@ test('L1, execution 20: a removed node gets only entries of the epochs that list
     proof: serveProofOf(certificateAt(18)),
   });
   const body = { entries: [entryAtIndex(19)], headers: [], leader: null, commit: null };
-  server.ask(removed, from(6));
-  server.ask(removed, { body, after: null });
+  server.enqueue(removed, from(6));
+  server.enqueue(removed, { body, after: null });
   await settle();
   expect(served).toEqual([]);
-  server.ask(removed, from(3));
-  server.ask(second, from(6));
+  server.enqueue(removed, from(3));
+  server.enqueue(second, from(6));
   await settle();
   expect(served).toEqual([removed, second]);
 });

@@ -5,7 +5,7 @@ import { DIRECT_REQUESTS_MAX, DirectRequestTracker } from '../../src/replica/rep
 it('C3: a node of plain Raft answers only clients that asked it, once, and remembers only the newest requests', () => {
   const replyPolicy = new DirectRequestTracker();
   for (let at = 0; at <= DIRECT_REQUESTS_MAX; at++)
-    replyPolicy.asked({ digest: `${at}` } as ClientRequest);
+    replyPolicy.onRequest({ digest: `${at}` } as ClientRequest);
   const heard = ['0', '1', '1', `${DIRECT_REQUESTS_MAX}`, 'another'].map((digest) =>
     replyPolicy.repliesTo(digest),
   );

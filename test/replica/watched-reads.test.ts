@@ -48,7 +48,7 @@ class Voter {
           if (changed.ok) this.told.push(changed.value);
         },
       },
-      readSoon: (_: unknown, { run, refuse }: QueuedRead) => (this.hasRoom ? run() : refuse()),
+      enqueueRead: (_: unknown, { run, refuse }: QueuedRead) => (this.hasRoom ? run() : refuse()),
     } as unknown as WatchedReadsDeps;
     this.watched = new WatchedReads(deps);
     this.machine.onItem((key) => this.watched.wrote(key));

@@ -81,7 +81,7 @@ function watch(
   });
   for (let i = 0; i < 3; i++) {
     clock.pass(1_000);
-    for (const frame of answers.splice(0)) removal.hear(peer, frame);
+    for (const frame of answers.splice(0)) removal.peerFrame(peer, frame);
   }
   removal.stop();
   return { asked, reason };

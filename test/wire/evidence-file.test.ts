@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, NodeId } from '../../src/consensus/model/ids.ts';
-import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { decodeEvidence, encodeEvidence } from '../../src/wire/evidence.ts';

@@ -8,7 +8,7 @@ import {
   evidenceSubjectOf,
 } from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
-import type { EvidenceBody } from '../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import {

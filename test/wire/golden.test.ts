@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { encode } from '../../src/base/codec.ts';
-import { hashHeader, headerLayout } from '../../src/consensus/model/header.ts';
+import { hashHeader, headerCodec } from '../../src/consensus/model/header.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { signingBytes, writeStatement } from '../../src/consensus/model/signing.ts';
 import type { Statement } from '../../src/consensus/model/statement.ts';
@@ -169,7 +169,7 @@ test('M1: every kind has its own code in the signed bytes', () => {
 });
 
 test('section 1: a header has its 97 bytes and its hash', () => {
-  const bytes = encode(headerLayout, header);
+  const bytes = encode(headerCodec, header);
   expect(bytes.length).toBe(97);
   expect(toHex(bytes)).toMatchInlineSnapshot(
     `"000000000000000700000000000000010000000000000003aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa020000018bcfe56800bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"`,

@@ -9,7 +9,7 @@ import { ByteWriter } from '../../src/base/writer.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
 import type { DecodeResult } from '../../src/base/binary.ts';
 import { limits } from '../../src/base/limits.ts';
-import { headerLayout } from '../../src/consensus/model/header.ts';
+import { headerCodec } from '../../src/consensus/model/header.ts';
 import type { Certificate } from '../../src/consensus/model/certificate.ts';
 import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
@@ -231,7 +231,7 @@ describe('entries', () => {
 
   test('a payload above its limit is refused before it is read', () => {
     const writer = new ByteWriter().raw(encodePeerMessage(appendEntries([])).subarray(0, -5));
-    headerLayout.write(writer.u32(1), header);
+    headerCodec.write(writer.u32(1), header);
     writer.u32(limits.batchBytesMax + 1);
     expect(peer(writer.finish())).toBe('2097153 bytes where at most 2097152 are allowed');
   });

@@ -11,7 +11,7 @@ import {
   FrameReader,
   FrameWriter,
   FRAME_PAYLOAD_BYTES_MAX,
-  PREFACE,
+  HTTP2_PREFACE,
   HTTP2_SETTING,
   FRAME_TYPE,
   UINT31_MAX,
@@ -75,7 +75,7 @@ export class GrpcChannel {
     socket.on('data', (chunk) => this.#received(chunk));
     socket.on('error', (error) => this.#end(error));
     socket.on('close', () => this.#end(new Error(`${authority} closed the connection`)));
-    socket.write(PREFACE);
+    socket.write(HTTP2_PREFACE);
     this.#write().settings(SETTINGS);
     this.#write().numbers(FRAME_TYPE.windowUpdate, 0, UINT31_MAX - INITIAL_WINDOW_BYTES);
   }

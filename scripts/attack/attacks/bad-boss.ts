@@ -16,7 +16,7 @@ import {
   wrongReadsAttack,
   wrongResultsAttack,
   falseAcknowledgementAttack,
-} from '../../../src/tools/simulator/adversary/attacks/voter-lies.ts';
+} from '../../../src/tools/simulator/adversary/attacks/false-replies.ts';
 import * as dictators from '../../../src/tools/simulator/raft/adversary/attacks/false-leaders.ts';
 import * as rulers from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
@@ -29,7 +29,7 @@ import { loadRecordKey } from '../load/write-log.ts';
 const STALL_PER_MILLE = 900;
 
 /** Two chains in one term, beginning with its first entry. */
-const TWO_CHAINS: Omit<EquivocationStyle, 'company'> = {
+const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
   chains: 1,
   flavour: 'others',
   common: 0,
@@ -51,7 +51,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'voters accept one chain per term, and quorums share an honest voter (N2, section 6). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, company: 'drawn' }), 'echo'],
+    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, assignment: 'drawn' }), 'echo'],
     raft: [dictators.raftEquivocateAttack],
   },
   {
@@ -61,7 +61,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'that voter accepts it, gets the certificates of the others, and moves to their chain (N2). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, company: 'alone' })],
+    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, assignment: 'alone' })],
     raft: [dictators.raftDeceiveOneFollowerAttack],
   },
   {

@@ -32,7 +32,7 @@ function underLeader(act: (me: RaftTraitor, leader: Leader) => void): RaftAttack
 /** An AppendEntries names no leader, so its receiver takes the sender for the leader (5.2). */
 export const impersonateRaftLeader: RaftAttackKind['make'] = underLeader((me, leader) => {
   const victim = me.random.pick(me.peers.filter((other) => other !== leader.node));
-  const previous = me.overheard.markAt(me.overheard.commitSentTo(me.id));
+  const previous = me.overheard.entryIdAt(me.overheard.commitSentTo(me.id));
   if (previous === null) return;
   me.log(`writes an entry ${previous.index + 1} to ${victim} in the place of ${leader.node}`);
   sendAsCommitted(me, victim, leader.term, previous, [

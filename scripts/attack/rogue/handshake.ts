@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { toHex } from '../../../src/base/bytes.ts';
-import { NONCE_BYTES, PROTOCOL_VERSION } from '../../../src/consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../../../src/consensus/model/handshake.ts';
 import type {
   ChallengeFrame,
   HandshakeFrame,
@@ -73,7 +73,7 @@ export function clientIdOf(secretKey: Uint8Array): ClientId {
 }
 
 export function freshNonce(): string {
-  return toHex(new Uint8Array(randomBytes(NONCE_BYTES)));
+  return toHex(new Uint8Array(randomBytes(LINK_NONCE_BYTES)));
 }
 
 /** Whether a frame belongs to the handshake. All other frames are for authenticated peers only. */

@@ -133,10 +133,10 @@ export function refuseImpersonation(
   const hostOf = ({ address }: Member): string => stripTrailingDot(parseUserAddress(address).host);
   const own = members.filter(({ id }) => id === name).map(hostOf);
   // The authority of a node may also certify the subdomains of its hosts.
-  const isAsked = (host: string): boolean =>
+  const isRequested = (host: string): boolean =>
     hosts.map(stripTrailingDot).some((each) => host === each || host.endsWith(`.${each}`));
   const other = members.find(
-    (each) => !own.includes(hostOf(each)) && !isLoopback(hostOf(each)) && isAsked(hostOf(each)),
+    (each) => !own.includes(hostOf(each)) && !isLoopback(hostOf(each)) && isRequested(hostOf(each)),
   );
   if (other !== undefined) throw refusal(`asks for ${hostOf(other)}, the host of ${other.id}`);
 }

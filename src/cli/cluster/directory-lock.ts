@@ -17,7 +17,7 @@ const RENEW_MS = 1_000;
 /** A lock is stale after several missed renewals, because a busy machine may delay some. */
 const STALE_AFTER_MS = 5_000;
 
-function make(directory: string): boolean {
+function tryCreateDirectory(directory: string): boolean {
   try {
     mkdirSync(directory, { mode: 0o700 });
     return true;
@@ -33,7 +33,7 @@ const renewedAt = (lock: string): number | undefined =>
   statSync(lock, { throwIfNoEntry: false })?.mtimeMs;
 
 function tryLock(lock: string): boolean {
-  if (make(lock)) return true;
+  if (tryCreateDirectory(lock)) return true;
   const renewedMs = renewedAt(lock);
   // The lock was just released, and another command may take it before this one does.
   if (renewedMs === undefined) return false;
@@ -41,7 +41,7 @@ function tryLock(lock: string): boolean {
   const isStale = Math.abs(Date.now() - renewedMs) > STALE_AFTER_MS;
   // Several commands may find the same stale lock. Only one of them can create the subdirectory, which also renews the
   // lock.
-  return isStale && make(path.join(lock, `${renewedMs}`));
+  return isStale && tryCreateDirectory(path.join(lock, `${renewedMs}`));
 }
 
 export interface DirectoryLock {
@@ -50,7 +50,7 @@ export interface DirectoryLock {
   release(): void;
 }
 
-function hold(lock: string, shown: string): DirectoryLock {
+function renewUntilReleased(lock: string, shown: string): DirectoryLock {
   let ownMs = renewedAt(lock);
   const isHeld = (): boolean => renewedAt(lock) === ownMs;
   const renew = (): void => {
@@ -105,7 +105,7 @@ export async function lockDirectory(
         });
       await sleep(RETRY_MS);
     }
-    return hold(lock, shown);
+    return renewUntilReleased(lock, shown);
   } catch (error) {
     throw wrapSystemError(`lock ${shown}`, error);
   }

@@ -69,10 +69,10 @@ export async function joinInstructions(
   session: CliSession,
 ): Promise<FollowUpInstructions> {
   const { directory } = session.cluster;
-  const isAsked = request.certificateRequest !== undefined;
+  const needsCertificate = request.certificateRequest !== undefined;
   const without = (isInForce: boolean): readonly string[] =>
-    uncertifiedInstructions(request, isAsked ? file : null, session, isInForce);
-  if (!isAsked || !existsSync(path.join(directory, ROOT_KEY_FILE))) return without;
+    uncertifiedInstructions(request, needsCertificate ? file : null, session, isInForce);
+  if (!needsCertificate || !existsSync(path.join(directory, ROOT_KEY_FILE))) return without;
   const order = await readJoinCertificateRequest(directory, request, file);
   return async (isInForce) => {
     if (!isInForce) return without(false);

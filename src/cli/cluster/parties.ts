@@ -125,9 +125,9 @@ export function genesisFromRequests(
 }
 
 function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
-  const isPlaced =
+  const hasHostOrPort =
     (host ?? HOST_DEFAULT) !== HOST_DEFAULT || (port ?? PORT_DEFAULT) !== PORT_DEFAULT;
-  if (address !== undefined || nodes !== undefined || isPlaced)
+  if (address !== undefined || nodes !== undefined || hasHostOrPort)
     throw new CliError(
       'usage',
       'the requests name the nodes: leave --address, --nodes, --host and --port out',
@@ -149,10 +149,10 @@ function clientsOf(
   known: readonly GenesisClient[],
 ): readonly GenesisClient[] {
   const roles = parseClientArguments(flags.client ?? []);
-  const asking = requests.filter(({ join }) => join === 'client');
+  const requested = requests.filter(({ join }) => join === 'client');
   const all = [
-    ...asking,
-    ...known.filter(({ name }) => asking.every((each) => each.name !== name)),
+    ...requested,
+    ...known.filter(({ name }) => requested.every((each) => each.name !== name)),
   ];
   const keyless = roles.find(({ name }) => all.every((each) => each.name !== name));
   if (keyless !== undefined)

@@ -6,7 +6,7 @@
 import { toHex } from '../../base/bytes.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import type { NodeReport } from '../../client/status.ts';
-import { NONCE_BYTES, PROTOCOL_VERSION } from '../../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../../consensus/model/handshake.ts';
 import type { HelloFrame } from '../../consensus/model/handshake.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { parseAddress } from '../../network/address.ts';
@@ -22,7 +22,7 @@ const RATE_LIMITED_REASON =
   'it accepts no connections from this address for now, because too many did not authenticate: see what else runs here, and whether its key or certificate is refused';
 
 /** The probe only sends a Hello, so the answer is not authenticated. */
-async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolean> {
+async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Promise<boolean> {
   const hello: HelloFrame = {
     kind: 'hello',
     version: PROTOCOL_VERSION,
@@ -30,7 +30,7 @@ async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolea
     epoch: 0 as Epoch,
     clusterId: genesis.clusterId,
     id: configuration.clients[0]?.id ?? '',
-    nonce: toHex(secureRandomBytes(NONCE_BYTES)),
+    nonce: toHex(secureRandomBytes(LINK_NONCE_BYTES)),
   };
   const answers = configuration.members.map(async ({ id, address }) => {
     const target = parseAddress(address);
@@ -40,19 +40,19 @@ async function isPlain({ genesis, configuration }: ClusterFiles): Promise<boolea
 }
 
 async function diagnose(cluster: ClusterFiles): Promise<string> {
-  return (await isPlain(cluster)) ? NO_CERTIFICATES_REASON : RATE_LIMITED_REASON;
+  return (await answersWithoutTls(cluster)) ? NO_CERTIFICATES_REASON : RATE_LIMITED_REASON;
 }
 
 export async function explainTlsInReports(
   reports: readonly NodeReport[],
   cluster: ClusterFiles,
 ): Promise<readonly NodeReport[]> {
-  const isEnded = (each: NodeReport): boolean =>
+  const isClosedBeforeTls = (each: NodeReport): boolean =>
     !each.ok && each.error.message.includes(CLOSED_BEFORE_TLS_MESSAGE);
-  if (!reports.some(isEnded)) return reports;
+  if (!reports.some(isClosedBeforeTls)) return reports;
   const reason = await diagnose(cluster);
   return reports.map((each) =>
-    each.ok || !isEnded(each) ? each : { ...each, error: withReason(each.error, reason) },
+    each.ok || !isClosedBeforeTls(each) ? each : { ...each, error: withReason(each.error, reason) },
   );
 }
 

@@ -10,19 +10,19 @@ import type { TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
 import type { CliContext, CliFlags } from '../command.ts';
-import { KEY_SUFFIX } from '../../storage/key-files.ts';
+import { KEY_FILE_SUFFIX } from '../../storage/key-files.ts';
 import type { ClusterFiles } from './files.ts';
 
 /** Without flags, the node uses the certificates in its data directory. @throws CliError */
 export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
-  const files = tlsFiles(flags, cwd);
+  const files = tlsFilesFromFlags(flags, cwd);
   if (files?.own === null)
     throw new CliError('usage', '--tls-ca needs --tls-cert, the certificate of this node');
   return { files, plain: flags.plain, wantsCertificates: flags.clientCertificates };
 }
 
 /** Undefined without these flags. @throws CliError if one of them is missing */
-function tlsFiles(
+function tlsFilesFromFlags(
   { tlsCa, tlsCert, tlsKey }: Partial<CliFlags>,
   cwd: string,
 ): TlsFiles | undefined {
@@ -45,12 +45,12 @@ export async function loadClientTls(
   const found = await findClientTlsFiles(
     directory,
     name,
-    flags.keyFile.replace(KEY_SUFFIX, '.pem'),
+    flags.keyFile.replace(KEY_FILE_SUFFIX, '.pem'),
   );
   const tlsCa = flags.tlsCa ?? found.ca ?? undefined;
   if (tlsCa === undefined && flags.tlsCert === undefined) return undefined;
   const tlsCert = flags.tlsCert ?? found.own ?? undefined;
-  const files = tlsFiles({ tlsKey: flags.tlsKey, tlsCa, tlsCert }, cwd) as TlsFiles;
+  const files = tlsFilesFromFlags({ tlsKey: flags.tlsKey, tlsCa, tlsCert }, cwd) as TlsFiles;
   const owner = { kind: 'client', name, host: null } as const;
   const { pem } = await readCredentials(files, owner).catch((error: unknown) => {
     const isNamed = flags.tlsCa === undefined || flags.tlsCert !== undefined;

@@ -50,8 +50,8 @@ function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Bac
   return [fields, [held, signed, ...made]];
 }
 
-function describeNode(done: NodeAudit): AuditOutput {
-  const { node, from, to, certified, requests, certificates, epoch, snapshot, state } = done;
+function describeNode(result: NodeAudit): AuditOutput {
+  const { node, from, to, certified, requests, certificates, epoch, snapshot, state } = result;
   const checked = `${pluralize(requests, 'request')} of clients and ${pluralize(certificates, 'certificate')}`;
   const signers = (snapshot?.checkpoints ?? []).map(({ signer }) => signer);
   const fields = {
@@ -106,8 +106,8 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
         scratch: scratchDirectoryFor(target),
         machineOf: (genesis) =>
           createHostedMachine(undefined, genesis.document, { log: () => undefined }),
-        onProgress: (did, index, last) =>
-          void line.draw(() => `${did} ${groupDigits(index)} of ${groupDigits(last)} entries`),
+        onProgress: (action, index, last) =>
+          void line.draw(() => `${action} ${groupDigits(index)} of ${groupDigits(last)} entries`),
       })
     : await auditBackup(target);
   await line.clear();

@@ -22,7 +22,7 @@ interface Entry {
   readonly words: readonly (readonly [word: string, description: string])[];
 }
 
-function entriesOf(command: Command, path: readonly string[] = []): readonly Entry[] {
+function flattenCommands(command: Command, path: readonly string[] = []): readonly Entry[] {
   const { commands, registeredArguments } = command;
   const words = [
     ...commands.map((child) => [child.name(), child.summary() || child.description()] as const),
@@ -30,11 +30,11 @@ function entriesOf(command: Command, path: readonly string[] = []): readonly Ent
   ];
   const names = [command.name(), ...command.aliases()];
   const options = command.createHelp().visibleOptions(command);
-  const below = commands.flatMap((child) => entriesOf(child, [...path, child.name()]));
+  const below = commands.flatMap((child) => flattenCommands(child, [...path, child.name()]));
   return [{ path, names, options, words }, ...below];
 }
 
-function flagsOf({ long, short }: Option): readonly string[] {
+function flagNames({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => typeof name === 'string');
 }
 
@@ -50,7 +50,7 @@ function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-function pathCases(entries: readonly Entry[]): string {
+function aliasCases(entries: readonly Entry[]): string {
   const commands = entries.filter(({ path }) => path.length > 0);
   const cases = commands.map(({ path, names }) => {
     const patterns = names.map((name) => quote([...path.slice(0, -1), name].join(' ')));
@@ -61,7 +61,7 @@ function pathCases(entries: readonly Entry[]): string {
 
 function bashCase({ path, words, options }: Entry): string {
   const wordList = quote(words.map(([word]) => word).join(' '));
-  return `    ${quote(path.join(' '))}) words=${wordList}; flags=${quote(options.flatMap(flagsOf).join(' '))} ;;`;
+  return `    ${quote(path.join(' '))}) words=${wordList}; flags=${quote(options.flatMap(flagNames).join(' '))} ;;`;
 }
 
 function bashValueCases(entries: readonly Entry[]): string {
@@ -69,7 +69,7 @@ function bashValueCases(entries: readonly Entry[]): string {
     options.flatMap((option) => {
       const source = valueOf(option, '-f', (words) => `-W ${quote(words)}`);
       const reply = `COMPREPLY=($(compgen ${source} -- "$current")); return`;
-      const patterns = flagsOf(option).map((flag) => quote(`${path.join(' ')} ${flag}`));
+      const patterns = flagNames(option).map((flag) => quote(`${path.join(' ')} ${flag}`));
       return source === '' ? [] : [`    ${patterns.join('|')}) ${reply} ;;`];
     }),
   );
@@ -84,7 +84,7 @@ _tangaroa() {
   for ((i = 1; i < COMP_CWORD; i++)); do
     word=\${COMP_WORDS[i]}
     case "\${command:+$command }$word" in
-${pathCases(entries)}
+${aliasCases(entries)}
     esac
   done
   case "$command $previous" in
@@ -104,7 +104,7 @@ complete -o filenames -F _tangaroa tangaroa
 function zshOption(option: Option): readonly string[] {
   const text = option.description.replaceAll(/[[\]:\\]/gu, '\\$&');
   const value = valueOf(option, ':value:_files', (words) => `:value:(${words})`);
-  return flagsOf(option).map((name) => quote(`${name}[${text}]${value}`));
+  return flagNames(option).map((name) => quote(`${name}[${text}]${value}`));
 }
 
 function zshCase({ path, words, options }: Entry): string {
@@ -121,7 +121,7 @@ _tangaroa() {
   local -a entries flags
   for word in \${words[2,CURRENT-1]}; do
     case "\${command:+$command }$word" in
-${pathCases(entries)}
+${aliasCases(entries)}
     esac
   done
   case "$command" in
@@ -172,6 +172,6 @@ export function addCommands(program: CliCommand): void {
     .addArgument(new Argument('<shell>', 'the shell').choices(Object.keys(SHELLS)))
     .addHelpText('after', EXAMPLES)
     .run(({ out }: CliContext, shell: keyof typeof SHELLS) =>
-      out.write(SHELLS[shell](entriesOf(program))),
+      out.write(SHELLS[shell](flattenCommands(program))),
     );
 }

@@ -68,13 +68,13 @@ async function waitFor(
   { flags, stop, supervisor }: DevContext,
   session: CliSession,
   what: string,
-  isWanted: (cluster: ClusterStatus) => boolean,
+  condition: (cluster: ClusterStatus) => boolean,
 ): Promise<ClusterStatus> {
   const deadlineMs = performance.now() + flags.timeout;
   for (;;) {
     const cluster = await fetchClusterStatus(session);
     if (stop.aborted) throw interruptedError(stop);
-    if (isWanted(cluster)) return cluster;
+    if (condition(cluster)) return cluster;
     const exit = supervisor.hasLostNode ? 'node-died' : 'unavailable';
     if (exit === 'node-died' || performance.now() > deadlineMs) {
       const states = cluster.nodes.map(({ id, report: reported }) =>
@@ -142,7 +142,7 @@ async function printSuggestions({
   );
 }
 
-async function importAll(
+async function importAndCompare(
   running: DevContext,
   session: CliSession,
   source: InputSource,
@@ -176,7 +176,7 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
     const isLed = ({ hasQuorum, leader }: ClusterStatus): boolean => hasQuorum && leader !== null;
     const { leader } = await waitFor(running, session, 'the nodes found no leader', isLed);
     await printStarted(running, leader ?? '');
-    if (source !== null) await importAll(running, session, source);
+    if (source !== null) await importAndCompare(running, session, source);
   });
   if (flags.once === true) return;
   await printSuggestions(running);
@@ -184,7 +184,7 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
 }
 
 /** Probes the voters' ports, because the user may have restarted some by hand. */
-async function describeSurvivors({ genesis, configuration }: ClusterFiles): Promise<string> {
+async function describeQuorum({ genesis, configuration }: ClusterFiles): Promise<string> {
   const { voters, members } = configuration;
   const quorum = quorumSize(voters.length, faultModelOf(genesis.document.protocol));
   const voting = members.filter(({ id }) => voters.includes(id));
@@ -217,7 +217,7 @@ async function dev(cli: CliContext): Promise<void> {
     error: CliError,
   ): Promise<void> => {
     // The configuration may have changed since the start.
-    const left = await describeSurvivors(
+    const left = await describeQuorum(
       await findCluster(cluster.directory, cwd).catch(() => cluster),
     );
     const command = [program, 'start', shellQuote(directory), ...own].join(' ');

@@ -19,7 +19,7 @@ import { LOG_CODES } from '../log-codes.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { wrapText } from '../output/text.ts';
 
-const SOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const CODES_BY_SOURCE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'exit codes of tangaroa': Object.fromEntries(
     Object.entries(EXIT_CODE_MEANINGS).map(([name, text]) => [
       `${EXIT_CODES[name as ExitCodeName]} ${name}`,
@@ -45,10 +45,10 @@ const SOURCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 function explain(cli: CliContext, code: string | undefined): Promise<void> {
-  const isAsked = (name: string): boolean =>
+  const matches = (name: string): boolean =>
     code === undefined || name === code || name.split(' ').includes(code);
-  const sections = Object.entries(SOURCES).flatMap(([source, meanings]) => {
-    const found = Object.entries(meanings).filter(([name]) => isAsked(name));
+  const sections = Object.entries(CODES_BY_SOURCE).flatMap(([source, meanings]) => {
+    const found = Object.entries(meanings).filter(([name]) => matches(name));
     return found.length === 0 ? [] : [[`${source}:\n`, ...found.map(rowOf)].join('')];
   });
   sections.push(...explainSystemCode(code));

@@ -35,7 +35,7 @@ Examples:
   $ tangaroa import records.jsonl --from-line 20001
 `;
 
-function withResume({ failure, mayBeIn }: ImportResult): unknown {
+function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unknown {
   const known = toKnownError(failure?.error);
   if (failure === null || !(known instanceof CliError)) return known;
   const { line } = failure;
@@ -71,7 +71,7 @@ export async function importSource(
     },
   );
   await progress.clear();
-  if (result.failure !== null) throw withResume(result);
+  if (result.failure !== null) throw withResumeHint(result);
   const { records, bytes, lines } = result;
   if (fromLine > lines + 1)
     await err.write(

@@ -124,8 +124,8 @@ async function joinClient(runtime: CliRuntime, directory: string, client: string
 
 /** G5: fetches the public files of a cluster. `from`: `host:port/fingerprint`. */
 async function joinFrom(runtime: CliRuntime, directory: string, from: string): Promise<void> {
-  const [, address, wanted] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
-  if (address === undefined || wanted === undefined)
+  const [, address, expected] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
+  if (address === undefined || expected === undefined)
     throw new CliError('usage', '--from is not host:port/fingerprint, with 64 hexadecimal digits', {
       hint: 'a member gets it from tangaroa change show',
     });
@@ -136,7 +136,7 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
   );
   const signal = AbortSignal.any([runtime.stop, AbortSignal.timeout(FETCH_MS)]);
   const hint = 'try the address of another node, of release 0.4.0 or later';
-  const files = await fetchPublicFiles(target, wanted, signal).catch((error: Error) => {
+  const files = await fetchPublicFiles(target, expected, signal).catch((error: Error) => {
     if (runtime.stop.aborted) throw interruptedError(runtime.stop);
     const reason = signal.aborted ? 'no answer in time' : describeDialError(error);
     throw new CliError('unavailable', `cannot fetch from ${address}: ${reason}`, {

@@ -48,7 +48,7 @@ async function readAnyKey(file: string): Promise<KeyFile> {
   }
 }
 
-function listedAs(key: KeyFile, { configuration }: ClusterFiles): string {
+function describeKeyOwner(key: KeyFile, { configuration }: ClusterFiles): string {
   const { members, clients, epoch } = configuration;
   const own = deriveKeyPair(key.secretKey).publicKey;
   const isOwn = ({ publicKey }: { readonly publicKey: Uint8Array }): boolean =>
@@ -91,7 +91,9 @@ async function check(cli: CliContext<Partial<CliFlags>>, file: string): Promise<
     throw new CliError('damaged', `${file}: the public key ${fault}`, { code: 'bad-key' });
   const { cluster } = cli.flags;
   const listed =
-    cluster === undefined ? {} : { listed: listedAs(key, await findCluster(cluster, cli.cwd)) };
+    cluster === undefined
+      ? {}
+      : { listed: describeKeyOwner(key, await findCluster(cluster, cli.cwd)) };
   await printKey(cli, { file, ...fieldsOf(key), ...listed, ok: true });
 }
 

@@ -103,15 +103,15 @@ function describeContent(
     return [json, `txn, whose "${branch}" was done`, operations.map(([, text]) => text)];
   }
   if ('body' in command && 'result' in answer) {
-    const [asked, result] = [command.body, answer.result];
+    const [body, result] = [command.body, answer.result];
     const json = {
       type: command.type,
-      ...bytesAsJsonField('command', asked),
+      ...bytesAsJsonField('command', body),
       ...bytesAsJsonField('result', result),
     };
     return [
       json,
-      `${command.type} ${displayBytes(asked, 'text')}: ${displayBytes(result, 'text')}`,
+      `${command.type} ${displayBytes(body, 'text')}: ${displayBytes(result, 'text')}`,
       [],
     ];
   }
@@ -139,10 +139,10 @@ async function verify(cli: CliContext, file: string): Promise<void> {
     });
   }
   const { client, index, timeMs, epoch, signers, replaced, voters } = verdict.receipt;
-  const [content, did, parts] = describeContent(verdict.receipt, keyAs);
+  const [content, summary, parts] = describeContent(verdict.receipt, keyAs);
   const time = new Date(timeMs).toISOString();
   const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
-  const holds = `${cli.out.style('green', 'holds')}: ${client} ${did}, in entry ${index} at ${time}`;
+  const holds = `${cli.out.style('green', 'holds')}: ${client} ${summary}, in entry ${index} at ${time}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
   const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers can have made this receipt later. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
   await printResult(

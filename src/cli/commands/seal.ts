@@ -146,7 +146,7 @@ interface ClusterSealing {
 
 /** Returns null if the cluster cannot be queried: it is not running yet, or this directory has no client key. */
 async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSealing | null> {
-  const ask = async (session: CliSession): Promise<ClusterSealing | null> => {
+  const query = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
       if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET)) return null;
@@ -163,7 +163,7 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
     );
     return { sealed, keyIds };
   };
-  return withClient(cli, 'local', ask, true).catch((error: unknown) => {
+  return withClient(cli, 'local', query, true).catch((error: unknown) => {
     if (error instanceof CliError && !cli.stop.aborted) return null;
     throw error;
   });
@@ -185,8 +185,8 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
         ),
       },
     );
-  const asked = await querySealing(cli, prefix);
-  if ((asked ?? cluster.configuration).sealed.includes(prefix) && cli.flags.lost !== true)
+  const remote = await querySealing(cli, prefix);
+  if ((remote ?? cluster.configuration).sealed.includes(prefix) && cli.flags.lost !== true)
     throw new CliError(
       'environment',
       `the cluster seals values ${describePrefix(prefix)} already, and their sealing key is not here`,
@@ -198,7 +198,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
         ),
       },
     );
-  const foreign = (asked?.keyIds ?? []).filter(
+  const foreign = (remote?.keyIds ?? []).filter(
     (id) => !sortSealingKeys(files).some((key) => key.id === id),
   );
   const warning = prefix === '' ? null : prefixWarning(prefix);
@@ -211,7 +211,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
       (id) =>
         `warning: values there have another sealing key, ${id}. To read them, ${SEALING_KEY_ADVICE}`,
     ),
-    ...(asked === null
+    ...(remote === null
       ? ['note: the cluster could not be asked whether the prefix has a key elsewhere']
       : []),
     ...(warning === null ? [] : [`note: ${warning}`]),

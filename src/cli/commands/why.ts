@@ -33,8 +33,8 @@ import { expandCommands } from '../printed-commands.ts';
 
 const OBSERVE_MS = 1_000;
 
-const QUESTIONS = ['stalled', 'refused', 'slow'] as const;
-type Question = (typeof QUESTIONS)[number];
+const SYMPTOMS = ['stalled', 'refused', 'slow'] as const;
+type Symptom = (typeof SYMPTOMS)[number];
 
 const EXAMPLES = `
 Asks all nodes twice, and compares their answers. Without a question, it answers all three, or
@@ -55,13 +55,13 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
 }
 
 /** Returns the cause, and the text to print if there is none. */
-function answerTo(
-  question: Question,
-  { name, cluster, flags: { look: lookMs } }: CliSession,
+function diagnose(
+  symptom: Symptom,
+  { name, cluster, flags: { look: observeMs } }: CliSession,
   view: ClusterView,
   earlier: ClusterView,
 ): readonly [Diagnosis | null, string] {
-  switch (question) {
+  switch (symptom) {
     case 'stalled': {
       const { term, leader } = confirmedLeadership(view);
       const ids = view.configuration.members.map(({ id }) => id);
@@ -87,8 +87,8 @@ function answerTo(
       const executed = requestsExecutedBetween(view, earlier);
       const healthy =
         executed === 0
-          ? `no request was executed in ${lookMs} ms${waitingText(view)}: ask again while the slow requests run`
-          : `nothing is slow: ${pluralize(executed, 'request')} in ${lookMs} ms, each executed soon after it was ordered`;
+          ? `no request was executed in ${observeMs} ms${describePending(view)}: ask again while the slow requests run`
+          : `nothing is slow: ${pluralize(executed, 'request')} in ${observeMs} ms, each executed soon after it was ordered`;
       const cause = diagnoseSlowness(view, earlier);
       const replaced = cause?.code === 'slow-leader' ? null : lastSlowLeader(view);
       const note = replaced === null ? '' : `; ${replaced.text}`;
@@ -108,24 +108,24 @@ function answerTo(
 }
 
 /** Omits a count of zero, because clients may still be trying to reach the nodes. */
-function waitingText(view: ClusterView): string {
+function describePending(view: ClusterView): string {
   const waiting = highestConfirmed(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${pluralize(waiting, 'request')} wait`;
 }
 
-async function why(session: CliSession, question: Question | undefined): Promise<void> {
+async function why(session: CliSession, symptom: Symptom | undefined): Promise<void> {
   const earlier = await fetchView(session);
   await sleep(session.flags.look, undefined, { signal: session.stop });
   const view = await fetchView(session);
   let isStalled = false;
-  for (const asked of question === undefined ? QUESTIONS : [question]) {
-    if (asked === 'slow' && isStalled) continue;
+  for (const current of symptom === undefined ? SYMPTOMS : [symptom]) {
+    if (current === 'slow' && isStalled) continue;
     // If no node answers, nothing else is known.
     const isAnswered = view.reports.size > 0;
-    const [cause, healthy] = answerTo(isAnswered ? asked : 'stalled', session, view, earlier);
-    isStalled ||= asked === 'stalled' && cause !== null && cause.code !== 'log-ahead';
+    const [cause, healthy] = diagnose(isAnswered ? current : 'stalled', session, view, earlier);
+    isStalled ||= current === 'stalled' && cause !== null && cause.code !== 'log-ahead';
     const text = cause?.text ?? healthy;
-    const answer = { question: asked, cause: cause?.code ?? null, text, ...cause?.detail };
+    const answer = { question: current, cause: cause?.code ?? null, text, ...cause?.detail };
     await printResult(session, answer, expandCommands(joinLines([text]), session));
     if (!isAnswered) throw new CliError('unavailable');
   }
@@ -136,7 +136,7 @@ export function addCommands(program: CliCommand): void {
     .command('why')
     .summary('explain in a sentence what is wrong')
     .description('Explains why nothing is written, why requests are slow, or why they are refused.')
-    .addArgument(new Argument('[question]', 'what is wrong').choices(QUESTIONS))
+    .addArgument(new Argument('[question]', 'what is wrong').choices(SYMPTOMS))
     .flags(durationFlag('--look', 'how long to observe the nodes', OBSERVE_MS), ...STATUS_FLAGS)
     .addHelpText('after', EXAMPLES)
     .run(clientCommand('local', why));

@@ -49,7 +49,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
 }
 
 /** `dev` cannot change an existing cluster. */
-function refuseOtherFlags(
+function refuseConflictingFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
   flags: CliFlags,
@@ -110,7 +110,7 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
   }
   const cluster = await findCluster(directory, cwd);
   const nodes = nodesHere(cluster);
-  refuseOtherFlags(cluster, nodes, flags, displayPath(directory, cwd));
+  refuseConflictingFlags(cluster, nodes, flags, displayPath(directory, cwd));
   const another = formatDevCommand('data/other', flags);
   if (!isNew)
     await refuseTakenPorts(
@@ -160,6 +160,6 @@ async function refuseTakenPorts(
 }
 
 export async function isAddressInUse({ address }: { readonly address: string }): Promise<boolean> {
-  const place = parseAddress(address);
-  return place !== null && !(await isPortFree(place.host, place.port));
+  const parsed = parseAddress(address);
+  return parsed !== null && !(await isPortFree(parsed.host, parsed.port));
 }

@@ -32,7 +32,7 @@ export interface NodeSupervisorOptions {
   readonly onDeath: (node: SupervisedNode, error: CliError) => Promise<void>;
 }
 
-function childEnvironment(env: CliRuntime['env']): NodeJS.ProcessEnv {
+function withoutFlagVariables(env: CliRuntime['env']): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(
     ([name]) => !name.startsWith('TANGAROA_') || name === 'TANGAROA_DEBUG',
   );
@@ -84,7 +84,7 @@ export class NodeSupervisor {
     const child = fork(entry, ['start', directory, ...flags], {
       stdio: ['ignore', 'ignore', log, 'ipc'],
       cwd,
-      env: childEnvironment(env),
+      env: withoutFlagVariables(env),
       // Each node has its own process group. So Ctrl-C only reaches this process, which then stops the nodes in order.
       detached: true,
     });

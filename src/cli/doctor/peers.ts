@@ -38,7 +38,7 @@ interface ProbedPeer extends NodeProbeResult {
    * Whether the peer would accept a link. Nodes of earlier versions answer `direction` to a node with a higher id,
    * which has to wait until they dial.
    */
-  readonly isWelcome: boolean;
+  readonly acceptsLink: boolean;
 }
 
 const DOCTOR_REJECTION = createRejectFrame(
@@ -85,7 +85,7 @@ export async function checkPeers(
   try {
     const closed = await server.listen(listen).then(
       () => null,
-      (error: unknown) => judgeListening(error, isRunning),
+      (error: unknown) => listenFailureFinding(error, isRunning),
     );
     const { members, parameters, encrypted } = known.configuration;
     const dialed = await Promise.all(
@@ -95,7 +95,8 @@ export async function checkPeers(
     // A peer first waits for an election timeout, and then for its next attempt.
     const waitMs = parameters.electionTimeoutMs + 4 * REDIAL_BACKOFF.maxMs;
     const endMs = performance.now() + waitMs;
-    const isMissing = (): boolean => peers.some((peer) => peer.isWelcome && !inbound.has(peer.id));
+    const isMissing = (): boolean =>
+      peers.some((peer) => peer.acceptsLink && !inbound.has(peer.id));
     while (closed === null && isMissing() && performance.now() < endMs) await sleep(50);
     const own = dialed.find(({ id }) => id === self);
     return [
@@ -121,11 +122,11 @@ async function dial(
   const target = parseAddress(address) ?? { host: '', port: 0 };
   const node = { kind: 'node', name: id, host: target.host } as const;
   const found = await probeNode(id, target, handshakes, peerDialOptions(node, tls, isEncrypted));
-  const isWelcome = found.answer === 'challenge' || found.answer === 'direction';
-  return { id, address, isWelcome, ...found };
+  const acceptsLink = found.answer === 'challenge' || found.answer === 'direction';
+  return { id, address, acceptsLink, ...found };
 }
 
-function judgeListening(error: unknown, isRunning: boolean): DoctorFinding {
+function listenFailureFinding(error: unknown, isRunning: boolean): DoctorFinding {
   if (!(error instanceof ListenError)) throw error;
   return error.code === 'address-in-use'
     ? portInUseFinding('address', error.address, isRunning)
@@ -151,7 +152,7 @@ function judgeAddress(
 
 /** `inbound`: the peers that have dialed this node; null if this check could not listen. */
 function judgePeer(
-  { id, address, answer, reason, isWelcome }: ProbedPeer,
+  { id, address, answer, reason, acceptsLink }: ProbedPeer,
   inbound: ReadonlySet<NodeId> | null,
   other: string,
 ): DoctorFinding {
@@ -166,7 +167,7 @@ function judgePeer(
     return warningFinding(check, `${where} does not answer: ${reason}`, closed);
   }
   const advice = answer === 'cluster' ? other : (ADVICE[answer] ?? LOGS);
-  if (!isWelcome) return faultFinding(check, `${where} refuses: ${reason}`, advice);
+  if (!acceptsLink) return faultFinding(check, `${where} refuses: ${reason}`, advice);
   if (inbound === null) return okFinding(check, `${where} answers`);
   if (inbound.has(id)) return okFinding(check, `${where} answers, and reaches this node`);
   const text = `${where} answers, and does not reach this node`;
@@ -196,7 +197,7 @@ function judgeGenesis(peers: readonly ProbedPeer[], other: string): DoctorFindin
   const others = peers.filter(({ answer }) => answer === 'cluster');
   // A node compares the genesis first. So a peer that gives another reason for its refusal has the same genesis.
   const same = peers.filter(
-    ({ answer, isWelcome }) => isWelcome || answer === 'unknown-id' || answer === 'certificate',
+    ({ answer, acceptsLink }) => acceptsLink || answer === 'unknown-id' || answer === 'certificate',
   );
   const idsOf = (nodes: readonly ProbedPeer[]): string => nodes.map(({ id }) => id).join(', ');
   if (others.length > 0) return faultFinding('genesis', `not the one of ${idsOf(others)}`, other);

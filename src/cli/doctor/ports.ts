@@ -16,24 +16,26 @@ export async function checkPorts(
   node: ExaminedNode,
   { admin, etcd }: Partial<CliFlags>,
   tls: NodeTlsOptions,
-  runs: boolean,
+  isRunning: boolean,
 ): Promise<readonly DoctorFinding[]> {
   const found: DoctorFinding[] = [];
   if (admin !== undefined)
     found.push(
-      await checkPort('admin port', runs, () => [parseListenAddress(admin, 'the admin port')]),
+      await checkPort('admin port', isRunning, () => [parseListenAddress(admin, 'the admin port')]),
     );
   if (etcd !== undefined)
     found.push(
-      await checkPort('etcd port', runs, () => checkEtcdListeners(etcd, node, node.directory, tls)),
+      await checkPort('etcd port', isRunning, () =>
+        checkEtcdListeners(etcd, node, node.directory, tls),
+      ),
     );
   return found;
 }
 
 /** A running node may itself use the port. */
-export function portInUseFinding(check: string, where: string, runs: boolean): DoctorFinding {
+export function portInUseFinding(check: string, where: string, isRunning: boolean): DoctorFinding {
   const text = `${where} is taken by another process`;
-  return runs
+  return isRunning
     ? warningFinding(check, `${text}, or by this node`, 'stop that process, unless it is this node')
     : faultFinding(
         check,
@@ -44,17 +46,17 @@ export function portInUseFinding(check: string, where: string, runs: boolean): D
 
 async function checkPort(
   check: string,
-  runs: boolean,
+  isRunning: boolean,
   read: () => readonly Address[],
 ): Promise<DoctorFinding> {
   try {
     const addresses = read();
     for (const { host, port } of addresses) {
       const where = formatAddress({ host, port });
-      const isOurs = await isPortFree(host, port).catch((error: unknown) => {
+      const isFree = await isPortFree(host, port).catch((error: unknown) => {
         throw toListenError(where, error as Error);
       });
-      if (!isOurs) return portInUseFinding(check, where, runs);
+      if (!isFree) return portInUseFinding(check, where, isRunning);
     }
     return okFinding(
       check,

@@ -50,9 +50,9 @@ export class JsonFieldReader {
     return this.#take(name, 'an array', Array.isArray) ?? [];
   }
 
-  word<W extends string>(name: string, words: readonly W[]): W | null {
-    const isWord = (value: unknown): value is W => words.includes(value as W);
-    return this.#take(name, `one of ${words.join(', ')}`, isWord);
+  choice<W extends string>(name: string, choices: readonly W[]): W | null {
+    const isChoice = (value: unknown): value is W => choices.includes(value as W);
+    return this.#take(name, `one of ${choices.join(', ')}`, isChoice);
   }
 
   /**

@@ -35,19 +35,19 @@ export interface ImportResult {
   readonly lines: number;
   /** The line that failed, and why. Everything before it was acknowledged. Null if all records were imported. */
   readonly failure: { readonly line: number; readonly error: unknown } | null;
-  readonly mayBeIn: boolean;
+  readonly mayHaveWritten: boolean;
 }
 
 class Window implements ImportResult {
   readonly #put: ImportDeps['put'];
   readonly #options: ImportOptions;
-  readonly #inFlight = new Map<string, Promise<void>>();
+  readonly #inFlightByKey = new Map<string, Promise<void>>();
   #bytesInFlight = 0;
   records = 0;
   bytes = 0;
   lines = 0;
   failure: ImportResult['failure'] = null;
-  mayBeIn = false;
+  mayHaveWritten = false;
 
   constructor(options: ImportOptions, put: ImportDeps['put']) {
     this.#options = options;
@@ -64,37 +64,37 @@ class Window implements ImportResult {
     const { key, value } = record;
     const name = Buffer.from(key).toString('latin1');
     const size = key.length + (typeof value === 'bigint' ? 8 : value.length);
-    await this.#inFlight.get(name);
+    await this.#inFlightByKey.get(name);
     // Requests are answered in order, so the oldest write is the first to free capacity.
-    while (this.#isFull(size)) await this.#inFlight.values().next().value;
+    while (this.#isFull(size)) await this.#inFlightByKey.values().next().value;
     this.#bytesInFlight += size;
     const written = this.#write(record, line, size).then(() => {
-      this.#inFlight.delete(name);
+      this.#inFlightByKey.delete(name);
       this.#bytesInFlight -= size;
     });
-    this.#inFlight.set(name, written);
+    this.#inFlightByKey.set(name, written);
   }
 
   async #write(record: KeyValueRecord, line: number, size: number): Promise<void> {
     try {
       await this.#put(record);
-      this.mayBeIn = true;
+      this.mayHaveWritten = true;
       this.records++;
       this.bytes += size;
     } catch (error) {
-      this.mayBeIn ||= !(error instanceof TangaroaError && error.outcome === 'not-applied');
+      this.mayHaveWritten ||= !(error instanceof TangaroaError && error.outcome === 'not-applied');
       this.fail(line, error);
     }
   }
 
   #isFull(size: number): boolean {
     const { inFlightMax, inFlightBytesMax } = this.#options;
-    if (this.#inFlight.size === 0) return false;
-    return this.#inFlight.size >= inFlightMax || this.#bytesInFlight + size > inFlightBytesMax;
+    if (this.#inFlightByKey.size === 0) return false;
+    return this.#inFlightByKey.size >= inFlightMax || this.#bytesInFlight + size > inFlightBytesMax;
   }
 
   async drain(): Promise<void> {
-    await Promise.all(this.#inFlight.values());
+    await Promise.all(this.#inFlightByKey.values());
   }
 }
 

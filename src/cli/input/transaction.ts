@@ -26,13 +26,13 @@ function compareOf(fields: JsonFieldReader): Compare {
   if (given !== 1)
     throw new JsonFieldError('needs exactly one of "value", "counter", "revision", "exists"');
   if (exists !== null) return { type: 'exists', key, exists };
-  const relation = fields.word('relation', RELATIONS) ?? 'equal';
+  const relation = fields.choice('relation', RELATIONS) ?? 'equal';
   if (value !== null) return { type: 'value', key, relation, value };
   return { type: 'revision', key, relation, revision: parseRevision(revision ?? '') };
 }
 
 function operationOf(fields: JsonFieldReader): Operation {
-  const type = fields.word('type', OPERATIONS);
+  const type = fields.choice('type', OPERATIONS);
   if (type === null) throw new JsonFieldError(`has no "type": one of ${OPERATIONS.join(', ')}`);
   const key = fields.key();
   switch (type) {
@@ -45,7 +45,7 @@ function operationOf(fields: JsonFieldReader): Operation {
   }
 }
 
-function each<T>(
+function readList<T>(
   fields: JsonFieldReader,
   name: string,
   read: (item: JsonFieldReader) => T,
@@ -67,8 +67,8 @@ function each<T>(
 
 export function parseTransaction(text: string): Transaction | string {
   return parseJsonObject(text, (fields) => ({
-    compares: each(fields, 'if', compareOf),
-    then: each(fields, 'then', operationOf),
-    else: each(fields, 'else', operationOf),
+    compares: readList(fields, 'if', compareOf),
+    then: readList(fields, 'then', operationOf),
+    else: readList(fields, 'else', operationOf),
   }));
 }

@@ -50,10 +50,10 @@ export class ChangeProgressPrinter extends ProgressLine {
     const after = history[epoch];
     const changes = before && after ? describeConfigChanges(before, after) : [];
     // A change without a joint epoch was already reported in its `epoch` step.
-    const isNews = type === 'epoch' || this.#joint !== null;
+    const isUnreported = type === 'epoch' || this.#joint !== null;
     if (type === 'epoch') this.#joint = step.target === null ? null : epoch;
-    const fields = { step: type, epoch, ...(isNews ? { changes } : {}) };
-    const text = isNews ? `epoch ${epoch}: ${changes.join('; ')}\n` : '';
+    const fields = { step: type, epoch, ...(isUnreported ? { changes } : {}) };
+    const text = isUnreported ? `epoch ${epoch}: ${changes.join('; ')}\n` : '';
     await printResult(this.#cli, fields, text);
     if (type === 'epoch' && before && after)
       await this.#cli.err.write(joinLines(prefixWarnings(before, after)));

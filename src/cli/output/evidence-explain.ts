@@ -10,7 +10,7 @@ import { hashHeader } from '../../consensus/model/header.ts';
 import type { EntryHeader } from '../../consensus/model/header.ts';
 import { namedPositions } from '../../consensus/model/evidence.ts';
 import type { EvidenceKind } from '../../consensus/model/evidence.ts';
-import type { ConflictingStatement } from '../../consensus/model/testimony.ts';
+import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
@@ -38,7 +38,7 @@ export const RULES_BY_EVIDENCE_KIND: Readonly<
   },
 };
 
-const MEANING =
+const WHAT_EVIDENCE_PROVES =
   'It proves that the key of this node signed both. Either the node lies, or somebody else has its key, or its data was set back to an older copy and it forgot what it had signed (D1). It does not say which, and it says nothing of any other node.';
 const ADVICE =
   'Keep its data directory, find out which, and give the node another key: tangaroa member list names the command, and says whether a standby votes in its place (G10).';
@@ -120,12 +120,12 @@ function chainTable(headers: readonly EntryHeader[], top: string, style: TextSty
 }
 
 /** The name of the statement's first field that holds this position, in the order in which evidence is verified. */
-function fieldOf(testimony: ConflictingStatement, index: number, hash: string): string {
+function fieldOf(conflicting: ConflictingStatement, index: number, hash: string): string {
   const names =
-    testimony.signed.statement.kind === 'append-entries'
+    conflicting.signed.statement.kind === 'append-entries'
       ? ['head', 'previous']
       : ['accepted', 'prepared'];
-  const at = namedPositions(testimony).findIndex(
+  const at = namedPositions(conflicting).findIndex(
     (position) => position.index === index && position.hash === hash,
   );
   return names[at] ?? 'position';
@@ -137,17 +137,17 @@ function fieldOf(testimony: ConflictingStatement, index: number, hash: string): 
  */
 function linkText(
   which: string,
-  testimony: ConflictingStatement,
+  conflicting: ConflictingStatement,
   { index, hash }: Position,
   style: TextStyler,
 ): string {
-  const { headers } = testimony;
+  const { headers } = conflicting;
   const last = headers.at(-1);
   const at = groupDigits(index);
   if (last === undefined)
-    return `The ${which} names index ${at} itself, as ${fieldOf(testimony, index, hash)}.\n`;
+    return `The ${which} names index ${at} itself, as ${fieldOf(conflicting, index, hash)}.\n`;
   const top = hashHeader(last, nativeDigest);
-  const field = fieldOf(testimony, last.index, top);
+  const field = fieldOf(conflicting, last.index, top);
   const text = `The ${which} signed its ${field} at ${groupDigits(last.index)}. An entry’s hash covers the hash of the entry before it, so ${pluralize(headers.length, 'header')} from ${at} on show which entry the signature stands for at ${at}:`;
   return `${wrapText(text, WIDTH)}${chainTable(headers, top, style)}`;
 }
@@ -163,7 +163,7 @@ export function explainEvidence(evidence: HeldEvidence, style: TextStyler): stri
     linkText('first statement', body.first, { index, hash: hashes[0] }, style),
     linkText('second statement', body.second, { index, hash: hashes[1] }, style),
     `${style('bold', 'Why no honest node signs both (docs/protocol.md)')}\n${rules.join('')}`,
-    `${style('bold', 'What it means')}\n${wrapText(MEANING, WIDTH)}${wrapText(ADVICE, WIDTH)}`,
+    `${style('bold', 'What it means')}\n${wrapText(WHAT_EVIDENCE_PROVES, WIDTH)}${wrapText(ADVICE, WIDTH)}`,
     ...(heldBy.length === 0
       ? []
       : [`Held by ${heldBy.join(', ')}, according to their own reports.\n`]),

@@ -4,7 +4,7 @@ import { groupDigits } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
-import type { ConflictingStatement } from '../../consensus/model/testimony.ts';
+import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/cluster-view.ts';
 import { EVIDENCE_KIND_NAMES } from '../../monitoring/health/evidence.ts';
 import { fingerprint } from '../cluster/members.ts';
@@ -111,11 +111,11 @@ export function evidenceJson(evidence: HeldEvidence): JsonObject {
     hashes,
     ...(heldBy.length === 0 ? {} : { heldBy }),
     rules: Object.keys(RULES_BY_EVIDENCE_KIND[kind]),
-    statements: [testimonyJson(body.first), testimonyJson(body.second)],
+    statements: [statementJson(body.first), statementJson(body.second)],
   };
 }
 
-function testimonyJson({ signed, headers }: ConflictingStatement): JsonObject {
+function statementJson({ signed, headers }: ConflictingStatement): JsonObject {
   const { statement, signature, signer } = signed;
   const { kind: _kind, epoch: _epoch, term: _term, ...fields } = statement;
   return { signer, ...fields, signature: toHex(signature), headers };

@@ -24,7 +24,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 export function collectSuspicions({ nodes }: ClusterStatus): readonly UnprovenSuspicion[] {
   return [
     ...termRequestsIn(nodes),
-    ...nodes.flatMap((line) => silence(line, nodes)),
+    ...nodes.flatMap((line) => silenceSuspicions(line, nodes)),
     ...nodes.flatMap(lagging),
     ...nodes.flatMap(unreachable),
   ];
@@ -67,7 +67,7 @@ export function confirmedTermRequests(cluster: ClusterStatus): readonly Unproven
   return termRequestsIn(confirmed);
 }
 
-function silence(
+function silenceSuspicions(
   { id }: NodeStatusRow,
   lines: readonly NodeStatusRow[],
 ): readonly UnprovenSuspicion[] {

@@ -58,10 +58,10 @@ export class EvidenceFetcher {
   }
 
   /** Fetches all evidence. At the end, it retries each missing piece once at the nodes that timed out. */
-  async run(named: ReadonlyMap<EvidenceId, readonly EvidenceHolder[]>): Promise<void> {
+  async run(listed: ReadonlyMap<EvidenceId, readonly EvidenceHolder[]>): Promise<void> {
     const { proven, unproven } = this.#deps;
     const isOpen = ({ id }: Piece): boolean => !proven.has(id);
-    const pieces = [...named].map(([id, holders]): Piece => ({ id, holders, silent: new Map() }));
+    const pieces = [...listed].map(([id, holders]): Piece => ({ id, holders, silent: new Map() }));
     await this.#fetchAll(pieces.filter(isOpen));
     await this.#fetchAll(
       pieces.filter(isOpen).map((piece) => ({
@@ -101,7 +101,7 @@ export class EvidenceFetcher {
     try {
       const query = encodeEvidenceQuery(id);
       const { result } = await this.#deps.reads.ask(holder.node, query, this.#options);
-      const reason = this.#take(id, result);
+      const reason = this.#verify(id, result);
       if (reason !== null) return this.#refute(id, holder, reason);
       holder.served++;
       return null;
@@ -125,7 +125,7 @@ export class EvidenceFetcher {
   }
 
   /** Null if the evidence is valid, otherwise why it is not. */
-  #take(id: EvidenceId, result: Uint8Array): string | null {
+  #verify(id: EvidenceId, result: Uint8Array): string | null {
     const decoded = decodeEvidenceAnswer(result);
     if (!decoded.ok) return `its answer is not evidence: ${decoded.reason}`;
     if (decoded.value === null) return 'it names this evidence but does not serve it';

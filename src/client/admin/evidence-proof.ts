@@ -2,7 +2,7 @@
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { EvidenceId, EvidenceSubject } from '../../consensus/model/evidence.ts';
-import type { EvidenceBody, ConflictingStatement } from '../../consensus/model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../../consensus/model/evidence.ts';
 import type { ClusterId, HashFunction, Epoch, Hash } from '../../consensus/model/ids.ts';
 import { EpochHistory, verifyEpochs } from '../../crypto/epochs.ts';
@@ -95,8 +95,8 @@ export class EvidenceChecker {
     if (fault !== null) return proofFailure(reasonOf(fault));
     const subject = evidenceSubjectOf(body);
     const { clusterId } = this.#genesis;
-    const hashOf = (said: ConflictingStatement): Hash =>
-      claimedHashAt(said, body.index, this.#digest) as Hash;
+    const hashOf = (statement: ConflictingStatement): Hash =>
+      claimedHashAt(statement, body.index, this.#digest) as Hash;
     return {
       ok: true,
       evidence: {

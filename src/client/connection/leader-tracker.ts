@@ -38,8 +38,8 @@ export class LeaderTracker {
   readonly #reads: LocalReads;
   readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
-  readonly #roundTripsMs = new Map<NodeId, number>();
-  readonly #takesSessions = new Map<NodeId, SessionSupport>();
+  readonly #minRoundTripsMs = new Map<NodeId, number>();
+  readonly #supportByNode = new Map<NodeId, SessionSupport>();
   #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
   #askedMs = -Infinity;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
@@ -61,7 +61,7 @@ export class LeaderTracker {
   /** C11: the time within which a quorum can answer; Infinity until one has. */
   get quorumRoundTripMs(): number {
     const { voters } = this.#deps.identity.configuration;
-    return -quorumValue(voters, (id) => -(this.#roundTripsMs.get(id) ?? Infinity));
+    return -quorumValue(voters, (id) => -(this.#minRoundTripsMs.get(id) ?? Infinity));
   }
 
   /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
@@ -71,17 +71,17 @@ export class LeaderTracker {
 
   /** C2: whether some node reports `not-yet`, and neither `yes` nor `no` has f+1 reports. */
   get isUndecided(): boolean {
-    const isAwaited = [...this.#takesSessions.values()].includes('not-yet');
+    const isAwaited = [...this.#supportByNode.values()].includes('not-yet');
     return isAwaited && !this.#isReported('yes') && !this.#isReported('no');
   }
 
   #isReported(answer: SessionSupport): boolean {
-    const agreeing = [...this.#takesSessions].filter(([, each]) => each === answer);
+    const agreeing = [...this.#supportByNode].filter(([, each]) => each === answer);
     return this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id));
   }
 
   hasReported(node: NodeId): boolean {
-    return this.#takesSessions.has(node);
+    return this.#supportByNode.has(node);
   }
 
   /** Called when the leader has not answered a request in time. The answer will show whether it still leads. */
@@ -125,7 +125,7 @@ export class LeaderTracker {
 
   /** The new epoch may have nodes of an earlier release. */
   onNewEpoch(): void {
-    this.#takesSessions.clear();
+    this.#supportByNode.clear();
   }
 
   linkDown(node: NodeId): void {
@@ -153,9 +153,12 @@ export class LeaderTracker {
       const askedMs = this.#deps.clock.monotonicMs();
       const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
       const tookMs = this.#deps.clock.monotonicMs() - askedMs;
-      this.#roundTripsMs.set(node, Math.min(tookMs, this.#roundTripsMs.get(node) ?? Infinity));
+      this.#minRoundTripsMs.set(
+        node,
+        Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity),
+      );
       const report = parseStatusReport(status.report);
-      this.#takesSessions.set(node, this.#sessionSupport(node, report));
+      this.#supportByNode.set(node, this.#sessionSupport(node, report));
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
@@ -187,7 +190,7 @@ export class LeaderTracker {
         configuration.voters.includes(node) && links.get(core.leader)?.isUp === true,
     );
     if (!identity.isBlockingSet(reports.map(([node]) => node))) return null;
-    const said = { reports: new Map(reports), unanswered: new Map() };
-    return confirmedLeadership({ configuration, faults, keySince, replacementOf, ...said });
+    const view = { reports: new Map(reports), unanswered: new Map() };
+    return confirmedLeadership({ configuration, faults, keySince, replacementOf, ...view });
   }
 }

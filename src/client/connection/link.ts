@@ -9,7 +9,7 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
-import { NONCE_BYTES } from '../../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES } from '../../consensus/model/handshake.ts';
 import type { RejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { HandshakeInitiator } from '../../crypto/initiator.ts';
@@ -74,7 +74,7 @@ export class Link {
   /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
   #fault: { readonly reason: string; readonly code: RejectCode | null } | null = null;
   #pending: PendingAnswer | null = null;
-  #wasEncrypted = false;
+  #wasDialedEncrypted = false;
 
   constructor(member: Member, deps: LinkDeps) {
     this.member = member;
@@ -134,7 +134,7 @@ export class Link {
    * L1: whether the link predates the requirement of TLS. A faulty node could keep it open, so the client checks, too.
    */
   get #mayBePlain(): boolean {
-    return this.#deps.identity.configuration.encrypted && !this.#wasEncrypted;
+    return this.#deps.identity.configuration.encrypted && !this.#wasDialedEncrypted;
   }
 
   tick(nowMs: number): void {
@@ -196,18 +196,18 @@ export class Link {
       },
     };
     const { address } = this.member;
-    this.#wasEncrypted = this.#deps.identity.configuration.encrypted;
+    this.#wasDialedEncrypted = this.#deps.identity.configuration.encrypted;
     const connection: Connection = this.#deps.transport(
       address,
       events,
       this.id,
-      this.#wasEncrypted,
+      this.#wasDialedEncrypted,
     );
     this.#state = { type: 'dialing', connection, sinceMs };
   }
 
   #prove(connection: Connection): void {
-    const nonce = toHex(this.#deps.randomBytes(NONCE_BYTES));
+    const nonce = toHex(this.#deps.randomBytes(LINK_NONCE_BYTES));
     const initiator = this.#deps.identity.handshake(this.id, nonce, connection.channel ?? null);
     this.#state = { type: 'proving', connection, sinceMs: this.#nowMs(), initiator };
     connection.send(encodeHandshake(initiator.hello));

@@ -117,8 +117,8 @@ export class Links {
     );
   }
 
-  explainNoAnswer(why: CancelReason, situation: OperationState = UNSENT): TangaroaError {
-    const { outcome, isOverloaded, disagreeing } = situation;
+  explainNoAnswer(why: CancelReason, state: OperationState = UNSENT): TangaroaError {
+    const { outcome, isOverloaded, disagreeing } = state;
     if (why.type === 'aborted')
       return clientError('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
     const fault = this.permanentFault(outcome);

@@ -14,7 +14,7 @@ import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 
-const QUEUE_MAX = 4_096;
+const PENDING_MAX = 4_096;
 /** The most queries in flight to a node: half of what the node accepts from a client (L2). */
 const READS_PER_NODE_MAX: number = limits.readsPerClientMax / 2;
 const RESEND = { minMs: 400, maxMs: 3_000 } as const;
@@ -64,7 +64,7 @@ export class LocalReads {
   readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
   readonly #pending = new Map<string, PendingRead>();
-  readonly #asked = new Map<Link, number>();
+  readonly #inFlightCounts = new Map<Link, number>();
   #turn: number;
   isClosed = false;
 
@@ -90,7 +90,7 @@ export class LocalReads {
   ): Promise<LocalReadAnswer> {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw closedError('not-applied');
-      if (!isOwn && this.#pending.size >= QUEUE_MAX) throw queueFullError(this.#pending.size);
+      if (!isOwn && this.#pending.size >= PENDING_MAX) throw queueFullError(this.#pending.size);
       // A Refusal carries only half of a nonce, so both halves are the same 64 random bits.
       const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
       const target = this.#deps.links.get(node);
@@ -191,19 +191,19 @@ export class LocalReads {
     read.resendAtMs = clock.monotonicMs() + delayMs + random.below(delayMs >> 2);
     this.#release(read);
     if (link?.isUp !== true) return;
-    const asked = this.#asked.get(link) ?? 0;
+    const asked = this.#inFlightCounts.get(link) ?? 0;
     if (!read.isOwn && asked >= READS_PER_NODE_MAX) return;
     read.frame ??= identity.read(read.nonce, read.query);
     if (!link.send(read.frame)) return;
     read.attempts++;
     read.asked = link;
-    this.#asked.set(link, asked + 1);
+    this.#inFlightCounts.set(link, asked + 1);
     link.expectAnswer();
   }
 
   #release(read: PendingRead): void {
     if (read.asked === null) return;
-    this.#asked.set(read.asked, (this.#asked.get(read.asked) ?? 0) - 1);
+    this.#inFlightCounts.set(read.asked, (this.#inFlightCounts.get(read.asked) ?? 0) - 1);
     read.asked = null;
   }
 
@@ -241,7 +241,7 @@ function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
 }
 
 function isOver({ waiting, hasAnswer }: ReadGroup): boolean {
-  const isOut = ({ target, linksEnded }: PendingRead): boolean =>
+  const isDisconnected = ({ target, linksEnded }: PendingRead): boolean =>
     target !== null && !target.isUp && target.ended > linksEnded;
-  return hasAnswer && [...waiting].every(isOut);
+  return hasAnswer && [...waiting].every(isDisconnected);
 }

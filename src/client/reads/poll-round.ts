@@ -13,7 +13,7 @@ import type { CountedAnswers } from '../ports.ts';
 import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
 
 /** The backoff before the client asks again if voters answered before they had applied the entry. */
-const PAUSE = { minMs: 10, maxMs: 100 } as const;
+const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
 
 export interface EncodedResult {
   /** The index of the last entry in the state that the answer describes. */
@@ -61,7 +61,7 @@ export class PollRound {
   /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
   readonly #frames = new Map<boolean, Uint8Array>();
   readonly asked: Set<NodeId> = new Set();
-  againMs: number = Infinity;
+  retryAtMs: number = Infinity;
 
   constructor(options: PollRoundOptions) {
     const { polls, answers } = options;
@@ -117,8 +117,8 @@ export class PollRound {
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
     const isDue = !isEarly && (isFutile || answers.size === this.asked.size);
-    const pauseMs = backoffMs(PAUSE, round - 1);
-    this.againMs = Math.min(this.againMs, isDue ? nowMs : nowMs + pauseMs);
+    const pauseMs = backoffMs(RETRY_BACKOFF, round - 1);
+    this.retryAtMs = Math.min(this.retryAtMs, isDue ? nowMs : nowMs + pauseMs);
   }
 }
 

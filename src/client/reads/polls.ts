@@ -80,8 +80,8 @@ export class QuorumPoller {
   /** Whether a poll needs frequent ticks. */
   get isUrgent(): boolean {
     const pollRounds = [...this.#rounds.values()];
-    const isUrgent = ({ options, againMs }: PollRound): boolean =>
-      !options.isPatient || againMs < Infinity;
+    const isUrgent = ({ options, retryAtMs }: PollRound): boolean =>
+      !options.isPatient || retryAtMs < Infinity;
     return this.#waiting.size > 0 || pollRounds.some(isUrgent);
   }
 
@@ -227,8 +227,8 @@ export class QuorumPoller {
     const { clock, hurry } = this.#deps;
     const nowMs = clock.monotonicMs();
     pollRound.scheduleRetry(nowMs);
-    if (pollRound.againMs <= nowMs) this.#retry(pollRound);
-    else if (pollRound.againMs < Infinity) hurry();
+    if (pollRound.retryAtMs <= nowMs) this.#retry(pollRound);
+    else if (pollRound.retryAtMs < Infinity) hurry();
   }
 
   #retry(pollRound: PollRound): void {
@@ -236,7 +236,7 @@ export class QuorumPoller {
     const { answers, isPatient, nonce, round } = options;
     if (!isPatient && round >= ROUNDS_MAX) return this.#end(pollRound);
     this.#rounds.delete(nonce);
-    answers.clear();
+    answers.startNextRound();
     this.#send({ ...options, polls: [...open], round: round + 1 });
   }
 
@@ -249,7 +249,7 @@ export class QuorumPoller {
   tick(nowMs: number): void {
     for (const pollRound of [...this.#rounds.values()])
       if (nowMs >= pollRound.options.endMs) this.#end(pollRound);
-      else if (nowMs >= pollRound.againMs) this.#retry(pollRound);
+      else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
   }
 
   close(): void {

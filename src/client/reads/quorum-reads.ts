@@ -11,7 +11,7 @@ import type { EncodedResult } from './poll-round.ts';
 import { agreeingAnswers } from './voter-answers.ts';
 
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
-const PAUSE = { minMs: 100, maxMs: 30_000 } as const;
+const BACKOFF = { minMs: 100, maxMs: 30_000 } as const;
 
 /** The result on which f+1 voters agree, and an index that all of them have applied. */
 export interface AgreedResult {
@@ -42,14 +42,14 @@ export class QuorumReader {
       { signal },
     );
     if (agreed !== null) this.#failures = 0;
-    else if (signal?.aborted !== true) this.#failed(this.#clock.monotonicMs());
+    else if (signal?.aborted !== true) this.#onFailure(this.#clock.monotonicMs());
     return agreed;
   }
 
   /** Reads that fail during one backoff period count as one failure. */
-  #failed(nowMs: number): void {
+  #onFailure(nowMs: number): void {
     if (nowMs < this.#notBeforeMs) return;
-    this.#notBeforeMs = nowMs + backoffMs(PAUSE, this.#failures++);
+    this.#notBeforeMs = nowMs + backoffMs(BACKOFF, this.#failures++);
   }
 }
 

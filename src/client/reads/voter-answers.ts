@@ -87,7 +87,7 @@ export class VoterAnswers {
     );
   }
 
-  clear(): void {
+  startNextRound(): void {
     this.#answers.clear();
   }
 

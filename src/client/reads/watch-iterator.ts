@@ -48,23 +48,23 @@ export interface WatchIteratorDeps {
 
 interface WatchState {
   watched: WatchedRead | null;
-  isOver: boolean;
+  hasLeft: boolean;
 }
 
 /** The first read may fail like any read. After it, an outage only delays the next answer. */
 export function createWatchIterator<A extends GetAnswer | ScanPage>(
-  followed: WatchIteratorOptions<A>,
+  options: WatchIteratorOptions<A>,
   deps: WatchIteratorDeps,
 ): AsyncIterableIterator<A> {
-  const wait: WatchState = { watched: null, isOver: false };
-  const answers = answersTo(followed, deps, wait);
+  const state: WatchState = { watched: null, hasLeft: false };
+  const answers = answersTo(options, deps, state);
   const end = answers.return.bind(answers);
   return Object.assign(answers, {
     // A cancelled stream calls this while the generator waits. The generator's own `return` would wait for the next
     // change.
     return: (): ReturnType<typeof end> => {
-      wait.isOver = true;
-      if (wait.watched !== null) deps.watches.leave(wait.watched);
+      state.hasLeft = true;
+      if (state.watched !== null) deps.watches.leave(state.watched);
       return end();
     },
   });
@@ -73,22 +73,22 @@ export function createWatchIterator<A extends GetAnswer | ScanPage>(
 async function* answersTo<A extends GetAnswer | ScanPage>(
   { command, start, end, read, show, signal }: WatchIteratorOptions<A>,
   { watches, digest, sealer }: WatchIteratorDeps,
-  wait: WatchState,
+  state: WatchState,
 ): AsyncGenerator<A, void, undefined> {
   const query = encodeCommand(command);
-  const named = <T>(work: Promise<T>): Promise<T> => withCallerStack(work, 'watch', start);
-  let answer = await named(read(true).then(requireComplete));
+  const withStack = <T>(work: Promise<T>): Promise<T> => withCallerStack(work, 'watch', start);
+  let answer = await withStack(read(true).then(requireComplete));
   let result = encodeReadAnswer(answer);
   let keys = sealer?.version;
   let shown = show(answer);
   let unopened = countSealed(shown);
   const hasNewKeys = (): boolean => unopened > 0 && sealer?.version !== keys;
   yield shown;
-  while (!wait.isOver) {
-    wait.watched = { query, start, end, seen: resultDigestPrefix(digest(result)) };
-    await named(watches.changed(wait.watched, Number(answer.index), signal, hasNewKeys));
-    if (wait.isOver) return;
-    const next = await named(read(false).then(requireComplete, ignoreOutage));
+  while (!state.hasLeft) {
+    state.watched = { query, start, end, seen: resultDigestPrefix(digest(result)) };
+    await withStack(watches.changed(state.watched, Number(answer.index), signal, hasNewKeys));
+    if (state.hasLeft) return;
+    const next = await withStack(read(false).then(requireComplete, ignoreOutage));
     if (next === null) continue;
     answer = next;
     const [before, unopenedBefore] = [result, unopened];
@@ -116,7 +116,7 @@ function requireComplete<A extends GetAnswer | ScanPage>(answer: A): A {
 }
 
 function ignoreOutage(error: unknown): null {
-  const isOver = error instanceof TangaroaError && error.retryable && error.code !== 'aborted';
-  if (isOver) return null;
+  const isOutage = error instanceof TangaroaError && error.retryable && error.code !== 'aborted';
+  if (isOutage) return null;
   throw error;
 }

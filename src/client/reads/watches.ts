@@ -50,7 +50,7 @@ export interface WatchSubscriberDeps extends Omit<ClientComponentDeps, 'random' 
 export class WatchSubscriber {
   readonly #deps: WatchSubscriberDeps;
   readonly #open = new Set<Watch>();
-  readonly #fresh = new Set<Watch>();
+  readonly #unsubscribed = new Set<Watch>();
   /** By nonce. */
   readonly #subscriptions = new Map<string, Subscription>();
   /** The voters that cannot serve a subscription, each with the time of its next assumed notification. */
@@ -101,9 +101,9 @@ export class WatchSubscriber {
         },
       };
       this.#open.add(watch);
-      this.#fresh.add(watch);
+      this.#unsubscribed.add(watch);
       // Watches that begin in the same task share a subscription.
-      if (this.#fresh.size === 1) clock.defer(() => this.#subscribe());
+      if (this.#unsubscribed.size === 1) clock.defer(() => this.#subscribe());
     });
   }
 
@@ -114,7 +114,7 @@ export class WatchSubscriber {
 
   #end(watch: Watch, error: TangaroaError | null = null): void {
     this.#open.delete(watch);
-    this.#fresh.delete(watch);
+    this.#unsubscribed.delete(watch);
     if (error === null) watch.resolve();
     else watch.reject(error);
   }
@@ -125,8 +125,8 @@ export class WatchSubscriber {
   }
 
   #subscribe(): void {
-    const watches = [...this.#fresh];
-    this.#fresh.clear();
+    const watches = [...this.#unsubscribed];
+    this.#unsubscribed.clear();
     if (this.#subscriptions.size === 0) this.#renewMs = this.#deps.clock.monotonicMs() + RENEW_MS;
     while (watches.length > 0) this.#send(watches.splice(0, countFitting(watches)));
   }
@@ -163,7 +163,7 @@ export class WatchSubscriber {
   #renew(): void {
     this.#subscriptions.clear();
     this.#fallbacks.clear();
-    for (const watch of this.#open) this.#fresh.add(watch);
+    for (const watch of this.#open) this.#unsubscribed.add(watch);
     this.#renewMs = Infinity;
     if (this.#open.size > 0) this.#subscribe();
   }

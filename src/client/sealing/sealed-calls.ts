@@ -120,28 +120,30 @@ export class SealingLayer {
       then: asked.then.map((each) => sealOperation(sealer, each)),
       else: asked.else.map((each) => sealOperation(sealer, each)),
     };
-    const hidden = asked.compares.find(({ type, key }) => type === 'value' && sealer.covers(key));
-    if (hidden === undefined)
+    const sealedCompare = asked.compares.find(
+      ({ type, key }) => type === 'value' && sealer.covers(key),
+    );
+    if (sealedCompare === undefined)
       return mapAnswer(order(given, options), (answer) => unsealAnswer(sealer, given, answer));
-    const inTime = this.#deps.deadlines.within(options);
+    const remaining = this.#deps.deadlines.within(options);
     const attempt = async (): Promise<AnswerByCommand['transaction'] | null> => {
-      const { succeeded, guards } = await this.#evaluate(sealer, asked.compares, inTime());
+      const { succeeded, guards } = await this.#evaluate(sealer, asked.compares, remaining());
       const then = succeeded ? given.then : given.else;
       const guarded = { ...given, compares: guards, then, else: [] };
-      return mapAnswer(order(guarded, inTime()), (answer) =>
+      return mapAnswer(order(guarded, remaining()), (answer) =>
         answer.succeeded
           ? withToJson({ ...unsealAnswer(sealer, guarded, answer), succeeded })
           : null,
       );
     };
     const repeat = async (): Promise<AnswerByCommand['transaction']> => {
-      while (inTime().timeoutMs > 1) {
+      while (remaining().timeoutMs > 1) {
         const done = await attempt();
         if (done !== null) return done;
       }
       throw contentionError();
     };
-    return (await attempt()) ?? this.#serialize(toHex(hidden.key), inTime(), repeat);
+    return (await attempt()) ?? this.#serialize(toHex(sealedCompare.key), remaining(), repeat);
   }
 
   /** Serializes this client's retries on a key, because only one of several concurrent transactions can succeed. */

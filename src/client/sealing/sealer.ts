@@ -3,7 +3,7 @@
  * cluster store, order and prove bytes that they cannot read. Runs in browsers, too.
  */
 import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/bytes.ts';
-import { formatSealed, NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
+import { formatSealed, SEAL_NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
 import { sanitize } from '../../base/text.ts';
 import { decryptValue, encryptValue } from '../../crypto/box.ts';
 import {
@@ -37,7 +37,7 @@ interface PrefixKeys {
 }
 
 /** The longest prefix comes first, because it takes precedence. */
-function ringsOf(files: readonly SealingKeyFileState[]): readonly PrefixKeys[] {
+function groupByPrefix(files: readonly SealingKeyFileState[]): readonly PrefixKeys[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes
     .map((prefix) => {
@@ -64,16 +64,16 @@ export class Sealer {
     this.#deps = deps;
   }
 
-  #present(): readonly PrefixKeys[] {
+  #currentRings(): readonly PrefixKeys[] {
     const files = this.#files();
     if (files === this.#known) return this.#rings;
     this.#known = files;
-    this.#rings = ringsOf(files);
+    this.#rings = groupByPrefix(files);
     return this.#rings;
   }
 
   #ringOf(key: Uint8Array): PrefixKeys | undefined {
-    return this.#present().find(({ prefix }) => startsWith(key, prefix));
+    return this.#currentRings().find(({ prefix }) => startsWith(key, prefix));
   }
 
   /**
@@ -81,12 +81,14 @@ export class Sealer {
    * Sealing keys of other prefixes are excluded, because their holders could otherwise forge values.
    */
   #openingKeys(key: Uint8Array): readonly SealingKey[] {
-    return this.#present().flatMap(({ prefix, keys }) => (startsWith(key, prefix) ? keys : []));
+    return this.#currentRings().flatMap(({ prefix, keys }) =>
+      startsWith(key, prefix) ? keys : [],
+    );
   }
 
   /** Whether there is a sealing key now. Without one, all values stay as they are. */
   get hasKeys(): boolean {
-    return this.#present().length > 0;
+    return this.#currentRings().length > 0;
   }
 
   /** Whether the values of this key are sealed here. */
@@ -96,7 +98,7 @@ export class Sealer {
 
   /** Whether any key from `start` up to `end` is sealed here. A null `end` means no upper bound. */
   coversAny(start: Uint8Array, end: Uint8Array | null): boolean {
-    return this.#present().some(
+    return this.#currentRings().some(
       ({ prefix }) =>
         startsWith(start, prefix) ||
         (compareBytes(prefix, start) >= 0 && (end === null || compareBytes(prefix, end) < 0)),
@@ -105,12 +107,13 @@ export class Sealer {
 
   /** An object whose identity changes whenever the key files do. */
   get version(): object {
-    return this.#present();
+    return this.#currentRings();
   }
 
   /** Why a key file for `key` cannot be used; undefined if all can. */
   faultFor(key: Uint8Array): string | undefined {
-    return this.#present().find(({ prefix, fault }) => fault && startsWith(key, prefix))?.fault;
+    return this.#currentRings().find(({ prefix, fault }) => fault && startsWith(key, prefix))
+      ?.fault;
   }
 
   /**
@@ -132,13 +135,13 @@ export class Sealer {
       // A value under the sealing key of an enclosing prefix is sealed again, because more parties hold that key.
       return ring === this.#ringOf(key) ? value : this.seal(key, opened);
     }
-    const nonce = this.#deps.randomBytes(NONCE_BYTES);
+    const nonce = this.#deps.randomBytes(SEAL_NONCE_BYTES);
     const box = encryptValue(value, { secret: sealing.secret, nonce, name: key });
     return formatSealed({ keyId: sealing.id, nonce, box });
   }
 
   #ringWith(keyId: string): PrefixKeys | undefined {
-    return this.#present().find(({ keys }) => keys.some(({ id }) => id === keyId));
+    return this.#currentRings().find(({ keys }) => keys.some(({ id }) => id === keyId));
   }
 
   /**

@@ -14,9 +14,9 @@ const TOLERANCE = 3;
  * After a slow answer, the client broadcasts for this many times its duration. So one slow answer costs few frames, and
  * a leader that delays only the other requests can do so for a fifth of the time.
  */
-const SHOWN_PER_SLOW = 4;
+const BROADCAST_TIME_FACTOR = 4;
 /** Larger requests would fill the client's network link. */
-const SHOWN_BYTES_MAX = 32_768;
+const BROADCAST_BYTES_MAX = 32_768;
 /** The weight of the newest sample in a moving average. */
 const WEIGHT = 1 / 4;
 
@@ -30,10 +30,10 @@ export interface BroadcastPolicyDeps {
 export class BroadcastPolicy {
   readonly #deps: BroadcastPolicyDeps;
   #untilMs = -Infinity;
-  #quickestMs = Infinity;
+  #fastestMs = Infinity;
   /** The average latency of requests that only the leader got, and of those that all voters got. */
-  #hiddenMs: number | null = null;
-  #shownMs: number | null = null;
+  #unicastMs: number | null = null;
+  #broadcastMs: number | null = null;
   /** The number of requests that the last shared reply covered (C10). */
   #sharedCount = 1;
 
@@ -41,24 +41,25 @@ export class BroadcastPolicy {
     this.#deps = deps;
   }
 
-  shouldBroadcast(bytes: number, isAnyShown: boolean, nowMs: number): boolean {
-    if (nowMs >= this.#untilMs || bytes > SHOWN_BYTES_MAX) return false;
+  shouldBroadcast(bytes: number, isBroadcastPending: boolean, nowMs: number): boolean {
+    if (nowMs >= this.#untilMs || bytes > BROADCAST_BYTES_MAX) return false;
     // The leader may delay just those requests that the voters cannot see.
-    if ((this.#hiddenMs ?? 0) > this.#limitMs(this.#shownMs ?? Infinity)) return true;
+    if ((this.#unicastMs ?? 0) > this.#limitMs(this.#broadcastMs ?? Infinity)) return true;
     return (
-      !isAnyShown && (this.#sharedCount === 1 || this.#deps.random.below(this.#sharedCount) === 0)
+      !isBroadcastPending &&
+      (this.#sharedCount === 1 || this.#deps.random.below(this.#sharedCount) === 0)
     );
   }
 
-  answered(wasShown: boolean, tookMs: number, tally: ReplyTally, nowMs: number): void {
-    if (wasShown) this.#shownMs = averaged(this.#shownMs, tookMs);
-    else this.#hiddenMs = averaged(this.#hiddenMs, tookMs);
-    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
+  answered(wasBroadcast: boolean, tookMs: number, tally: ReplyTally, nowMs: number): void {
+    if (wasBroadcast) this.#broadcastMs = movingAverage(this.#broadcastMs, tookMs);
+    else this.#unicastMs = movingAverage(this.#unicastMs, tookMs);
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
     // The status queries may have met busy nodes. The fastest write is another upper bound of the round-trip time.
-    const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#quickestMs);
+    const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#fastestMs);
     if (tookMs > this.#limitMs(roundTripMs)) {
       const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
-      this.#untilMs = Math.max(this.#untilMs, nowMs + SHOWN_PER_SLOW * slowMs);
+      this.#untilMs = Math.max(this.#untilMs, nowMs + BROADCAST_TIME_FACTOR * slowMs);
     }
     if (nowMs < this.#untilMs) this.#sharedCount = sharedReplyCount(tally);
   }
@@ -68,7 +69,7 @@ export class BroadcastPolicy {
   }
 }
 
-function averaged(averageMs: number | null, ms: number): number {
+function movingAverage(averageMs: number | null, ms: number): number {
   return averageMs === null ? ms : averageMs + WEIGHT * (ms - averageMs);
 }
 

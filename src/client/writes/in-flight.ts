@@ -99,11 +99,11 @@ export class InFlightRequests {
     const bytes = commands.map((command) => command.bytes);
     const request = identity.request(numbers, bytes);
     const nowMs = clock.monotonicMs();
-    const patienceMs = this.#roundTrip.timeoutMs(random);
+    const timeoutMs = this.#roundTrip.timeoutMs(random);
     const leader = this.#leader.current;
     const sentTo = leader?.send(request.frame) === true ? leader : null;
     if (sentTo === null) links.sendToAll(request.frame);
-    const isShown = sentTo === null || this.#broadcast(request.frame, sentTo, nowMs);
+    const isBroadcast = sentTo === null || this.#broadcast(request.frame, sentTo, nowMs);
     this.requests.add({
       ...request,
       commands: [...commands],
@@ -111,10 +111,10 @@ export class InFlightRequests {
         isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
       tally: new Map(),
       firstSentMs: nowMs,
-      isShown,
+      isShown: isBroadcast,
       isRepeated: false,
-      timeoutMs: patienceMs,
-      resendAtMs: nowMs + patienceMs,
+      timeoutMs: timeoutMs,
+      resendAtMs: nowMs + timeoutMs,
       repliedAtMs: nowMs,
       sentTo,
       refusals: new Map(),
@@ -126,8 +126,8 @@ export class InFlightRequests {
     const { identity, links } = this.#deps;
     // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
-    const isAnyShown = this.find(({ isShown }) => isShown) !== null;
-    if (!this.#broadcasts.shouldBroadcast(frame.length, isAnyShown, nowMs)) return false;
+    const isBroadcastPending = this.find(({ isShown: isBroadcast }) => isBroadcast) !== null;
+    if (!this.#broadcasts.shouldBroadcast(frame.length, isBroadcastPending, nowMs)) return false;
     const { voters } = identity.configuration;
     for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
     return true;

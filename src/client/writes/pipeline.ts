@@ -331,7 +331,7 @@ export class RequestPipeline {
     }
     if (!this.#session.isOpen) {
       // A new session begins only when the last one has no outstanding request.
-      if (this.#inFlight.oldest === null || this.#session.isNamed) void this.#open();
+      if (this.#inFlight.oldest === null || this.#session.isPerProcess) void this.#open();
       return;
     }
     const areReceiptsDue = this.#session.unacknowledged(this.#oldest) <= RECEIPT_REQUESTS_MAX / 2;
@@ -341,7 +341,7 @@ export class RequestPipeline {
       if (capacity === 0) return;
       if (this.#waiting.next?.wantsReceipt === true) this.#replyModes.wantReceipts();
       const commands = this.#waiting.take(Math.min(capacity, limits.commandsPerRequestMax));
-      const numbers = this.#session.take(commands.length, oldest);
+      const numbers = this.#session.takeNumbers(commands.length, oldest);
       this.#inFlight.launch(commands, numbers, this.#replyModes.areReceipts);
     }
   }
@@ -359,17 +359,17 @@ export class RequestPipeline {
     let usual = 0;
     for (const { commands } of requests) if (commands[0]?.wantsReceipt !== true) usual++;
     if (usual === 0) return true;
-    if (this.#session.isNamed && (this.#waiting.isFull || this.#inFlight.isNextDue))
+    if (this.#session.isPerProcess && (this.#waiting.fillsRequest || this.#inFlight.isNextDue))
       return requests.size < REQUESTS_MAX;
     return usual < QUICK_REQUESTS_MAX && this.#inFlight.isQuick;
   }
 
   async #open(): Promise<void> {
     // A new session acknowledges all earlier sequence numbers, so pending receipts are lost.
-    if (!this.#session.isNamed) this.receipts.onSessionEvicted();
+    if (!this.#session.isPerProcess) this.receipts.onSessionEvicted();
     try {
       if (!(await this.#session.open())) return;
-      this.#replyModes.begin(this.#session.id);
+      this.#replyModes.onSessionOpen(this.#session.id);
       this.#flushSoon();
     } catch (error) {
       this.failWaiting(error as TangaroaError);
@@ -408,8 +408,9 @@ export class RequestPipeline {
     for (const [i, command] of commands.entries()) {
       if (command === null) continue;
       const result = decodeAnyResult(results[i]);
-      const isAgain = result?.type === 'error' && isRetryableAlone(result.code, commands.length);
-      if (isAgain) this.#waiting.add(command, true);
+      const isRetryable =
+        result?.type === 'error' && isRetryableAlone(result.code, commands.length);
+      if (isRetryable) this.#waiting.add(command, true);
       else if (command.wantsReceipt === true && isProvableResult(result))
         this.receipts.gather(request, command, { result, provenance }, agreed);
       else command.caller.resolve({ result, provenance });

@@ -53,7 +53,7 @@ export class CommandQueue<
     return this.#commands.size + this.#alone.size;
   }
 
-  get isFull(): boolean {
+  get fillsRequest(): boolean {
     return this.size >= limits.commandsPerRequestMax || this.#bytes >= BUNDLE_BYTES_MAX;
   }
 

@@ -172,7 +172,7 @@ export class ReceiptCollector {
     const { configuration, isQuorum } = this.#deps.identity;
     if (isQuorum(configuration.voters.filter((id) => !outdated.has(id)))) return;
     const text = `${formatList([...outdated].sort())} run an earlier release, which gives no receipts: upgrade them`;
-    this.#fail(pending, (done) => clientError('incompatible', text, done));
+    this.#fail(pending, (detail) => clientError('incompatible', text, detail));
   }
 
   #finish(
@@ -205,23 +205,23 @@ export class ReceiptCollector {
     const pending = [...this.#pending].find((each) => each.command === command);
     if (pending === undefined) return null;
     this.#pending.delete(pending);
-    const done = executedBy(pending);
+    const detail = executionDetail(pending);
     if (why.type === 'aborted')
-      return clientError('aborted', 'aborted', { ...done, cause: why.reason });
+      return clientError('aborted', 'aborted', { ...detail, cause: why.reason });
     const { identity, links } = this.#deps;
     const { voters } = identity.configuration;
     const signers = [...pending.answers.keys()].sort();
     const missing = links.missing().filter(({ node }) => voters.includes(node));
-    const away = missing.length === 0 ? '' : `; ${describeMissing(missing)}`;
+    const missingText = missing.length === 0 ? '' : `; ${describeMissing(missing)}`;
     const text =
       `${signers.length} of ${voters.length} voters have signed the receipt within ${why.afterMs} ms, where ` +
-      `${quorumSize(voters.length)} must (${formatList(signers) || 'none'}${away})`;
-    return noReceiptError(text, { ...done, missing });
+      `${quorumSize(voters.length)} must (${formatList(signers) || 'none'}${missingText})`;
+    return noReceiptError(text, { ...detail, missing });
   }
 
-  #fail(pending: PendingReceipt, errorOf: (done: ExecutionDetail) => TangaroaError): void {
+  #fail(pending: PendingReceipt, errorOf: (detail: ExecutionDetail) => TangaroaError): void {
     this.#pending.delete(pending);
-    pending.command.caller.reject(errorOf(executedBy(pending)));
+    pending.command.caller.reject(errorOf(executionDetail(pending)));
   }
 
   /** A receipt needs signatures of a single epoch, so the client asks all voters again. */
@@ -245,7 +245,7 @@ export class ReceiptCollector {
   onSessionEvicted(): void {
     const text = 'the nodes have forgotten the session of this process';
     for (const pending of [...this.#pending])
-      this.#fail(pending, (done) => noReceiptError(text, done));
+      this.#fail(pending, (detail) => noReceiptError(text, detail));
   }
 
   close(): void {
@@ -254,7 +254,7 @@ export class ReceiptCollector {
   }
 }
 
-function executedBy({
+function executionDetail({
   command: { type },
   reply: { result, provenance },
 }: PendingReceipt): ExecutionDetail {
@@ -269,10 +269,10 @@ function executedBy({
 /** Whether a reply answers the receipt query (R1) for this request, in the session of this process. */
 export function answersReceiptQuery(
   { signed }: ReadReply,
-  { receiptQuery: question, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
+  { receiptQuery: receiptQuery, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
 ): boolean {
   const { nonce, queryDigest } = signed.statement;
-  return queryDigest === question && nonce.startsWith(statement.session ?? '');
+  return queryDigest === receiptQuery && nonce.startsWith(statement.session ?? '');
 }
 
 /** R1: null if the answer is malformed or has no result. */

@@ -49,7 +49,7 @@ export class ReplyModes {
   #helpers: readonly Link[] = [];
   /** How many requests in a row needed more replies than those of the helpers and the leader. */
   #failures = 0;
-  readonly #older = new WeakSet<Link>();
+  readonly #earlierReleaseLinks = new WeakSet<Link>();
 
   constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
     this.#deps = deps;
@@ -62,7 +62,7 @@ export class ReplyModes {
     );
   }
 
-  begin(session: string | undefined): void {
+  onSessionOpen(session: string | undefined): void {
     if (session === this.#session) return;
     this.#session = session;
     this.#sendAll(this.#mode);
@@ -91,9 +91,12 @@ export class ReplyModes {
    * C10: called when a request is answered by shared replies. If it was resent, the client had to ask further voters.
    * That may happen once on a busy cluster. Twice in a row means that one of the f+1 voters is silent or faulty.
    */
-  answered({ signed }: CountedReply, { tally, isRepeated, isShown }: InFlightRequest): void {
+  answered(
+    { signed }: CountedReply,
+    { tally, isRepeated, isShown: isBroadcast }: InFlightRequest,
+  ): void {
     // C11: all voters answer a request that was sent to all, so it does not test the helpers.
-    if (isShown) return;
+    if (isBroadcast) return;
     const leader = this.#leader.current;
     const isMissing = ({ id }: Link): boolean => {
       const reply = tally.get(id)?.reply;
@@ -112,7 +115,7 @@ export class ReplyModes {
 
   linkUp(link: Link): void {
     // The node may have been upgraded.
-    this.#older.delete(link);
+    this.#earlierReleaseLinks.delete(link);
     this.#send(link);
   }
 
@@ -158,14 +161,14 @@ export class ReplyModes {
   #send(link: Link): void {
     if (this.#session === undefined) return;
     const mode = this.#modeFor(link);
-    const known = this.#older.has(link) ? (FALLBACK_MODES[mode] ?? mode) : mode;
+    const known = this.#earlierReleaseLinks.has(link) ? (FALLBACK_MODES[mode] ?? mode) : mode;
     link.send(this.#deps.identity.read(sessionNonce(this.#session), encodeReplyModeQuery(known)));
   }
 
   #modeFor(link: Link): ReplyMode {
     if (this.#mode !== 'early') return this.#mode;
     // Nodes of earlier releases reply early under load, too, and their replies count only together with a quorum.
-    const areAllNew = this.#deps.links.all.every((each) => !this.#older.has(each));
+    const areAllNew = this.#deps.links.all.every((each) => !this.#earlierReleaseLinks.has(each));
     return areAllNew && !this.#helpers.includes(link) ? 'early-spared' : 'early-shared';
   }
 
@@ -176,7 +179,7 @@ export class ReplyModes {
   readEarly(link: Link, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
     if (this.#session === undefined || nonce !== sessionNonce(this.#session)) return null;
-    if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markOlder(link);
+    if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markEarlierRelease(link);
     if (queryDigest !== this.#earlyQuery) return null;
     // Nodes also answer the request for early replies itself, with an empty result or an error.
     const reply = decodeEarlyReply(result);
@@ -184,9 +187,9 @@ export class ReplyModes {
   }
 
   /** The node does not support the modes of C10, so all other voters have to reply, too. */
-  #markOlder(link: Link): void {
-    if (this.#older.has(link)) return;
-    this.#older.add(link);
+  #markEarlierRelease(link: Link): void {
+    if (this.#earlierReleaseLinks.has(link)) return;
+    this.#earlierReleaseLinks.add(link);
     this.#sendAll(this.#mode);
   }
 }

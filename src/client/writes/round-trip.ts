@@ -41,8 +41,8 @@ export class RoundTripEstimator {
    * Backs off after a timeout. New requests wait longer, too, because a slow cluster would otherwise get every request
    * twice.
    */
-  onTimeout(patienceMs: number): void {
-    this.#backoffMs = Math.max(this.#backoffMs, 2 * patienceMs);
+  onTimeout(timeoutMs: number): void {
+    this.#backoffMs = Math.max(this.#backoffMs, 2 * timeoutMs);
   }
 
   /** Milliseconds to wait for an answer, with jitter. */

@@ -47,13 +47,13 @@ export class ProcessSession {
     return this.#id;
   }
 
-  get isNamed(): boolean {
+  get isPerProcess(): boolean {
     return this.#id !== undefined;
   }
 
   /** Whether this process still uses the shared session, although the cluster now supports per-process sessions. */
   get isOutdated(): boolean {
-    return this.isOpen && !this.isNamed && this.#leader.takesSessions;
+    return this.isOpen && !this.isPerProcess && this.#leader.takesSessions;
   }
 
   /**
@@ -109,7 +109,7 @@ export class ProcessSession {
     return this.#unacknowledged.filter((first) => first >= oldest).length;
   }
 
-  take(commands: number, oldest: bigint = this.#next): RequestNumbers {
+  takeNumbers(commands: number, oldest: bigint = this.#next): RequestNumbers {
     if (this.#id !== undefined) this.#advancePast(0n);
     const first = this.#next;
     this.#next += BigInt(commands);

@@ -4,7 +4,7 @@ import { hashHeader } from './header.ts';
 import type { Brand, ClusterId, HashFunction, Epoch, Hash, LogIndex, NodeId, Term } from './ids.ts';
 import type { Position } from './position.ts';
 import { STATEMENT_CODE } from './signing.ts';
-import type { EvidenceBody, ConflictingStatement } from './testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from './equivocation.ts';
 
 /** The hexadecimal SHA-256 of an `EvidenceSubject`. */
 export type EvidenceId = Brand<string, 'EvidenceId'>;
@@ -58,11 +58,11 @@ export function namedPositions({
 
 /** The hash that a statement claims at `index`, or null. `crypto/` verifies that its headers form a chain. */
 export function claimedHashAt(
-  testimony: ConflictingStatement,
+  conflicting: ConflictingStatement,
   index: LogIndex,
   digest: HashFunction,
 ): Hash | null {
-  const [lowest] = testimony.headers;
+  const [lowest] = conflicting.headers;
   if (lowest !== undefined) return lowest.index === index ? hashHeader(lowest, digest) : null;
-  return namedPositions(testimony).find((position) => position.index === index)?.hash ?? null;
+  return namedPositions(conflicting).find((position) => position.index === index)?.hash ?? null;
 }

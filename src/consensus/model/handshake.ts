@@ -27,7 +27,7 @@ import type { LinkRole } from './statement.ts';
 /** Version of the frames and messages on a link. A node speaks one version. */
 export const PROTOCOL_VERSION = 1;
 
-export const NONCE_BYTES = 32;
+export const LINK_NONCE_BYTES = 32;
 
 /** Length of the value that identifies a TLS channel (RFC 9266). */
 export const CHANNEL_BINDING_BYTES = 32;

@@ -9,7 +9,7 @@ import type {
 import type { Entry, VoteBundle } from './entry.ts';
 import type { EntryHeader } from './header.ts';
 import type { ConfigurationChange } from './change.ts';
-import type { EvidenceBody } from './testimony.ts';
+import type { EvidenceBody } from './equivocation.ts';
 import type { Hash, LogIndex, Signature } from './ids.ts';
 import type { Position } from './position.ts';
 import type { ClientRequest } from './request.ts';

@@ -16,7 +16,7 @@ import {
   u64,
 } from '../../base/codec.ts';
 import type { Codec } from '../../base/codec.ts';
-import { CHANNEL_BINDING_BYTES, NONCE_BYTES } from './handshake.ts';
+import { CHANNEL_BINDING_BYTES, LINK_NONCE_BYTES } from './handshake.ts';
 import type { ClusterId } from './ids.ts';
 import {
   clientIdCodec,
@@ -49,7 +49,7 @@ const FIELDS: { readonly [Type in keyof StatementFieldTypes]: Codec<StatementFie
   flag,
   hash: hashCodec,
   index: indexCodec,
-  linkNonce: hex(NONCE_BYTES),
+  linkNonce: hex(LINK_NONCE_BYTES),
   linkRole: oneOf(['peer', 'client'], 'role of a link'),
   linkSide: oneOf(['initiator', 'acceptor'], 'side of a link'),
   nodeId: nodeIdCodec,
@@ -68,7 +68,7 @@ const FIELDS: { readonly [Type in keyof StatementFieldTypes]: Codec<StatementFie
 type Layouts = { readonly [K in Statement['kind']]: Codec<StatementOf<K>> };
 
 /** Codecs derived from `STATEMENT_KINDS`. They encode only the fields, without tag, cluster, kind or signer. */
-const listed = forEachKind((kind) => {
+const derived = forEachKind((kind) => {
   const fields = Object.entries<keyof StatementFieldTypes>(STATEMENT_KINDS[kind].fields);
   const codecs: object = Object.fromEntries(fields.map(([name, type]) => [name, FIELDS[type]]));
   return struct<object>({ kind: constant(kind), ...codecs });
@@ -78,7 +78,7 @@ const listed = forEachKind((kind) => {
 const HAS_SESSION = 0x8000;
 
 export const STATEMENT_CODECS: Layouts = {
-  ...listed,
+  ...derived,
   // Written by hand for speed: for every entry, each node sends one of these to each other node.
   'append-entries-response': {
     write: (writer, statement) => {
@@ -96,13 +96,13 @@ export const STATEMENT_CODECS: Layouts = {
   },
   'client-request': {
     write: (writer, { session, ...statement }) => {
-      const layout = listed['client-request'];
+      const layout = derived['client-request'];
       if (session === undefined) return layout.write(writer, statement);
       layout.write(writer, { ...statement, count: statement.count | HAS_SESSION });
       return writer.hex(session);
     },
     read: (reader) => {
-      const statement = listed['client-request'].read(reader, null);
+      const statement = derived['client-request'].read(reader, null);
       const count = statement.count & ~HAS_SESSION;
       if (count === statement.count) return statement;
       return { ...statement, count, session: reader.hex(SESSION_BYTES) };

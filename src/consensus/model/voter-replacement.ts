@@ -7,8 +7,8 @@ import { faultsTolerated, isQuorum } from './quorum.ts';
 import type { Signed, SilentStatement } from './statement.ts';
 
 /** Undefined if the replacement of a dead voter contains no Silent statement. */
-export function replacedVoterOf(exchange: VoterReplacement): NodeId | undefined {
-  return exchange.type === 'dead' ? exchange.silent[0]?.statement.node : exchange.evidence.culprit;
+export function replacedVoterOf(change: VoterReplacement): NodeId | undefined {
+  return change.type === 'dead' ? change.silent[0]?.statement.node : change.evidence.culprit;
 }
 
 /**
@@ -17,20 +17,20 @@ export function replacedVoterOf(exchange: VoterReplacement): NodeId | undefined 
  */
 export function applyReplacement(
   present: Configuration,
-  exchange: VoterReplacement,
+  change: VoterReplacement,
   first: NodeId,
 ): Configuration {
-  const gone = replacedVoterOf(exchange);
-  const fresh = exchange.ready.signer;
-  const left = gone === undefined ? [] : [gone];
-  const isDead = exchange.type === 'dead';
+  const replaced = replacedVoterOf(change);
+  const standby = change.ready.signer;
+  const left = replaced === undefined ? [] : [replaced];
+  const isDead = change.type === 'dead';
   const without = (ids: readonly NodeId[], id: NodeId | undefined): readonly NodeId[] =>
     ids.filter((each) => each !== id);
   return {
     ...present,
     epoch: (present.epoch + 1) as Epoch,
-    voters: [...without(present.voters, gone), fresh].sort(),
-    standbys: [...without(present.standbys, fresh), ...(isDead ? left : [])].sort(),
+    voters: [...without(present.voters, replaced), standby].sort(),
+    standbys: [...without(present.standbys, standby), ...(isDead ? left : [])].sort(),
     suspended: [...present.suspended, ...(isDead ? [] : left)].sort(),
     first,
   };
@@ -39,17 +39,17 @@ export function applyReplacement(
 /** Why a replacement is not justified at an entry, or null. Verifies neither the signatures nor the evidence. */
 export function replacementProblem(
   present: Configuration,
-  exchange: VoterReplacement,
+  change: VoterReplacement,
   at: { readonly index: number; readonly timestamp: number },
 ): string | null {
   const { voters, target, standbys } = present;
-  const { ready } = exchange;
+  const { ready } = change;
   if (target !== null) return 'the voters are changing already';
-  const gone = replacedVoterOf(exchange);
-  if (gone === undefined || !voters.includes(gone)) return `no voter is ${exchange.type}`;
+  const replaced = replacedVoterOf(change);
+  if (replaced === undefined || !voters.includes(replaced)) return `no voter is ${change.type}`;
   const fault =
-    exchange.type === 'dead'
-      ? whyNotDead(present, gone, exchange.silent, at.timestamp)
+    change.type === 'dead'
+      ? whyNotDead(present, replaced, change.silent, at.timestamp)
       : whyCannotSuspend(present);
   if (fault !== null) return fault;
   if (!standbys.includes(ready.signer)) return `${ready.signer} is not a standby`;
@@ -64,11 +64,11 @@ function whyNotDead(
   timestamp: number,
 ): string | null {
   if (deadAfterMs === null) return 'this cluster does not replace dead voters';
-  const isOf = ({ statement }: Signed<SilentStatement>): boolean =>
+  const isRelevant = ({ statement }: Signed<SilentStatement>): boolean =>
     statement.node === node &&
     statement.epoch === epoch &&
     Math.abs(statement.timeMs - timestamp) <= parameters.clockDriftMs;
-  return isQuorum(voters, new Set(silent.filter(isOf).map(({ signer }) => signer)))
+  return isQuorum(voters, new Set(silent.filter(isRelevant).map(({ signer }) => signer)))
     ? null
     : `no quorum has recently reported ${node} as silent`;
 }

@@ -9,7 +9,7 @@ import type { ClientRequest } from '../model/request.ts';
 /** The number of recent entries from which the number of active clients is estimated. */
 const RECENT = 4;
 /** With fewer active clients than this, the leader does not wait for more clients to fill an entry. */
-const CROWD = 8;
+const ACTIVE_CLIENTS_MIN = 8;
 
 interface Batch {
   readonly first: Hash;
@@ -60,17 +60,17 @@ export class BatchScheduler {
     if (waiting === 0) return isEager;
     this.#sinceMs ??= nowMs;
     const idleMs = nowMs - (this.#recent.at(-1)?.madeAtMs ?? -Infinity);
-    if (idleMs >= requestTimeoutMs) this.#forget();
-    const patienceMs = isEager ? 0 : heartbeatIntervalMs / 4;
-    if (this.#clients < CROWD) return idleMs >= patienceMs;
+    if (idleMs >= requestTimeoutMs) this.#clearRecent();
+    const shortestMs = isEager ? 0 : heartbeatIntervalMs / 4;
+    if (this.#clients < ACTIVE_CLIENTS_MIN) return idleMs >= shortestMs;
     const isHalf = 2 * waiting >= this.#clients;
     // On a busy machine, clients need about as long to send their next requests as an entry takes. The wait is capped
     // so that no voter suspects the leader as `stalled` (S1).
-    const longestMs = Math.max(patienceMs, Math.min(this.#tookMs, requestTimeoutMs / 4));
+    const longestMs = Math.max(shortestMs, Math.min(this.#tookMs, requestTimeoutMs / 4));
     return (isEager && isHalf) || nowMs - this.#sinceMs >= longestMs;
   }
 
-  #forget(): void {
+  #clearRecent(): void {
     this.#recent = [];
     this.#clients = 0;
   }

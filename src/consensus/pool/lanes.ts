@@ -55,7 +55,7 @@ export class UnorderedRequests {
     this.#bytes = 0;
   }
 
-  isBelow(bytesMin: number): boolean {
+  isSmallBatch(bytesMin: number): boolean {
     const fits = this.#bytes <= limits.batchBytesTarget;
     return this.#bytes < bytesMin && fits && this.#requests < limits.requestsPerBatchTarget;
   }

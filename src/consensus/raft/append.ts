@@ -20,17 +20,18 @@ export function onAppendEntries(s: RaftState, from: NodeId, message: RaftAppendE
   // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm."
   if (!contains(s, previous)) {
     if (previous.index <= s.commitIndex) return haltContradicted(s, previous);
-    return refuse(s, from, highestPossible(s, message));
+    return refuse(s, from, conflictHint(s, message));
   }
   const last = entries.at(-1);
-  const mark = last === undefined ? { ...previous, term: message.previousTerm } : entryIdOf(last);
-  if (!take(s, entries)) return;
-  if (s.verified === null || mark.index > s.verified.index) s.verified = mark;
-  const isNews = takeCommitIndex(s, message.committed, mark);
+  const entryId =
+    last === undefined ? { ...previous, term: message.previousTerm } : entryIdOf(last);
+  if (!appendNew(s, entries)) return;
+  if (s.verified === null || entryId.index > s.verified.index) s.verified = entryId;
+  const hasAdvanced = takeCommitIndex(s, message.committed, entryId);
   // Entries are acknowledged once they are durable (`respond`). `previous` is durable already.
   if (entries.length > 0) s.responded = Math.max(s.responded, previous.index) as LogIndex;
   // A message that only moves the commit index is not answered, because the leader would learn nothing.
-  else if (!isNews) s.owesResponse = true;
+  else if (!hasAdvanced) s.owesResponse = true;
 }
 
 /** "If RPC contains term > currentTerm: follow"; "If AppendEntries received from new leader: convert to follower." */
@@ -43,7 +44,7 @@ function followLeader(s: RaftState, from: NodeId, { term }: RaftAppendEntries): 
   }
   if (s.role.type === 'candidate') becomeFollower(s);
   recordLeader(s, from);
-  s.leaderHeardAtMs = s.now.monotonicMs;
+  s.leaderActiveAtMs = s.now.monotonicMs;
   s.waitingSinceMs = s.now.monotonicMs;
   return true;
 }
@@ -58,7 +59,7 @@ function contains(s: RaftState, { index, hash }: Position): boolean {
  * The highest index at which the two logs can still agree: below `previous`, within the log, and of no later term than
  * `previous`. The leader has everything that is committed here.
  */
-function highestPossible(
+function conflictHint(
   { log, commitIndex }: RaftState,
   { previous, previousTerm }: RaftAppendEntries,
 ): IndexAndTerm {
@@ -70,8 +71,8 @@ function highestPossible(
   };
 }
 
-function termAt(mark: RaftEntryId | null): number {
-  return mark?.term ?? 0;
+function termAt(entryId: RaftEntryId | null): number {
+  return entryId?.term ?? 0;
 }
 
 function refuse(s: RaftState, to: NodeId, hint: IndexAndTerm | null): void {
@@ -83,7 +84,7 @@ function refuse(s: RaftState, to: NodeId, hint: IndexAndTerm | null): void {
  * 3. "If an existing entry conflicts with a new one, delete the existing entry and all that follow it"; 4. "Append any
  * new entries not already in the log." Returns false if a committed entry conflicts.
  */
-function take(s: RaftState, entries: readonly Entry[]): boolean {
+function appendNew(s: RaftState, entries: readonly Entry[]): boolean {
   const fresh = entries.findIndex(
     (entry) => !(entry.header.index <= s.log.last.index && contains(s, positionOf(entry))),
   );

@@ -77,7 +77,7 @@ function isUpToDate(candidate: IndexAndTerm, own: IndexAndTerm): boolean {
 function hasLiveLeader(s: RaftState): boolean {
   if (s.role.type === 'leader') return true;
   const { electionTimeoutMs } = s.configuration.parameters;
-  return s.leader !== null && s.now.monotonicMs - s.leaderHeardAtMs < electionTimeoutMs;
+  return s.leader !== null && s.now.monotonicMs - s.leaderActiveAtMs < electionTimeoutMs;
 }
 
 function answer(s: RaftState, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {

@@ -68,9 +68,9 @@ export function checkQuorum(s: RaftState): void {
   if (role.type !== 'leader') return;
   const { electionTimeoutMs } = s.configuration.parameters;
   const since = s.now.monotonicMs - electionTimeoutMs;
-  const heard = new Set([s.self]);
-  for (const [peer, { heardAtMs }] of role.followers) if (heardAtMs > since) heard.add(peer);
-  if (isQuorum(s.configuration.voters, heard, noByzantineFaults)) return;
+  const active = new Set([s.self]);
+  for (const [peer, { receivedAtMs }] of role.followers) if (receivedAtMs > since) active.add(peer);
+  if (isQuorum(s.configuration.voters, active, noByzantineFaults)) return;
   const { term } = s;
   report(s, 'warn', 'stepped-down', `heard no majority in term ${term}`, { term });
   becomeFollower(s);
@@ -94,8 +94,8 @@ function mostCaughtUp(
   sinceMs: number,
 ): NodeId | null {
   let best: { readonly peer: NodeId; readonly match: number } | null = null;
-  for (const [peer, { match, heardAtMs }] of followers)
-    if (heardAtMs > sinceMs && match > (best?.match ?? -1)) best = { peer, match };
+  for (const [peer, { match, receivedAtMs }] of followers)
+    if (receivedAtMs > sinceMs && match > (best?.match ?? -1)) best = { peer, match };
   return best?.peer ?? null;
 }
 

@@ -166,7 +166,7 @@ export class RaftLog {
     }
     this.#committed = upTo;
     this.#evict();
-    this.#forget();
+    this.#dropOldIds();
     return passed;
   }
 
@@ -182,7 +182,7 @@ export class RaftLog {
   }
 
   /** Drops ids in batches. */
-  #forget(): void {
+  #dropOldIds(): void {
     const surplus = this.#committed - this.#first - limits.recentHeaders;
     if (surplus < limits.recentHeaders) return;
     this.#slots.splice(0, surplus);

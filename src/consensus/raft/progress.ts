@@ -32,8 +32,8 @@ export class FollowerProgress {
   previous: RaftEntryId | null;
   /** In monotonic milliseconds. */
   sentAtMs: number = -Infinity;
-  heardAtMs: number;
-  toldCommitted = 0 as LogIndex;
+  receivedAtMs: number;
+  sentCommitIndex = 0 as LogIndex;
   /** In `probe`: entries were sent, and their answer has not arrived. */
   #isProbeSent = false;
   /** In `replicate`: the messages without an answer, oldest first. */
@@ -44,14 +44,14 @@ export class FollowerProgress {
   constructor(last: RaftEntryId, nowMs: number) {
     this.next = (last.index + 1) as LogIndex;
     this.previous = last;
-    this.heardAtMs = nowMs;
+    this.receivedAtMs = nowMs;
   }
 
   get sizes(): Readonly<Record<'inFlight' | 'inFlightBytes', number>> {
     return { inFlight: this.#inFlight.length, inFlightBytes: this.#inFlightBytes };
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.state === 'probe' ? !this.#isProbeSent : this.#inFlightBytes < IN_FLIGHT_BYTES_MAX;
   }
 
@@ -71,51 +71,51 @@ export class FollowerProgress {
   }
 
   /** "If successful: update nextIndex and matchIndex for follower." `entryId` is null if it is unknown. */
-  matched(matched: LogIndex, mark: RaftEntryId | null): void {
+  matched(matched: LogIndex, entryId: RaftEntryId | null): void {
     if (matched > this.match) this.match = matched;
     if (this.state === 'replicate') return this.#freeAcknowledged();
     // A response for a lower index than the probed one does not answer the probe.
     if (matched < this.next - 1) return;
     this.state = 'replicate';
     this.#isProbeSent = false;
-    this.#moveTo(matched, mark);
+    this.#moveTo(matched, entryId);
   }
 
   #freeAcknowledged(): void {
-    let landed = 0;
+    let acknowledged = 0;
     for (const { last, bytes } of this.#inFlight) {
       if (last > this.match) break;
       this.#inFlightBytes -= bytes;
-      landed++;
+      acknowledged++;
     }
-    this.#inFlight.splice(0, landed);
+    this.#inFlight.splice(0, acknowledged);
   }
 
   /**
    * "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry." It moves directly to the
    * entry after `agreeing`. Outdated answers change nothing.
    */
-  rejected(agreeing: LogIndex, mark: RaftEntryId | null): void {
+  rejected(agreeing: LogIndex, entryId: RaftEntryId | null): void {
     const highest = this.state === 'probe' ? this.next - 2 : this.next - 1;
-    if (agreeing >= this.match && agreeing <= highest) this.#probeAt(agreeing, mark);
+    if (agreeing >= this.match && agreeing <= highest) this.#probeAt(agreeing, entryId);
   }
 
   /** The link was re-established, so messages in flight may be lost. */
-  reconnected(mark: RaftEntryId | null): void {
-    if (this.match > 0) this.#probeAt(this.match, mark);
+  reconnected(entryId: RaftEntryId | null): void {
+    if (this.match > 0) this.#probeAt(this.match, entryId);
     else this.#isProbeSent = false;
   }
 
-  #probeAt(agreeing: LogIndex, mark: RaftEntryId | null): void {
+  #probeAt(agreeing: LogIndex, entryId: RaftEntryId | null): void {
     this.state = 'probe';
     this.#isProbeSent = false;
     this.#inFlight.length = 0;
     this.#inFlightBytes = 0;
-    this.#moveTo(agreeing, mark);
+    this.#moveTo(agreeing, entryId);
   }
 
-  #moveTo(previous: LogIndex, mark: RaftEntryId | null): void {
+  #moveTo(previous: LogIndex, entryId: RaftEntryId | null): void {
     this.next = (previous + 1) as LogIndex;
-    this.previous = mark;
+    this.previous = entryId;
   }
 }

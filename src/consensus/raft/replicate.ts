@@ -48,7 +48,7 @@ export function replicate(s: RaftState): void {
  */
 function readyAt(s: RaftState, peer: NodeId, progress: FollowerProgress): RaftEntryId | null {
   const { previous, next } = progress;
-  if (!progress.hasRoom || next > s.log.last.index) return null;
+  if (!progress.hasCapacity || next > s.log.last.index) return null;
   if (previous !== null && s.log.entryAt(next) !== null) return previous;
   load(s, peer, progress);
   return null;
@@ -73,7 +73,7 @@ function sendAppend(
   for (const peer of peers) {
     const progress = role.followers.get(peer) as FollowerProgress;
     progress.sentAtMs = s.now.monotonicMs;
-    progress.toldCommitted = s.commitIndex;
+    progress.sentCommitIndex = s.commitIndex;
     if (entries.length > 0) progress.sent(entries);
   }
 }
@@ -96,7 +96,7 @@ export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'):
   const { role } = s;
   if (role.type !== 'leader' || s.responses === 'all') return;
   sendEmpty(s, role, (progress, peer) => {
-    const isBehind = progress.toldCommitted < s.commitIndex && progress.state === 'replicate';
+    const isBehind = progress.sentCommitIndex < s.commitIndex && progress.state === 'replicate';
     return isBehind && (whom === 'all' || role.waitingForCommit.has(peer));
   });
   role.waitingForCommit.clear();
@@ -106,10 +106,10 @@ export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'):
 function sendEmpty(
   s: RaftState,
   role: LeaderRole,
-  wants: (progress: FollowerProgress, peer: NodeId) => boolean,
+  selects: (progress: FollowerProgress, peer: NodeId) => boolean,
 ): boolean {
   const groups = groupsOf(role, (progress, peer) =>
-    wants(progress, peer) ? knownPrevious(s.log, progress) : null,
+    selects(progress, peer) ? knownPrevious(s.log, progress) : null,
   );
   for (const group of groups) sendAppend(s, role, group, []);
   return groups.length > 0;
@@ -128,7 +128,7 @@ export function updateFollowerProgress(
 ): void {
   const progress = role.followers.get(from);
   if (progress === undefined) return;
-  progress.heardAtMs = s.now.monotonicMs;
+  progress.receivedAtMs = s.now.monotonicMs;
   if (matched !== null) {
     // A follower cannot match beyond the end of the leader's log.
     const index = Math.min(matched.index, s.log.last.index) as LogIndex;
@@ -179,7 +179,7 @@ export function onEntriesLoaded(s: RaftState, peer: NodeId, entries: readonly En
   s.loads.delete(peer);
   const progress = role.type === 'leader' ? role.followers.get(peer) : undefined;
   // The follower's position changed while the entries were loaded; `replicate` starts again.
-  if (progress === undefined || !progress.hasRoom || from !== firstToLoad(progress)) return;
+  if (progress === undefined || !progress.hasCapacity || from !== firstToLoad(progress)) return;
   const following = progress.previous === null ? entries.slice(1) : entries;
   progress.previous ??= entryIdOf(first);
   if (role.type === 'leader' && following.length > 0)

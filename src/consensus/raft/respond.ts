@@ -11,17 +11,17 @@ import { send } from '../effects.ts';
 import { enterTerm } from './term.ts';
 
 /** The last entry that is known to be in the leader's log and is durable on this node. */
-function matchedMark({ verified, log }: RaftState): RaftEntryId | null {
+function lastMatched({ verified, log }: RaftState): RaftEntryId | null {
   return verified === null || verified.index <= log.durable ? verified : log.idAt(log.durable);
 }
 
 /** Reports the entries that became durable since the last Response. A heartbeat is answered even if there are none. */
 export function respondIfDue(s: RaftState): void {
-  const mark = matchedMark(s);
-  if (mark === null || !(s.owesResponse || mark.index > s.responded)) return;
+  const last = lastMatched(s);
+  if (last === null || !(s.owesResponse || last.index > s.responded)) return;
   s.owesResponse = false;
-  s.responded = Math.max(s.responded, mark.index) as LogIndex;
-  const matched: Position = { index: mark.index, hash: mark.hash };
+  s.responded = Math.max(s.responded, last.index) as LogIndex;
+  const matched: Position = { index: last.index, hash: last.hash };
   noteMatched(s, s.self, matched);
   const to = s.responses === 'all' ? 'all' : s.leader;
   if (to === null || to === s.self) return;

@@ -65,7 +65,7 @@ export class RaftState extends CoreState<RaftMessage> {
   role: { readonly type: 'follower' } | CandidateRole | LeaderRole = { type: 'follower' };
   /** The leader of this term; null until a message from it arrives. */
   leader: NodeId | null = null;
-  leaderHeardAtMs = 0;
+  leaderActiveAtMs = 0;
   /** "If election timeout elapses": when the timeout began, and its present length. */
   waitingSinceMs = 0;
   timeoutMs = 0;

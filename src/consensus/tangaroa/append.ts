@@ -93,12 +93,12 @@ export function respondIfDue(s: TangaroaState): boolean {
   const { acceptance } = s;
   const accepted = nameable(s, durablePosition(s, acceptance.accepted));
   const prepared = nameable(s, durablePosition(s, acceptance.prepared));
-  const said = acceptance.response?.signed.statement ?? {
+  const last = acceptance.response?.signed.statement ?? {
     accepted: NO_POSITION,
     prepared: NO_POSITION,
   };
-  const hasAccepted = !samePosition(said.accepted, accepted);
-  if (!hasAccepted && samePosition(said.prepared, prepared)) {
+  const hasAccepted = !samePosition(last.accepted, accepted);
+  if (!hasAccepted && samePosition(last.prepared, prepared)) {
     if (acceptance.isHeld && acceptance.ticksHeld === 0) sendResponse(s, 'all');
     return false;
   }
@@ -123,9 +123,9 @@ function sendResponse(s: TangaroaState, waiting: WaitingVoters): void {
  * Response at once.
  */
 function reportPrepared(s: TangaroaState, { index, hash }: Position): WaitingVoters {
-  if (index <= Math.max(s.acceptance.told, s.chain.committed.index))
+  if (index <= Math.max(s.acceptance.reported, s.chain.committed.index))
     return s.acceptance.ticksHeld === 0 ? 'all' : NOBODY;
-  s.acceptance.told = index;
+  s.acceptance.reported = index;
   const entries = s.chain.ascend({ index, hash });
   if (entries === null) return 'all';
   s.effects.push({ type: 'prepared', term: s.term, entries });

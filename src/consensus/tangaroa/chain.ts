@@ -137,7 +137,7 @@ export class EntryTree {
     if (entries === null) return null;
     const rest = this.onPath(position) ? this.#path.slice(entries.length) : [];
     for (const entry of entries) {
-      this.#forget(entry);
+      this.#remove(entry);
       this.#recent.push({ header: entry.header, hash: entry.hash });
     }
     if (this.#recent.length > 2 * limits.recentHeaders) {
@@ -162,13 +162,13 @@ export class EntryTree {
     const dropped: Position[] = [];
     for (const [hash, held] of this.#held) {
       if (keep.has(hash)) continue;
-      this.#forget(held.entry);
+      this.#remove(held.entry);
       dropped.push(positionOf(held.entry));
     }
     return dropped;
   }
 
-  #forget(entry: Entry): void {
+  #remove(entry: Entry): void {
     if (this.#held.delete(entry.hash)) this.#heldBytes -= entry.payload.length;
   }
 

@@ -20,26 +20,26 @@ export function onConfigurationChange(
   s: TangaroaState,
   change: Verified<ConfigurationChange>,
 ): void {
-  if (s.wanted?.change.digest === change.digest && s.wanted.sinceMs !== null) return;
-  const sinceMs = s.wanted?.sinceMs ?? s.now.monotonicMs;
-  s.wanted = { change, sinceMs, forwardedAtMs: -Infinity };
+  if (s.pendingChange?.change.digest === change.digest && s.pendingChange.sinceMs !== null) return;
+  const sinceMs = s.pendingChange?.sinceMs ?? s.now.monotonicMs;
+  s.pendingChange = { change, sinceMs, forwardedAtMs: -Infinity };
 }
 
 /** S4: another node forwarded a change. */
 export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChange>): void {
-  if (candidateOf(s, s.term) !== s.self || s.wanted !== null) return;
-  s.wanted = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
+  if (candidateOf(s, s.term) !== s.self || s.pendingChange !== null) return;
+  s.pendingChange = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
 }
 
 /** S4: forwards the pending change at once, to every new leader, and again while the epoch lasts. */
 export function forwardChange(s: TangaroaState): void {
   const leader = candidateOf(s, s.term);
-  if (s.wanted === null || !s.leader.proven || leader === s.self) return;
-  const { change, forwardedAtMs } = s.wanted;
-  const againMs = s.configuration.parameters.electionTimeoutMs / 2;
+  if (s.pendingChange === null || !s.leader.proven || leader === s.self) return;
+  const { change, forwardedAtMs } = s.pendingChange;
+  const retryMs = s.configuration.parameters.electionTimeoutMs / 2;
   const isNew = forwardedAtMs < s.leader.provenAtMs;
-  if (!isNew && s.now.monotonicMs - forwardedAtMs < againMs) return;
-  s.wanted.forwardedAtMs = s.now.monotonicMs;
+  if (!isNew && s.now.monotonicMs - forwardedAtMs < retryMs) return;
+  s.pendingChange.forwardedAtMs = s.now.monotonicMs;
   send(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
 }
 
@@ -49,8 +49,8 @@ export function nextConfigurationContent(
   tip: EntryHeader,
 ): Extract<EntryContent, { kind: 'configuration' }> | null {
   const kind = 'configuration';
-  if (s.wanted !== null) {
-    const { configuration, digest, signatures } = s.wanted.change;
+  if (s.pendingChange !== null) {
+    const { configuration, digest, signatures } = s.pendingChange.change;
     return { kind, configuration, reason: { type: 'signed', digest, signatures } };
   }
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
@@ -84,7 +84,7 @@ export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
     linked: isQuorum(target ?? voters, new Set(linked)),
     timeMs: statementTime(s),
   });
-  s.readies.set(s.self, { signed, heardAtMs: s.now.monotonicMs });
+  s.readies.set(s.self, { signed, receivedAtMs: s.now.monotonicMs });
   send(s, to, { kind: 'ready', signed });
 }
 
@@ -102,19 +102,19 @@ export function learnerProgress({
 /** A peer counts as active for this long. Links show activity each second, and Ready each heartbeat interval. */
 const ACTIVE_MS = 3_000;
 
-function isRecentlyActive({ heard, readies, now }: TangaroaState, id: NodeId): boolean {
-  const linkMs = heard.get(id)?.lastHeardMs ?? -Infinity;
-  const lastMs = Math.max(linkMs, readies.get(id)?.heardAtMs ?? -Infinity);
+function isRecentlyActive({ activity, readies, now }: TangaroaState, id: NodeId): boolean {
+  const linkMs = activity.get(id)?.lastHeardMs ?? -Infinity;
+  const lastMs = Math.max(linkMs, readies.get(id)?.receivedAtMs ?? -Infinity);
   return now.monotonicMs - lastMs < ACTIVE_MS;
 }
 
 /** M6: one Ready per heartbeat interval is enough. */
 export function isRelevantReady(s: TangaroaState, signer: NodeId): boolean {
   const { heartbeatIntervalMs } = s.configuration.parameters;
-  const heardAtMs = s.readies.get(signer)?.heardAtMs ?? -Infinity;
-  return s.now.monotonicMs - heardAtMs >= heartbeatIntervalMs / 2;
+  const receivedAtMs = s.readies.get(signer)?.receivedAtMs ?? -Infinity;
+  return s.now.monotonicMs - receivedAtMs >= heartbeatIntervalMs / 2;
 }
 
 export function onReady(s: TangaroaState, { signed }: Verified<ReadyMessage>): void {
-  s.readies.set(signed.signer, { signed, heardAtMs: s.now.monotonicMs });
+  s.readies.set(signed.signer, { signed, receivedAtMs: s.now.monotonicMs });
 }

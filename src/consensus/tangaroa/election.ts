@@ -21,11 +21,11 @@ import { electionBaseKey } from './term.ts';
 export function campaign(s: TangaroaState): boolean {
   const { role } = s;
   if (role.type !== 'candidate' || s.transfer !== null) return false;
-  const shown = role.request === null ? basesOfSuspects(s) : [];
-  const heeded = highestHeld(s, [...role.heeded.values(), ...shown], role.base);
-  if (role.request !== null && heeded === role.base) return countVotes(s);
+  const fromSuspects = role.request === null ? basesOfSuspects(s) : [];
+  const offered = highestHeld(s, [...role.refusals.values(), ...fromSuspects], role.base);
+  if (role.request !== null && offered === role.base) return countVotes(s);
   // A commit may have proven a higher base since this candidate last asked.
-  const base = s.best.rank.term < s.term ? highestHeld(s, [s.best], heeded) : heeded;
+  const base = s.best.rank.term < s.term ? highestHeld(s, [s.best], offered) : offered;
   role.base = base;
   recordHigherBase(s, base);
   const names = { epoch: s.epoch, term: s.term, baseRank: base.rank, base: base.position };
@@ -59,10 +59,10 @@ function basesOfSuspects(s: TangaroaState): readonly ElectionBase[] {
 
 function highestHeld(
   s: TangaroaState,
-  heeded: readonly ElectionBase[],
+  offered: readonly ElectionBase[],
   own: ElectionBase,
 ): ElectionBase {
-  return heeded.reduce(
+  return offered.reduce(
     (best, base) =>
       compareRank(base.rank, best.rank) > 0 && s.chain.holds(base.position) ? base : best,
     own,
@@ -142,8 +142,8 @@ export function onVoteRefusal(
   { signed, certificate }: Verified<VoteRefusal>,
 ): void {
   const { role } = s;
-  if (role.type !== 'candidate' || role.heeded.has(signed.signer)) return;
+  if (role.type !== 'candidate' || role.refusals.has(signed.signer)) return;
   const base = electionBaseOf(certificate);
   if (base.rank.epoch !== s.epoch || base.rank.term >= s.term) return;
-  if (compareRank(base.rank, role.base.rank) > 0) role.heeded.set(signed.signer, base);
+  if (compareRank(base.rank, role.base.rank) > 0) role.refusals.set(signed.signer, base);
 }

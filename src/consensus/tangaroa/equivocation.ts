@@ -10,7 +10,7 @@ import { hashHeader } from '../model/header.ts';
 import { namedPositions } from '../model/evidence.ts';
 import type { HashFunction, Hash, LogIndex } from '../model/ids.ts';
 import type { EntriesBody } from '../model/message.ts';
-import type { EvidenceBody, ConflictingStatement } from '../model/testimony.ts';
+import type { EvidenceBody, ConflictingStatement } from '../model/equivocation.ts';
 import type { Position } from '../model/position.ts';
 
 /** The kinds of statements with which a signer can equivocate. */
@@ -74,15 +74,15 @@ export function hashedHeadersIn(
 
 export class EquivocationDetector {
   /** By signer and kind of statement: AppendEntries and Responses do not contradict each other. */
-  readonly #memories = new Map<string, ClaimedHashes>();
+  readonly #claims = new Map<string, ClaimedHashes>();
 
   /** The first index at which the signer named another hash before; null if there is none. */
   contradiction(signed: SignedLogStatement, claims: ClaimedHashes): Contradiction | null {
-    const memory = this.#memories.get(keyOf(signed));
-    if (memory === undefined) return null;
+    const known = this.#claims.get(keyOf(signed));
+    if (known === undefined) return null;
     for (const [index, { hash }] of claims) {
-      if ((memory.get(index)?.hash ?? hash) === hash) continue;
-      return { index, first: proveClaim(memory, index), second: proveClaim(claims, index) };
+      if ((known.get(index)?.hash ?? hash) === hash) continue;
+      return { index, first: proveClaim(known, index), second: proveClaim(claims, index) };
     }
     return null;
   }
@@ -90,22 +90,22 @@ export class EquivocationDetector {
   /** The statement must be verified, and must contradict nothing. */
   remember(signed: SignedLogStatement, claims: ClaimedHashes): void {
     const key = keyOf(signed);
-    const memory: ClaimedHashes = this.#memories.get(key) ?? new Map();
-    this.#memories.set(key, memory);
+    const known: ClaimedHashes = this.#claims.get(key) ?? new Map();
+    this.#claims.set(key, known);
     for (const [index, { hash, named, header }] of claims) {
-      const claim = memory.get(index);
+      const claim = known.get(index);
       assert(claim === undefined || claim.hash === hash, 'a contradiction is never kept');
-      memory.delete(index);
-      memory.set(index, { hash, named: claim?.named ?? named, header: claim?.header ?? header });
-      if (memory.size <= limits.witnessedIndexesMax) continue;
-      const [oldest] = memory.keys();
-      memory.delete(oldest as LogIndex);
+      known.delete(index);
+      known.set(index, { hash, named: claim?.named ?? named, header: claim?.header ?? header });
+      if (known.size <= limits.witnessedIndexesMax) continue;
+      const [oldest] = known.keys();
+      known.delete(oldest as LogIndex);
     }
   }
 
   get sizes(): Readonly<Record<'signers' | 'indexes', number>> {
-    const indexes = [...this.#memories.values()].map((memory) => memory.size);
-    return { signers: this.#memories.size, indexes: Math.max(0, ...indexes) };
+    const indexes = [...this.#claims.values()].map((known) => known.size);
+    return { signers: this.#claims.size, indexes: Math.max(0, ...indexes) };
   }
 }
 

@@ -43,7 +43,7 @@ function fetchTargets(s: TangaroaState): readonly FetchTarget[] {
     known.push({ head, peer: null, proof: 'commit', certificate, headers });
   }
   if (s.role.type === 'candidate')
-    for (const [peer, { position: head }] of s.role.heeded)
+    for (const [peer, { position: head }] of s.role.refusals)
       known.push({ head, peer, proof: 'certificate' });
   const leader = s.leader.statement;
   if (leader !== null)
@@ -80,8 +80,8 @@ export function checkStarvation(s: TangaroaState): void {
   const index = Math.max(newestPosition(s.acceptance.accepted).index, s.chain.committed.index);
   if (index !== s.starvedAt.index) s.starvedAt = { index, atMs: s.now.monotonicMs };
   const { heartbeatIntervalMs } = s.configuration.parameters;
-  const isStill = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
-  s.starved = isStill || s.timing.isRequestWaiting;
+  const isStuck = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
+  s.starved = isStuck || s.timing.isRequestWaiting;
 }
 
 /**
@@ -96,13 +96,13 @@ export function fetchMissingEntries(s: TangaroaState): void {
   if (f.open !== null) {
     const isDue = s.now.monotonicMs - f.open.atMs >= fetchTimeoutMs(s);
     if (!isDue && !isLeftOutBy(s, f.open.peer)) return;
-    const start = startAfter(s, f.open.peer);
-    noteAnswer(s, f.open.peer, start === 'commit index' ? start : 'own head');
+    const start = nextStart(s, f.open.peer);
+    setNextStart(s, f.open.peer, start === 'commit index' ? start : 'own head');
     f.open = null;
   }
   if (s.now.monotonicMs < f.notBeforeMs) return;
   const open = fetchTargets(s);
-  const fetchTarget = open[f.questions % open.length];
+  const fetchTarget = open[f.count % open.length];
   if (fetchTarget === undefined) {
     f.starts.clear();
     f.turn = 0;
@@ -110,9 +110,9 @@ export function fetchMissingEntries(s: TangaroaState): void {
   }
   const peer = peerFor(s, fetchTarget);
   f.open = { peer, atMs: s.now.monotonicMs };
-  f.questions++;
+  f.count++;
   f.asked.set(peer, keyOf(fetchTarget, peer));
-  const body = { from: firstMissing(s, fetchTarget, startAfter(s, peer)), head: fetchTarget.head };
+  const body = { from: firstMissing(s, fetchTarget, nextStart(s, peer)), head: fetchTarget.head };
   send(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
@@ -139,12 +139,12 @@ function keyOf({ proof, peer }: FetchTarget, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
 }
 
-function startAfter({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): FetchStart {
+function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): FetchStart {
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
 /** `next` is a position if the peer's answer was useful. */
-function noteAnswer({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
+function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
   fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
 }
@@ -154,8 +154,8 @@ function noteAnswer({ fetching }: TangaroaState, peer: NodeId, next: FetchStart)
  * waits for a heartbeat interval.
  */
 export function onUselessAnswer(s: TangaroaState, peer: NodeId): void {
-  const next = startAfter(s, peer) === 'commit index' ? 'own head' : 'commit index';
-  noteAnswer(s, peer, next);
+  const next = nextStart(s, peer) === 'commit index' ? 'own head' : 'commit index';
+  setNextStart(s, peer, next);
   if (next === 'commit index' && !s.chain.isFull) return;
   const { heartbeatIntervalMs } = s.configuration.parameters;
   s.fetching.notBeforeMs = s.now.monotonicMs + heartbeatIntervalMs;
@@ -166,7 +166,7 @@ export function onUselessAnswer(s: TangaroaState, peer: NodeId): void {
  * certificate. Then asks all peers round-robin.
  */
 function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
-  const { questions, turn, starts } = s.fetching;
+  const { count, turn, starts } = s.fetching;
   if (
     fetchTarget.peer !== null &&
     (turn === 0 || !starts.has(keyOf(fetchTarget, fetchTarget.peer)))
@@ -174,7 +174,7 @@ function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
     return fetchTarget.peer;
   const others = s.peers;
   // The extra step varies the pairing. Otherwise the same peer could be asked for the same target each time.
-  const turns = questions + Math.floor(questions / others.length);
+  const turns = count + Math.floor(count / others.length);
   return others[turns % others.length] as NodeId;
 }
 
@@ -189,8 +189,8 @@ function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart
   const served = s.committable.findLast(({ position }) => isOnTheWay(position));
   const committed = Math.max(s.chain.committed.index, served?.position.index ?? 0);
   const tip = typeof start === 'object' && isOnTheWay(start) ? start : s.chain.head;
-  const goesOn = start !== 'commit index' && isOnTheWay(tip);
-  return ((goesOn ? Math.max(tip.index, committed) : committed) + 1) as LogIndex;
+  const continues = start !== 'commit index' && isOnTheWay(tip);
+  return ((continues ? Math.max(tip.index, committed) : committed) + 1) as LogIndex;
 }
 
 /**
@@ -236,14 +236,14 @@ export function onEntries(
   const certified = highestIndex(proofs.filter(({ proof }) => proof !== 'leader'));
   const before = s.ticket;
   const last = storeEntries(s, usable, certified > 0 ? certified : uncertifiedIndexLimit(s));
-  const start = startAfter(s, from);
+  const start = nextStart(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
   if (last === null || (s.ticket === before && last.header.index <= reached)) {
     // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
     if (isAnswer) onUselessAnswer(s, from);
-    return checkConnection(s, usable, proofs);
+    return checkExtendsCommitted(s, usable, proofs);
   }
-  noteAnswer(s, from, positionOf(last));
+  setNextStart(s, from, positionOf(last));
   if (leader !== null) recordHeldHead(s, leader);
   // E7: the answer's headers lead to one certificate, and only that one commits the entries.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
@@ -292,12 +292,12 @@ function highestProof(
   proofs: readonly ProvenTarget[],
   proof: FetchTarget['proof'],
 ): ProvenTarget | undefined {
-  const such = proofs.filter((one) => one.proof === proof);
-  return such.find(({ head }) => head.index === highestIndex(such));
+  const matching = proofs.filter((one) => one.proof === proof);
+  return matching.find(({ head }) => head.index === highestIndex(matching));
 }
 
 /** E5: handles proven entries that directly follow the commit index, but do not extend the committed entry. */
-function checkConnection(
+function checkExtendsCommitted(
   s: TangaroaState,
   entries: readonly Entry[],
   proofs: readonly ProvenTarget[],

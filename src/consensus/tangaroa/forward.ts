@@ -26,10 +26,10 @@ export function forwardPendingRequests(s: TangaroaState): void {
 function overdue(s: TangaroaState): readonly ClientRequest[] {
   const { monotonicMs } = s.now;
   if (monotonicMs < s.repeatAtMs) return [];
-  const againMs = s.configuration.parameters.electionTimeoutMs / 2;
-  const waiting = s.pool.nextForward(monotonicMs - againMs, monotonicMs, FORWARD_RETRY_BOUNDS);
+  const retryMs = s.configuration.parameters.electionTimeoutMs / 2;
+  const waiting = s.pool.nextForward(monotonicMs - retryMs, monotonicMs, FORWARD_RETRY_BOUNDS);
   const size = waiting.reduce((sum, { bytes }) => sum + bytes.length, 0);
   if (waiting.length > 0)
-    s.repeatAtMs = monotonicMs + againMs * Math.max(1, size / FORWARD_RETRY_BOUNDS.bytes);
+    s.repeatAtMs = monotonicMs + retryMs * Math.max(1, size / FORWARD_RETRY_BOUNDS.bytes);
   return waiting;
 }

@@ -81,7 +81,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
     case 'silent':
       return isRelevantSilent(s, message, from);
     case 'forward-change':
-      return candidateOf(s, s.term) === s.self && s.wanted === null;
+      return candidateOf(s, s.term) === s.self && s.pendingChange === null;
     case 'forward':
       return isRelevantForward(s, message, from);
     case 'entries':
@@ -117,8 +117,8 @@ function bringsProof(s: TangaroaState, message: PeerMessage): boolean {
 
 function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
   const { sequence, head } = message.signed.statement;
-  const isNews = sequence > s.leader.sequence || !s.chain.holds(head);
-  return isNews || bringsProof(s, message) || wouldConvict(s, message);
+  const isNew = sequence > s.leader.sequence || !s.chain.holds(head);
+  return isNew || bringsProof(s, message) || wouldConvict(s, message);
 }
 
 /**

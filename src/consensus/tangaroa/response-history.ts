@@ -17,15 +17,15 @@ export class ResponseHistory {
    * first one here. If this is empty, the node has entered no term of this epoch and has signed nothing in it.
    */
   readonly named: Map<Term, LogIndex> = new Map();
-  readonly heard: Map<NodeId, AppendEntriesResponse> = new Map();
+  readonly highestBySigner: Map<NodeId, AppendEntriesResponse> = new Map();
   /**
    * When the link to each other voter came up after this node started. The node withholds its promises until these
    * voters have had time to show it any statements that it has forgotten. After that, the field is null.
    */
-  metMs: Map<NodeId, number> | null;
+  linkedAtMs: Map<NodeId, number> | null;
 
-  constructor({ term, accepted, prepared }: RecoveredState, isSilent: boolean) {
-    this.metMs = isSilent ? new Map() : null;
+  constructor({ term, accepted, prepared }: RecoveredState, withholdsPromises: boolean) {
+    this.linkedAtMs = withholdsPromises ? new Map() : null;
     if (term === null) return;
     this.named.set(term.term, 0 as LogIndex);
     // V3: after a change of chains, only `silentUpTo` shows which indexes were named before.
@@ -44,7 +44,7 @@ export class ResponseHistory {
   }
 
   /** This node must have signed the statement. */
-  lacks(statement: ResponseStatement): boolean {
+  hasForgotten(statement: ResponseStatement): boolean {
     const { term } = statement;
     const [oldest = 0] = this.named.keys();
     return term >= oldest && highestIn(statement) > (this.named.get(term) ?? -1);

@@ -41,7 +41,7 @@ export function createTangaroaState(
     order: candidateOrder(configuration),
     genesis,
     deps,
-    memory: createResponseHistory(options, recovered, now),
+    history: createResponseHistory(options, recovered, now),
     proof: recovered.term?.proof ?? { type: 'genesis' },
     lock: recovered.term?.lock ?? genesis,
     best: recovered.prepared === null ? genesis : electionBaseOf(recovered.prepared),

@@ -28,18 +28,18 @@ export function createResponseHistory(
   // In an epoch that has just begun, no voter has signed anything that it could have forgotten.
   const ageMs = Math.abs(wallMs - recovered.genesis.header.timestamp);
   const isNew = recovered.term === null && ageMs < parameters.electionTimeoutMs;
-  const isSilent = votes && voters.includes(self) && voters.length > 1 && !isNew;
-  return new ResponseHistory(recovered, isSilent);
+  const withholds = votes && voters.includes(self) && voters.length > 1 && !isNew;
+  return new ResponseHistory(recovered, withholds);
 }
 
 /** M6: whether a Response bears this node's signature, but the node does not remember it. */
 export function isForgottenOwnResponse(
-  { isVoter, memory, epoch }: TangaroaState,
+  { isVoter, history, epoch }: TangaroaState,
   message: PeerMessage,
 ): boolean {
-  if (!isVoter || memory === null || message.kind !== 'append-entries-response') return false;
+  if (!isVoter || history === null || message.kind !== 'append-entries-response') return false;
   const { statement } = message.signed;
-  return statement.epoch === epoch && memory.lacks(statement);
+  return statement.epoch === epoch && history.hasForgotten(statement);
 }
 
 /** M6: whether another voter's Response is worth keeping, or shows that the voter has forgotten a later one. */
@@ -48,9 +48,9 @@ export function isUsefulForRollbackCheck(
   message: PeerMessage,
   from: NodeId,
 ): boolean {
-  if (s.memory === null || message.kind !== 'append-entries-response') return false;
+  if (s.history === null || message.kind !== 'append-entries-response') return false;
   const { signer } = message.signed;
-  const known = s.memory.heard.get(signer);
+  const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known)) return isActionDue(s, 'keep', signer);
   return signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from);
 }
@@ -61,11 +61,11 @@ export function checkVoterForRollback(
   from: NodeId,
   message: Verified<AppendEntriesResponse>,
 ): void {
-  if (s.memory === null) return;
+  if (s.history === null) return;
   const { signer } = message.signed;
-  const known = s.memory.heard.get(signer);
+  const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known)) {
-    s.memory.heard.set(signer, message);
+    s.history.highestBySigner.set(signer, message);
     recordAction(s, 'keep', signer);
   } else if (signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from)) {
     recordAction(s, 'remind', from);
@@ -85,10 +85,10 @@ export function haltOnRollback(s: TangaroaState, message: Verified<PeerMessage>)
 
 /** Called when a link comes up. A node without a Response to send signs one that names no position. */
 export function startRollbackCheck(s: TangaroaState, peer: NodeId): void {
-  if (s.memory === null || !s.isVoter) return;
-  const { metMs } = s.memory;
-  if (s.configuration.voters.includes(peer) && metMs?.has(peer) === false)
-    metMs.set(peer, s.now.monotonicMs);
+  if (s.history === null || !s.isVoter) return;
+  const { linkedAtMs } = s.history;
+  if (s.configuration.voters.includes(peer) && linkedAtMs?.has(peer) === false)
+    linkedAtMs.set(peer, s.now.monotonicMs);
   s.acceptance.response ??= signResponse(s, NO_POSITION, NO_POSITION);
 }
 
@@ -98,8 +98,8 @@ const BINDING: readonly PeerMessage['kind'][] = [
   ...(['request-vote', 'vote', 'vote-refusal'] as const),
 ];
 
-export function isAwaitingRollbackCheck({ memory }: TangaroaState): boolean {
-  return memory !== null && memory.metMs !== null;
+export function isAwaitingRollbackCheck({ history }: TangaroaState): boolean {
+  return history !== null && history.linkedAtMs !== null;
 }
 
 /**
@@ -118,17 +118,17 @@ export function withholdPromises(s: TangaroaState, effects: readonly Effect[]): 
  * Otherwise a cluster whose nodes all start together might never begin.
  */
 export function finishRollbackCheck(s: TangaroaState): void {
-  if (s.memory === null || s.memory.metMs === null) return;
+  if (s.history === null || s.history.linkedAtMs === null) return;
   const { voters, parameters } = s.configuration;
   const { monotonicMs } = s.now;
-  const met = [...s.memory.metMs].filter(
+  const linked = [...s.history.linkedAtMs].filter(
     ([, sinceMs]) => monotonicMs - sinceMs >= parameters.heartbeatIntervalMs,
   );
   const isOver =
-    isBlockingSet(voters, new Set(met.map(([voter]) => voter))) ||
+    isBlockingSet(voters, new Set(linked.map(([voter]) => voter))) ||
     monotonicMs - s.startedAtMs >= parameters.electionTimeoutMs;
   if (!isOver) return;
-  s.memory.metMs = null;
+  s.history.linkedAtMs = null;
   // S1: while this node withheld its votes, an election may have been impossible. So its timeouts start now.
   s.enteredAtMs = monotonicMs;
   s.resentAtMs = -Infinity;

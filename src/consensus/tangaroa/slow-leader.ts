@@ -30,9 +30,9 @@ const BUSY_BYTES_PER_MS = 750;
 const RECOVERY_TIMEOUTS = 50;
 
 /** The time within which a quorum answers this node's pings; Infinity if no quorum does. `f` nodes cannot prolong it. */
-export function quorumRoundTripMs({ self, heard, configuration }: TangaroaState): number {
+export function quorumRoundTripMs({ self, activity, configuration }: TangaroaState): number {
   const roundTripMs = (id: NodeId): number =>
-    id === self ? 0 : (heard.get(id)?.roundTripMs ?? Infinity);
+    id === self ? 0 : (activity.get(id)?.roundTripMs ?? Infinity);
   return -quorumValue(configuration.voters, (id) => -roundTripMs(id));
 }
 
@@ -102,7 +102,7 @@ function longestWait(
   const orderingMs =
     (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickMsOf(s.configuration.parameters);
   s.timing.isRequestWaiting = orderingMs > 0;
-  const pingMs = s.heard.get(leader)?.roundTripMs ?? 0;
+  const pingMs = s.activity.get(leader)?.roundTripMs ?? 0;
   if (isLagging(s)) return { cause: 'ping', ms: 0 };
   const diskMs = hasUnreadFrames ? 0 : responseMs;
   const ms = Math.max(pingMs, diskMs, orderingMs);
@@ -164,10 +164,13 @@ function recover(s: TangaroaState, passedMs: number, isLateByHalf: boolean): voi
   if (s.slowTerms === 0) return;
   const { timing } = s;
   const { parameters } = s.configuration;
-  timing.quickMs = Math.max(0, timing.quickMs + passedMs * (1 - Number(isLateByHalf) / LATE_SHARE));
-  if (timing.quickMs < RECOVERY_TIMEOUTS * parameters.requestTimeoutMs) return;
+  timing.recoveryMs = Math.max(
+    0,
+    timing.recoveryMs + passedMs * (1 - Number(isLateByHalf) / LATE_SHARE),
+  );
+  if (timing.recoveryMs < RECOVERY_TIMEOUTS * parameters.requestTimeoutMs) return;
   s.slowTerms--;
-  timing.quickMs = 0;
+  timing.recoveryMs = 0;
 }
 
 /**

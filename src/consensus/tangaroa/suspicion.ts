@@ -88,11 +88,11 @@ export function onTransferLeadership(
   const { wanted } = message.signed.statement;
   if (wanted === s.term + 1) return suspectLeader(s, wanted, 'resigned');
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
-  const calmMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
-  const isCalm = s.now.monotonicMs - s.enteredAtMs >= calmMs && overdueSinceMs(s) === null;
+  const stableMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
+  const isStable = s.now.monotonicMs - s.enteredAtMs >= stableMs && overdueSinceMs(s) === null;
   // S5: otherwise two slow leaders could keep handing over to each other before either is late long enough to be
   // suspected.
-  if (isCalm && s.timing.debtMs === 0) suspectLeader(s, wanted, 'resigned');
+  if (isStable && s.timing.debtMs === 0) suspectLeader(s, wanted, 'resigned');
 }
 
 /** E6, SIGTERM: the term's candidate gives up its term, and asks for the next one. */
@@ -115,7 +115,7 @@ function isSilent(s: TangaroaState): boolean {
 
 /** S1 `silent`: the link to the candidate has closed and did not come back, while a quorum is linked. */
 function isUnlinked(s: TangaroaState, passedMs: number): boolean {
-  const link = s.heard.get(candidateOf(s, s.term));
+  const link = s.activity.get(candidateOf(s, s.term));
   if (link?.connected !== false || link.lastHeardMs === null) {
     s.unlinkedMs = null;
     return false;
@@ -173,10 +173,10 @@ export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean):
 
 /** S3: k falls by one after four times the longer timeout in one term with nothing overdue. */
 function reduceBackoff(s: TangaroaState, overdue: boolean): void {
-  if (overdue) s.calmSinceMs = s.now.monotonicMs;
+  if (overdue) s.stableSinceMs = s.now.monotonicMs;
   const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;
-  const calmMs = 4 * withBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
-  if (s.backoff === 0 || s.now.monotonicMs - s.calmSinceMs < calmMs) return;
+  const stableMs = 4 * withBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
+  if (s.backoff === 0 || s.now.monotonicMs - s.stableSinceMs < stableMs) return;
   s.backoff--;
-  s.calmSinceMs = s.now.monotonicMs;
+  s.stableSinceMs = s.now.monotonicMs;
 }

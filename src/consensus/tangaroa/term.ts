@@ -88,12 +88,13 @@ export function provenTerm(s: TangaroaState, proof: TermProof): Term {
 /** M4: enters the term of a verified proof if it is higher. A vote bundle also proves the term's leader (E5). */
 export function applyTermProof(s: TangaroaState, proof: TermProof): void {
   const term = provenTerm(s, proof);
-  if (term > s.term) enterTerm(s, term, proof.type === 'suspicion' ? wanting(term, proof) : proof);
+  if (term > s.term)
+    enterTerm(s, term, proof.type === 'suspicion' ? filterSuspects(term, proof) : proof);
   if (proof.type === 'bundle' && term === s.term) learnLeader(s, proof.bundle);
 }
 
 /** S2: keeps only Suspects that ask for this term or a later one. A faulty node may have added others. */
-function wanting(term: Term, proof: Extract<TermProof, { type: 'suspicion' }>): TermProof {
+function filterSuspects(term: Term, proof: Extract<TermProof, { type: 'suspicion' }>): TermProof {
   const suspects = proof.certificate.suspects.filter(({ statement }) => statement.wanted >= term);
   return { type: 'suspicion', certificate: { suspects } };
 }
@@ -132,7 +133,7 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   // S4: a former leader forgets the requests that other voters forwarded to it.
   if (s.role.type === 'follower') {
     s.pool.dropForeign();
-    if (s.wanted?.sinceMs === null) s.wanted = null;
+    if (s.pendingChange?.sinceMs === null) s.pendingChange = null;
   }
   const candidate = candidateOf(s, term);
   const detail = { term, candidate, proof: proof.type };
@@ -147,7 +148,7 @@ export function openTerm(s: TangaroaState): void {
       base: s.best,
       request: null,
       votes: new Map(),
-      heeded: new Map(),
+      refusals: new Map(),
     };
   const { epoch, term, proof, lock } = s;
   s.termTicket = store(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
@@ -175,7 +176,7 @@ function hasServed(s: TangaroaState): boolean {
 
 export type TermStatement = Extract<NodeStatement, { readonly term: Term }>;
 
-const OF_CANDIDATE: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
+const CANDIDATE_ONLY: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
 
 /**
  * E1: whether a node other than the term's candidate signed a statement that only the candidate may sign. Applies to
@@ -186,7 +187,7 @@ export function isWrongCandidate(
   signer: NodeId,
   { kind, term }: TermStatement,
 ): boolean {
-  return term >= s.term && OF_CANDIDATE.includes(kind) && signer !== candidateOf(s, term);
+  return term >= s.term && CANDIDATE_ONLY.includes(kind) && signer !== candidateOf(s, term);
 }
 
 /** M5: whether the sender is in an earlier term. This node then sends it the proof of the present one. */
@@ -209,12 +210,12 @@ export function repeatResponse(s: TangaroaState, to: NodeId | 'all'): void {
 }
 
 export function signResponse(
-  { epoch, term, deps, memory }: TangaroaState,
+  { epoch, term, deps, history }: TangaroaState,
   accepted: Position,
   prepared: Position,
 ): AppendEntriesResponse {
   const kind = 'append-entries-response';
   const statement = { kind, epoch, term, accepted, prepared } as const;
-  memory?.sign(statement);
+  history?.sign(statement);
   return { kind, signed: deps.sign(statement) };
 }

@@ -11,7 +11,7 @@ import type { InboundProto, OutboundProto } from './messages/types.ts';
 import type { ClusterMember, EtcdNodeStatus, EtcdBackend, Endpoint } from './ports.ts';
 import type { EtcdStateReader } from './state/state-reader.ts';
 import type { ReadFreshness } from './state/view.ts';
-import { sleepOnClock, type ServerClock } from './state/times.ts';
+import { sleepOnClock, type ServerClock } from './state/clock.ts';
 
 /** The version of etcd that this API corresponds to. Clients use it to decide which calls they may make. */
 export const ETCD_VERSION = '3.6.1';

@@ -39,7 +39,7 @@ export function throwIfServerEnded({ signal }: Pick<CallStream<never, never>, 's
  * Handles a request, or a `CallStream` if the method streams. A request gets a message or a `ChunkedMessage`. The
  * parameter has the type `never`, because each method has its own request type.
  */
-export type CallHandler = (asked: never, caller: EtcdCaller) => Promise<unknown>;
+export type CallHandler = (request: never, caller: EtcdCaller) => Promise<unknown>;
 
 /**
  * Services by name. The method `range` of the service `KV` is the call `KV.Range`. Missing methods are unimplemented.
@@ -67,7 +67,7 @@ export function findCallHandler(
 ): CallHandler {
   const owner = services[service] as Readonly<Record<string, CallHandler>> | undefined;
   const handler = owner?.[call];
-  if (handler !== undefined) return (asked, caller) => handler.call(owner, asked, caller);
+  if (handler !== undefined) return (request, caller) => handler.call(owner, request, caller);
   const text = `etcdserver: Tangaroa has no ${name}`;
   return () => Promise.reject(new EtcdError('UNIMPLEMENTED', text));
 }

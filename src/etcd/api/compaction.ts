@@ -7,7 +7,7 @@ import type { EtcdCaller } from './calls.ts';
 import { etcdError, etcdErrorMessage } from './errors.ts';
 import type { CommandProposer } from './state/proposer.ts';
 import type { EtcdStateReader } from './state/state-reader.ts';
-import { sleepOnClock, type ServerClock } from './state/times.ts';
+import { sleepOnClock, type ServerClock } from './state/clock.ts';
 import type { EtcdLogger } from './ports.ts';
 
 const RETENTION_MS = 3_600_000;
@@ -63,8 +63,8 @@ export class HistoryCompactor {
     if (!mayCompact(ownRole() ?? '')) return;
     const { revision, compacted, swept } = await state.ask({ type: 'state' }, 'known');
     const atMs = time.now();
-    const old = this.#samples.filter((mark) => mark.atMs <= atMs - RETENTION_MS).at(-1);
-    this.#samples = this.#samples.filter((mark) => mark.atMs > atMs - RETENTION_MS);
+    const old = this.#samples.filter((sample) => sample.atMs <= atMs - RETENTION_MS).at(-1);
+    this.#samples = this.#samples.filter((sample) => sample.atMs > atMs - RETENTION_MS);
     this.#samples.push({ atMs, revision });
     const isDue = old !== undefined && old.revision > compacted;
     if (isDue) await cluster.execute({ type: 'compact', revision: old.revision });

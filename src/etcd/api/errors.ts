@@ -56,8 +56,8 @@ export class EtcdError extends Error {
 
   get httpStatus(): number {
     const status = HTTP_STATUS[this.status];
-    const isRepeated = this.mayHaveWritten && RETRIED_BY_HTTP.includes(status);
-    return isRepeated ? HTTP_STATUS.DEADLINE_EXCEEDED : status;
+    const wouldBeRetried = this.mayHaveWritten && RETRIED_BY_HTTP.includes(status);
+    return wouldBeRetried ? HTTP_STATUS.DEADLINE_EXCEEDED : status;
   }
 }
 
@@ -102,8 +102,8 @@ export function retrySafeError(
 ): EtcdError {
   if (writes === 0) return error;
   const isBusy = error.message === etcdError('busy').message;
-  const isRepeated = isBusy || RETRIED_BY_ETCD.includes(error.status);
-  const { status, message } = isRepeated ? etcdError('timed-out') : error;
+  const wouldBeRetried = isBusy || RETRIED_BY_ETCD.includes(error.status);
+  const { status, message } = wouldBeRetried ? etcdError('timed-out') : error;
   return new EtcdError(status, message, true);
 }
 

@@ -4,19 +4,19 @@ import type { Server as TlsServer } from 'node:tls';
 import { etcdError, type EtcdError } from './errors.ts';
 import { GrpcDispatcher } from './grpc/calls.ts';
 import { mayUseLeaseId } from './lease/rights.ts';
-import { LiveCalls } from './live-calls.ts';
+import { ActiveCalls } from './active-calls.ts';
 import { loadRpcMethods } from './messages/schema.ts';
 import { AccessControl, type CertificateRoleLookup } from './net/access.ts';
 import { JsonGateway } from './net/gateway.ts';
 import { Http1Server } from './net/http1.ts';
 import { Http2Server } from './net/http2.ts';
 import { LeaderGuard } from './net/leader-guard.ts';
-import { listen } from './net/listener.ts';
+import { openEtcdListener } from './net/listener.ts';
 import { createStatusPages } from './net/pages.ts';
 import { WebSocketGateway } from './net/web-sockets.ts';
 import type { Endpoint } from './ports.ts';
 import { openEtcdServices, type EtcdServiceOptions } from './services.ts';
-import { REAL_SERVER_CLOCK, raceWithTimeout } from './state/times.ts';
+import { REAL_SERVER_CLOCK, raceWithTimeout } from './state/clock.ts';
 
 /**
  * W20: how long a stopping server waits for calls in progress. Supervisors kill a process after ten seconds or more.
@@ -76,10 +76,10 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   const access = new AccessControl({
     ownRole,
     roleOf: tls?.roleOf ?? null,
-    mayUseLease: (wanted, lease) => mayUseLeaseId(lease, wanted, state),
+    mayUseLease: (usage, lease) => mayUseLeaseId(lease, usage, state),
   });
   const guard = new LeaderGuard(committed);
-  const calls = new LiveCalls();
+  const calls = new ActiveCalls();
   const { hasAuthority = true } = tls ?? {};
   const gateway = new JsonGateway(methods, {
     services,
@@ -105,8 +105,8 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     log('info', 'etcd-program-refused', text);
   };
   try {
-    const listener = await listen(
-      { places: options.listen, secure: tls?.secure ?? null, hasAuthority },
+    const listener = await openEtcdListener(
+      { endpoints: options.listen, secure: tls?.secure ?? null, hasAuthority },
       { http1, http2, enter, log },
     );
     inner.start();

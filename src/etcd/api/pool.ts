@@ -6,7 +6,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import { etcdError, EtcdError } from './errors.ts';
-import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './state/times.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './state/clock.ts';
 
 /** How long a caller may be idle while other calls wait. */
 const IDLE_MS = 3_000;
@@ -82,12 +82,12 @@ export class MemoryReservation {
   /**
    * Reserves memory. Returns null if it is free now, and otherwise a promise. @throws EtcdError after `CALL_TIMEOUT_MS`
    */
-  take(bytes: number, terms?: AdmissionLimits): Promise<void> | null {
+  take(bytes: number, admission?: AdmissionLimits): Promise<void> | null {
     const taken = (): void => {
       if (this.#isClosed) this.#pool.add(-bytes);
       else this.#change(bytes);
     };
-    const waiting = this.#pool.take(bytes, terms);
+    const waiting = this.#pool.take(bytes, admission);
     if (waiting !== null) return waiting.then(taken);
     taken();
     return null;
@@ -132,14 +132,14 @@ export class MemoryReservation {
 
   #change(bytes: number): void {
     this.#bytes += bytes;
-    this.#pool.shares[this.#bytes > 0 ? 'add' : 'delete'](this);
+    this.#pool.reservations[this.#bytes > 0 ? 'add' : 'delete'](this);
   }
 }
 
 export class MemoryPool {
   readonly bytesMax: number;
   readonly time: ServerClock;
-  readonly shares: Set<MemoryReservation> = new Set();
+  readonly reservations: Set<MemoryReservation> = new Set();
   /** How often the pool has checked for idle callers. It only checks while calls are waiting. */
   checks = 0;
   #waiting: PendingReservation[] = [];
@@ -202,14 +202,14 @@ export class MemoryPool {
   #check(): void {
     this.checks++;
     const nowMs = this.time.now();
-    const wanted = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
+    const waitingBytes = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
     const most = Math.min(...this.#waiting.map(({ below }) => below));
-    let excess = this.#used + wanted - most;
-    const idle = [...this.shares].filter((share) => share.isIdle(nowMs));
-    for (const share of idle.toSorted((a, b) => a.idleSinceMs - b.idleSinceMs)) {
+    let excess = this.#used + waitingBytes - most;
+    const idle = [...this.reservations].filter((reservation) => reservation.isIdle(nowMs));
+    for (const reservation of idle.toSorted((a, b) => a.idleSinceMs - b.idleSinceMs)) {
       if (excess < 0) break;
-      excess -= share.bytes;
-      share.end(new EtcdError('UNAVAILABLE', TOO_SLOW));
+      excess -= reservation.bytes;
+      reservation.end(new EtcdError('UNAVAILABLE', TOO_SLOW));
     }
     const late = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
     if (late.length > 0) this.#waiting = this.#waiting.filter((one) => !late.includes(one));

@@ -7,7 +7,7 @@ import { HistoryCompactor } from './compaction.ts';
 import { ResponseHeaders } from './headers.ts';
 import { KeyValueService } from './kv/calls.ts';
 import { LeaseService } from './lease/calls.ts';
-import { LeaseExpirer } from './lease/countdown.ts';
+import { LeaseExpirer } from './lease/expirer.ts';
 import { MemoryPools } from './pool.ts';
 import type { ClusterClient, ClusterMember, EtcdLogger, EtcdBackend, Endpoint } from './ports.ts';
 import { LockElectionService } from './recipes/calls.ts';
@@ -15,7 +15,7 @@ import { CommandProposer } from './state/proposer.ts';
 import { CommitIndexReader } from './state/commit-index.ts';
 import { EtcdStateReader } from './state/state-reader.ts';
 import { ValueSealing } from './state/sealing.ts';
-import type { ServerClock } from './state/times.ts';
+import type { ServerClock } from './state/clock.ts';
 import { watchService } from './watch/calls.ts';
 import { WatchHub } from './watch/hub.ts';
 

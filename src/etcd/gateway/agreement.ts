@@ -14,11 +14,11 @@ import {
 } from '../machine/query.ts';
 import { endOfRevision, isEarlierWrite, requiredRevision, type WriteId } from '../machine/write.ts';
 import {
-  decodeNodeClaims,
+  decodeVoterAnswers,
   highestProvenValue,
   longestAgreedPrefix,
   type AnswerOfType,
-  type NodeClaim,
+  type UnverifiedAnswer,
 } from './claims.ts';
 
 export interface ProvenState extends RevisionState {
@@ -31,7 +31,7 @@ export interface ProvenState extends RevisionState {
  * At least f+1 claim no later one, so it is not older than the oldest honest answer.
  */
 export function agreedState(results: readonly VoterResult[], faults: number): ProvenState | null {
-  const claims = decodeNodeClaims(results);
+  const claims = decodeVoterAnswers(results);
   const reached = (of: keyof RevisionState | 'applied'): number =>
     highestProvenValue(
       claims.map((claim) => claim[of]),
@@ -51,7 +51,7 @@ export function agreedFullState(
 ): ProvenState | null {
   const state = agreedState(results, faults);
   if (state === null) return null;
-  const claims = decodeNodeClaims(results);
+  const claims = decodeVoterAnswers(results);
   const isRecent = (of: keyof RevisionState): boolean => countUpTo(state[of], claims, of) > faults;
   return isRecent('compacted') && isRecent('swept') ? state : null;
 }
@@ -72,7 +72,7 @@ export function agreedCurrentAnswer(
   results: readonly VoterResult[],
   faults: number,
 ): EtcdAnswer | null {
-  const [same] = agreeingAnswers(decodeNodeClaims(results), faults, (a, b) =>
+  const [same] = agreeingAnswers(decodeVoterAnswers(results), faults, (a, b) =>
     equalBytes(a.bytes, b.bytes),
   );
   return same?.answer ?? null;
@@ -85,11 +85,11 @@ export function agreedWrites(
   faults: number,
 ): EtcdAnswer | null {
   const needed = Math.max(0, ...ids.map(({ revision }) => revision));
-  const claims = decodeNodeClaims(results).filter(({ revision }) => revision >= needed);
+  const claims = decodeVoterAnswers(results).filter(({ revision }) => revision >= needed);
   return agreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
 }
 
-function hasSameContent(a: NodeClaim, b: NodeClaim): boolean {
+function hasSameContent(a: UnverifiedAnswer, b: UnverifiedAnswer): boolean {
   return (
     a.bytes[0] === b.bytes[0] &&
     equalBytes(answerBytesAfterState(a.bytes), answerBytesAfterState(b.bytes))
@@ -101,7 +101,7 @@ export function agreedKey(
   results: readonly VoterResult[],
   faults: number,
 ): AnswerOfType<'range'> | null {
-  const claims = decodeNodeClaims(results);
+  const claims = decodeVoterAnswers(results);
   for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
     if (countUpTo(revision, claims, 'revision') <= faults) return null;
     const shown = claims.filter((claim) => showsKeyAt(revision, claim));
@@ -112,7 +112,7 @@ export function agreedKey(
 }
 
 /** The last write to a key also gives the key's value at all later revisions that the node has reached. */
-function showsKeyAt(revision: number, { revision: newest, answer }: NodeClaim): boolean {
+function showsKeyAt(revision: number, { revision: newest, answer }: UnverifiedAnswer): boolean {
   if (newest <= revision) return newest === revision;
   return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
 }
@@ -128,7 +128,7 @@ export function agreedRange(
   results: readonly VoterResult[],
   faults: number,
 ): AnswerOfType<'range'> | 'apart' | null {
-  const claims = decodeNodeClaims(results).filter(
+  const claims = decodeVoterAnswers(results).filter(
     ({ revision }) => revision >= requiredRevision(at),
   );
   const same = agreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
@@ -147,7 +147,7 @@ export function agreedRange(
   const ends = answers
     .map(({ next }) => next)
     .filter((next) => next === null || compareBytes(next, start) > 0);
-  const shared = longestAgreedPrefix(answers, faults, ends.sort(byEnd), keysUpTo);
+  const shared = longestAgreedPrefix(answers, faults, ends.sort(byEnd), truncatePage);
   return shared ?? (isCounting ? 'apart' : null);
 }
 
@@ -157,7 +157,7 @@ function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
   return compareBytes(b, a);
 }
 
-function keysUpTo(
+function truncatePage(
   answer: AnswerOfType<'range'>,
   end: Uint8Array | null,
 ): AnswerOfType<'range'> | null {
@@ -189,11 +189,11 @@ export function agreedHistory(
   results: readonly VoterResult[],
   faults: number,
 ): AgreedHistory | null {
-  const claims = decodeNodeClaims(results);
+  const claims = decodeVoterAnswers(results);
   const isEnough = claims.length > 2 * faults;
   const answers = claims.flatMap(({ answer }) => (answer?.type === 'history' ? [answer] : []));
   const ends = answers.map(historyPageEnd).sort((a, b) => (isEarlierWrite(a, b) ? 1 : -1));
-  const history = longestAgreedPrefix(answers, faults, ends, historyUpTo);
+  const history = longestAgreedPrefix(answers, faults, ends, truncateHistory);
   if (history === null) return null;
   const { revision } = history;
   if (!isEnough && (ends[0] as WriteId).revision - revision > NEARBY) return null;
@@ -216,7 +216,7 @@ export function historyPageEnd({ next, revision }: AnswerOfType<'history'>): Wri
   return next !== null && next.revision <= revision ? next : endOfRevision(revision);
 }
 
-function historyUpTo(
+function truncateHistory(
   answer: AnswerOfType<'history'>,
   end: WriteId,
 ): AnswerOfType<'history'> | null {

@@ -13,7 +13,7 @@ import {
 
 export type AnswerOfType<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
-export class NodeClaim implements RevisionState {
+export class UnverifiedAnswer implements RevisionState {
   readonly applied: number;
   readonly bytes: Uint8Array;
   readonly revision: number;
@@ -39,11 +39,11 @@ export class NodeClaim implements RevisionState {
   }
 }
 
-export function decodeNodeClaims(results: readonly VoterResult[]): readonly NodeClaim[] {
+export function decodeVoterAnswers(results: readonly VoterResult[]): readonly UnverifiedAnswer[] {
   return results.flatMap(({ applied, result }) => {
     const state = result.type === 'answer' ? decodeRevisionState(result.bytes) : null;
     if (result.type !== 'answer' || state?.ok !== true) return [];
-    return [new NodeClaim(applied, result.bytes, state.value)];
+    return [new UnverifiedAnswer(applied, result.bytes, state.value)];
   });
 }
 

@@ -115,14 +115,14 @@ export class QuorumStateReader {
     query: EtcdDataQuery,
     since: number | null,
     judge: Judge<T>,
-    isPatient: boolean = false,
+    isLongPoll: boolean = false,
   ): Promise<T | null> {
     const isNamed = query.type === 'range' && query.at !== null;
     const isKnown = !isNamed || requiredRevision(query.at) <= this.#known.revision;
     const found = await this.#deps.polls.ask({
       query: encodeQuery(query),
       since,
-      isPatient,
+      isPatient: isLongPoll,
       judge: (results, faults) => {
         // Nodes that are behind also refuse revisions that the cluster has reached.
         const refusal = agreedRefusal(results, faults, isKnown ? 'future-revision' : null);

@@ -5,7 +5,7 @@ import { buildClusterView } from '../../client/status.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import type { EtcdNodeStatus, BackendProgress } from '../api/ports.ts';
-import type { ServerClock } from '../api/state/times.ts';
+import type { ServerClock } from '../api/state/clock.ts';
 import {
   confirmedCommitIndex,
   confirmedLeadership,
@@ -22,8 +22,8 @@ type Client = Pick<TangaroaClient, 'known' | 'statusAll' | 'leader'>;
 export class ClusterStatusCache {
   readonly #client: Client;
   readonly #time: ServerClock;
-  #asked: Promise<EtcdNodeStatus> | null = null;
-  #askedMs = -Infinity;
+  #cached: Promise<EtcdNodeStatus> | null = null;
+  #cachedMs = -Infinity;
   #term = 0;
 
   constructor(client: Client, time: ServerClock) {
@@ -37,14 +37,14 @@ export class ClusterStatusCache {
 
   /** Never fails. If no node answers, the status has no leader. */
   now(): Promise<EtcdNodeStatus> {
-    if (this.#asked === null || this.#time.now() - this.#askedMs > KEPT_MS) {
-      this.#askedMs = this.#time.now();
-      this.#asked = this.#ask();
+    if (this.#cached === null || this.#time.now() - this.#cachedMs > KEPT_MS) {
+      this.#cachedMs = this.#time.now();
+      this.#cached = this.#fetch();
     }
-    return this.#asked;
+    return this.#cached;
   }
 
-  async #ask(): Promise<EtcdNodeStatus> {
+  async #fetch(): Promise<EtcdNodeStatus> {
     const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
     const { known: configuration } = this.#client;
     // The gateway does not need evidence, so neither the age of keys nor a replacement matters.

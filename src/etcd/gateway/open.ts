@@ -5,7 +5,7 @@ import { clientError } from '../../client/explain.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import type { ClusterMember, Endpoint } from '../api/ports.ts';
 import { openEtcdServer } from '../api/open.ts';
-import { REAL_SERVER_CLOCK } from '../api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../api/state/clock.ts';
 import { formatAddress, ListenError, type Address } from '../../network/address.ts';
 import {
   nodeClientDeps,
@@ -18,7 +18,7 @@ import type { Log } from '../../replica/ports.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import { createClientTlsReloader } from '../../network/tls/renewal.ts';
 import { ClusterStatusCache } from './cluster-status.ts';
-import { GatewayNode } from './gateway-node.ts';
+import { GatewayBackend } from './backend.ts';
 import { isServedByQuorum, quorumChangeLogger } from './quorum.ts';
 
 const EPOCH_CHECK_MS = 250;
@@ -65,9 +65,9 @@ function checkCluster({ document }: Genesis): void {
 
 /** @throws ListenError */
 function parseLoopbackAddresses(listen: readonly string[]): readonly Address[] {
-  const places = listen.map((text) => parseListenAddress(text, 'the port of the gateway'));
-  const open = places.find(({ host }) => !isLoopback(host));
-  if (open === undefined) return places;
+  const addresses = listen.map((text) => parseListenAddress(text, 'the port of the gateway'));
+  const open = addresses.find(({ host }) => !isLoopback(host));
+  if (open === undefined) return addresses;
   const text = `the port of the gateway: ${quoteValue(formatAddress(open))} can be reached from other machines. Anyone who connects to a gateway has the rights of its key. Run a gateway beside each program, at 127.0.0.1`;
   throw new ListenError('bad-address', formatAddress(open), text);
 }
@@ -79,7 +79,7 @@ export async function openGateway(
 ): Promise<Gateway> {
   log('info', 'starting', `the gateway starts: ${RELEASE_TEXT}`);
   checkCluster(options.genesis);
-  const places = parseLoopbackAddresses(listen);
+  const addresses = parseLoopbackAddresses(listen);
   const tls = createClientTlsReloader(await readTls(), readTls, nodeClientDeps, log);
   const client = new TangaroaClient(options, tls.deps);
   const publicKey = tls.deps.ed25519.publicKey(options.secretKey);
@@ -87,7 +87,7 @@ export async function openGateway(
     client.known.clients.find((each) => Buffer.compare(each.publicKey, publicKey) === 0);
   const time = REAL_SERVER_CLOCK;
   const status = new ClusterStatusCache(client, time);
-  const node = new GatewayNode({
+  const node = new GatewayBackend({
     client,
     time,
     status: () => status.now(),
@@ -110,7 +110,7 @@ export async function openGateway(
     await client.close();
   };
   const server = await openEtcdServer({
-    listen: places.map((place) => ({ ...place, isSecure: false })),
+    listen: addresses.map((address) => ({ ...address, isSecure: false })),
     node,
     members,
     log,

@@ -19,8 +19,8 @@ export function isServedByQuorum({
 }
 
 async function isWrongCluster(client: Client): Promise<boolean> {
-  const asked = client.read(NOTHING, { timeoutMs: TIMEOUT_MS });
-  return asked.then(
+  const probe = client.read(NOTHING, { timeoutMs: TIMEOUT_MS });
+  return probe.then(
     () => false,
     (error: unknown) => error instanceof TangaroaError && error.code === 'wrong-cluster',
   );

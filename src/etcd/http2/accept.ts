@@ -10,7 +10,7 @@ export interface Http2AcceptOptions extends Http2ConnectionOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-export function accept(socket: Socket, options: Http2AcceptOptions): Http2Connection {
+export function serveHttp2(socket: Socket, options: Http2AcceptOptions): Http2Connection {
   let isAwake = false;
   const drained = (): void => connection.drained();
   const flush = (): void => {

@@ -267,7 +267,7 @@ export class Http2Connection {
     }
     const isLast = (frame.flags & FRAME_FLAG.endStream) !== 0;
     if (length === 0 && !isLast) this.#spend(1);
-    if (stream === null || stream.hasEnded) return this.#onLate(frame, isLast);
+    if (stream === null || stream.hasEnded) return this.#onFrameAfterEnd(frame, isLast);
     const content = unpaddedPayload(frame);
     stream.received += length;
     if (stream.received > INITIAL_WINDOW_BYTES)
@@ -276,21 +276,21 @@ export class Http2Connection {
         'the window of a stream is exceeded',
         stream.id,
       );
-    if (stream.promised !== null) stream.promised -= content.length;
+    if (stream.expectedBytes !== null) stream.expectedBytes -= content.length;
     if (content.length > 0) stream.receiver.onData(content);
     if (isLast) this.#onEnd(stream);
     else this.refill(stream);
     return undefined;
   }
 
-  #onLate({ stream }: Http2Frame, isLast: boolean): void {
+  #onFrameAfterEnd({ stream }: Http2Frame, isLast: boolean): void {
     if (!this.#abandoned.has(stream))
       throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${stream} has ended`, stream);
     if (isLast) this.#abandoned.delete(stream);
   }
 
   #onEnd(stream: ServerStream): void {
-    if (stream.promised !== null && stream.promised !== 0)
+    if (stream.expectedBytes !== null && stream.expectedBytes !== 0)
       throw new Http2Failure(
         HTTP2_ERROR_CODE.protocol,
         'the length of a request differs from its content-length',
@@ -326,7 +326,7 @@ export class Http2Connection {
       checkTrailers(headers, id);
       return this.#onEnd(present);
     }
-    if (id <= this.#newest && this.#abandoned.has(id)) return this.#onLate(first, isLast);
+    if (id <= this.#newest && this.#abandoned.has(id)) return this.#onFrameAfterEnd(first, isLast);
     if (id <= this.#newest)
       throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${id} has ended`);
     this.#newest = id;
@@ -339,7 +339,7 @@ export class Http2Connection {
     const request = isTooLong ? new Map(headers) : parseRequestHeaders(headers, id);
     const stream = new ServerStream(new OutgoingResponse(id), this);
     const length = request.get('content-length');
-    if (length !== undefined) stream.promised = Number(length);
+    if (length !== undefined) stream.expectedBytes = Number(length);
     this.#streams.set(id, stream);
     this.#options[isTooLong ? 'refuse' : 'serve'](stream, request);
     if (isLast) this.#onEnd(stream);

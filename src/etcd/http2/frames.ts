@@ -26,7 +26,7 @@ export const HTTP2_SETTING = {
   headersBytesMax: 6,
 } as const;
 
-export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+export const HTTP2_PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const HEAD_BYTES = 9;
 /** The largest payload that every peer has to accept. This side accepts no larger one either. */
 export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
@@ -57,7 +57,7 @@ export function unpaddedPayload({ type, flags, payload }: Http2Frame): Buffer {
 
 /** Splits a peer's bytes into frames, regardless of chunk boundaries. */
 export class FrameReader {
-  #begun: Buffer = NO_BYTES;
+  #partialFrame: Buffer = NO_BYTES;
   #hasPreface: boolean;
 
   /** Only a client sends the preface. */
@@ -67,16 +67,17 @@ export class FrameReader {
 
   /** @throws Http2Failure */
   *read(chunk: Buffer): Generator<Http2Frame, void, undefined> {
-    const bytes = this.#begun.length === 0 ? chunk : Buffer.concat([this.#begun, chunk]);
-    this.#begun = bytes;
-    let at = this.#hasPreface ? 0 : PREFACE.length;
+    const bytes =
+      this.#partialFrame.length === 0 ? chunk : Buffer.concat([this.#partialFrame, chunk]);
+    this.#partialFrame = bytes;
+    let at = this.#hasPreface ? 0 : HTTP2_PREFACE.length;
     if (!this.#hasPreface) {
-      if (!PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, PREFACE.length)))
+      if (!HTTP2_PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, HTTP2_PREFACE.length)))
         throw new Http2Failure(
           HTTP2_ERROR_CODE.protocol,
           'the connection does not begin as HTTP/2 does',
         );
-      if (bytes.length < PREFACE.length) return;
+      if (bytes.length < HTTP2_PREFACE.length) return;
       this.#hasPreface = true;
     }
     while (bytes.length - at >= HEAD_BYTES) {
@@ -91,7 +92,7 @@ export class FrameReader {
       yield { type, flags, stream, payload: bytes.subarray(from, at) };
     }
     // Even an empty part of the buffer would keep all its bytes in memory.
-    this.#begun = at < bytes.length ? bytes.subarray(at) : NO_BYTES;
+    this.#partialFrame = at < bytes.length ? bytes.subarray(at) : NO_BYTES;
   }
 }
 
@@ -132,9 +133,9 @@ export class FrameWriter {
   }
 
   #reserve(length: number): void {
-    const wanted = this.length + length;
-    if (wanted <= this.#bytes.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(1_024, 2 * this.#bytes.length, wanted));
+    const needed = this.length + length;
+    if (needed <= this.#bytes.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(1_024, 2 * this.#bytes.length, needed));
     this.#bytes.copy(larger, 0, 0, this.length);
     this.#bytes = larger;
   }

@@ -37,11 +37,11 @@ export class OutgoingResponse {
     }
   }
 
-  onTaken(taken: () => void): void {
+  whenFlushed(taken: () => void): void {
     this.#taken.push({ left: this.bytes, taken });
   }
 
-  move(length: number, writer: FrameWriter): void {
+  moveBodyTo(length: number, writer: FrameWriter): void {
     let left = length;
     while (left > 0) {
       const piece = this.#pieces[this.#at] as Uint8Array;
@@ -78,7 +78,7 @@ export class OutgoingResponse {
 
 export class StreamScheduler {
   readonly writer: FrameWriter;
-  readonly #backlog: () => number;
+  readonly #transportBacklog: () => number;
   readonly #onSent: (stream: OutgoingResponse) => void;
   /** How much the peer accepts on all streams together. */
   window: number = INITIAL_WINDOW_BYTES;
@@ -93,7 +93,7 @@ export class StreamScheduler {
     deps: { readonly backlog: () => number; readonly onSent: (stream: OutgoingResponse) => void },
   ) {
     this.writer = writer;
-    this.#backlog = deps.backlog;
+    this.#transportBacklog = deps.backlog;
     this.#onSent = deps.onSent;
   }
 
@@ -117,7 +117,7 @@ export class StreamScheduler {
 
   /** Streams take turns of one frame each, so that a long answer does not delay the others. */
   advance(): void {
-    while (this.#backlog() + this.writer.length < limits.http2BacklogBytesMax) {
+    while (this.#transportBacklog() + this.writer.length < limits.http2BacklogBytesMax) {
       const [next] = this.#ready.size > 0 || this.window <= 0 ? this.#ready : this.#starved;
       if (next === undefined) return;
       this.#ready.delete(next);
@@ -146,7 +146,7 @@ export class StreamScheduler {
       stream.windowChange -= length;
       const isAll = isShort && length === stream.bytes;
       writer.begin(FRAME_TYPE.data, isAll ? FRAME_FLAG.endStream : 0, stream.id, length);
-      stream.move(length, writer);
+      stream.moveBodyTo(length, writer);
       if (isAll) return this.#onSent(stream);
     }
     if (stream.bytes > 0) this.#ready.add(stream);

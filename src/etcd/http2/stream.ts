@@ -35,7 +35,7 @@ export class ServerStream {
   /** Bytes that have arrived since the client's window was last opened. */
   received = 0;
   /** How many of the bytes that `content-length` announced are still missing; null without that header. */
-  promised: number | null = null;
+  expectedBytes: number | null = null;
 
   constructor(outgoing: OutgoingResponse, link: StreamConnection) {
     this.id = outgoing.id;
@@ -74,9 +74,9 @@ export class ServerStream {
   }
 
   /** Calls back once everything written so far was sent, or the stream has ended. */
-  whenFlushed(taken: () => void): void {
-    if (this.isFlushed) taken();
-    else this.outgoing.onTaken(taken);
+  whenFlushed(onFlushed: () => void): void {
+    if (this.isFlushed) onFlushed();
+    else this.outgoing.whenFlushed(onFlushed);
   }
 
   /** Ends the answer, with the rest of its body and its trailers if there are any. */

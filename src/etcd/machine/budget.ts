@@ -18,19 +18,19 @@ import {
 import { transactionSize } from './transaction.ts';
 
 /** How many operations of a transaction count as one operation of its request. */
-function operationsPerCount(edition: EtcdFormatVersion): number {
-  return edition === 1 ? 1 : TRANSACTION_OPERATIONS_MAX / limits.operationsPerRequestMax;
+function operationsPerCount(format: EtcdFormatVersion): number {
+  return format === 1 ? 1 : TRANSACTION_OPERATIONS_MAX / limits.operationsPerRequestMax;
 }
 
 /** Charges the most that the command can use. Returns null, or the error for the command. */
 export function chargeCommand(
   command: EtcdCommand,
   context: RawContext,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): ResultCode | null {
   switch (command.type) {
     case 'transaction':
-      return chargeTransaction(command, context, edition);
+      return chargeTransaction(command, context, format);
     case 'assemble':
       return context.budget.begin(1, command.pieces * valueReadCost(PIECE_BYTES_MAX));
     case 'delete-some':
@@ -45,20 +45,20 @@ export function chargeCommand(
 export function chargeTransaction(
   transaction: Transaction,
   context: RawQueryContext,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): ResultCode | null {
-  const size = Math.ceil(transactionSize(transaction) / operationsPerCount(edition));
+  const size = Math.ceil(transactionSize(transaction) / operationsPerCount(format));
   return chargeReads(size, transactionRanges(transaction).length, context);
 }
 
 export function chargeQuery(
   query: EtcdQuery,
   context: RawQueryContext,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): ResultCode | null {
   if (query.type === 'nothing') return context.budget.begin(1, 0);
   if (query.type !== 'judge') return chargeReads(1, scansOf(query, context), context);
-  return chargeTransaction(query.transaction, context, edition);
+  return chargeTransaction(query.transaction, context, format);
 }
 
 /**

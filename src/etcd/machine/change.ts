@@ -35,15 +35,15 @@ export class RevisionWriter {
 
   /** `valueOf` returns the current value of a key, for a put with `ignore_value`. */
   put(
-    { key, value: given, lease: wanted }: PutOperation,
+    { key, value: given, lease: requested }: PutOperation,
     valueOf: (present: NewestWrite) => Uint8Array,
   ): void {
     const before = findNewestWrite(this.#state, key);
     const present = before === null || before.isDeleted ? null : before;
-    if (present === null && (given === null || wanted === null))
+    if (present === null && (given === null || requested === null))
       throw new Rejected('key-not-found');
-    const lease = wanted ?? (present as NewestWrite).lease;
-    if (wanted !== null && wanted !== NO_LEASE) this.#checkLease(wanted);
+    const lease = requested ?? (present as NewestWrite).lease;
+    if (requested !== null && requested !== NO_LEASE) this.#checkLease(requested);
     const value = given ?? valueOf(present as NewestWrite);
     const revision = this.#before.revision + 1;
     const [created, version] =

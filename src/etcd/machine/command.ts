@@ -93,19 +93,19 @@ const ttl: Codec<number> = withCheck(u53, (seconds) =>
  */
 const optionalPrefix: Codec<string | undefined, EtcdFormatVersion> = {
   write: (writer, name) => name && leasePrefixCodec.write(writer, name),
-  read: (reader, edition) =>
-    edition === 1 || reader.remaining === 0 ? undefined : leasePrefixCodec.read(reader, null),
+  read: (reader, format) =>
+    format === 1 || reader.remaining === 0 ? undefined : leasePrefixCodec.read(reader, null),
 };
 
-function sinceEdition2<T extends object>(
+function sinceFormatVersion2<T extends object>(
   fields: Parameters<typeof struct<T, EtcdFormatVersion>>[0],
 ): Codec<T, EtcdFormatVersion> {
   const layout = struct<T, EtcdFormatVersion>(fields);
   return {
     write: layout.write,
-    read: (reader, edition) => {
-      if (edition === 1) throw new DecodeError('a command of a later format version');
-      return layout.read(reader, edition);
+    read: (reader, format) => {
+      if (format === 1) throw new DecodeError('a command of a later format version');
+      return layout.read(reader, format);
     },
   };
 }
@@ -123,13 +123,13 @@ const COMMANDS: UnionCodecs<EtcdCommand, 'type', EtcdFormatVersion> = {
   end: struct({ type: constant('end'), lease, renewed: optional(u53) }),
   compact: struct({ type: constant('compact'), revision: u53 }),
   sweep: struct({ type: constant('sweep'), from: u53 }),
-  piece: sinceEdition2({
+  piece: sinceFormatVersion2({
     of: i64,
     place: withCheck(u8, (place) => (place < TRANSACTION_PIECES_MAX ? null : 'too many pieces')),
     bytes: bytes(PIECE_BYTES_MAX),
     type: constant('piece'),
   }),
-  assemble: sinceEdition2({
+  assemble: sinceFormatVersion2({
     of: i64,
     pieces: withCheck(u8, (count) =>
       count > 0 && count <= TRANSACTION_PIECES_MAX ? null : `${count} pieces`,
@@ -152,9 +152,9 @@ export function encodeCommand(one: EtcdCommand): Uint8Array {
 /** The result shares memory with `encoded`. Never throws. */
 export function decodeCommand(
   encoded: Uint8Array,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): DecodeResult<EtcdCommand> {
-  return decode(encoded, (reader) => command.read(reader, edition));
+  return decode(encoded, (reader) => command.read(reader, format));
 }
 
 export interface CommandResult {

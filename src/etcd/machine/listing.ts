@@ -91,12 +91,12 @@ export class RangePageBuilder {
       : this.#add(key, newest, past);
   }
 
-  get #isWanted(): boolean {
+  get #isBelowLimit(): boolean {
     return this.#writes.length < this.#query.limit;
   }
 
   get #isFull(): boolean {
-    return this.#budget.isExhausted || !(this.#isWanted || this.#query.isCounting);
+    return this.#budget.isExhausted || !(this.#isBelowLimit || this.#query.isCounting);
   }
 
   #findBefore(key: Uint8Array, newest: NewestWrite): Result<PastVersion> {
@@ -120,10 +120,10 @@ export class RangePageBuilder {
 
   /** Adds a key. Returns where to continue if the page is full, and otherwise null. */
   #add(key: Uint8Array, newest: NewestWrite, past: PastVersion): PageEnd | null {
-    if (!this.#isWanted && !this.#query.isCounting) return { next: key, resume: null };
+    if (!this.#isBelowLimit && !this.#query.isCounting) return { next: key, resume: null };
     if (past.type === 'more') return { next: key, resume: past.from };
     if (past.type === 'none') return null;
-    if (this.#isWanted) {
+    if (this.#isBelowLimit) {
       const { withValues } = this.#query;
       const { state } = this.#context;
       const write = past.write ?? writeOf(key, newest, withValues, state, this.#budget);

@@ -45,7 +45,13 @@ import {
   scanExistingKeys,
   RECORD_READS_MAX,
 } from './ranges.ts';
-import { readHistory, readKeys, readLease, readLeases, readWrites } from './reads.ts';
+import {
+  answerHistoryQuery,
+  answerRangeQuery,
+  answerLeaseQuery,
+  answerLeasesQuery,
+  answerWritesQuery,
+} from './reads.ts';
 import {
   stateKeyWriter,
   INITIAL_REVISION_STATE,
@@ -70,13 +76,13 @@ class EtcdMachine implements RawMachine {
   readonly raw = true;
   readonly name = ETCD_FORMAT_NAME;
   readonly sizeOf = sizeOf;
-  readonly #edition: EtcdFormatVersion;
+  readonly #format: EtcdFormatVersion;
   /** Caches the last decoded state record, because the next command of an entry usually reads the same record. */
   #record: Uint8Array | null = null;
   #state: RevisionState = INITIAL_REVISION_STATE;
 
-  constructor(edition: EtcdFormatVersion) {
-    this.#edition = edition;
+  constructor(format: EtcdFormatVersion) {
+    this.#format = format;
   }
 
   #stateOf({ state }: RawQueryContext): RevisionState {
@@ -89,14 +95,14 @@ class EtcdMachine implements RawMachine {
   apply(bytes: Uint8Array, context: RawContext): Result<Uint8Array> {
     const framed = decodeFramedCommand(bytes);
     if (framed.ok && framed.value.type === 'query') return this.query(bytes, context);
-    const command = framed.ok ? decodeCommand(framed.value.body, this.#edition) : framed;
+    const command = framed.ok ? decodeCommand(framed.value.body, this.#format) : framed;
     if (!command.ok) return encodeError('invalid-command');
     // P2: the client's role must permit the command.
     if (!permitsCommand(context.client.role, command.value)) return encodeError('forbidden');
-    const refusal = chargeCommand(command.value, context, this.#edition);
+    const refusal = chargeCommand(command.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
     return encodeOutcome(
-      () => execute(command.value, this.#stateOf(context), context, this.#edition),
+      () => execute(command.value, this.#stateOf(context), context, this.#format),
       commandResultWriter,
       () => context.undo(),
     );
@@ -104,17 +110,17 @@ class EtcdMachine implements RawMachine {
 
   query(bytes: Uint8Array, context: RawQueryContext): Result<Uint8Array> {
     const framed = decodeFramedCommand(bytes);
-    const query = framed.ok ? decodeQuery(framed.value.body, this.#edition) : framed;
+    const query = framed.ok ? decodeQuery(framed.value.body, this.#format) : framed;
     if (!query.ok) return encodeError('invalid-query');
     const isOrdered = context.findMark === null;
     if (!permitsQuery(context.client.role, query.value, isOrdered)) return encodeError('forbidden');
-    const refusal = chargeQuery(query.value, context, this.#edition);
+    const refusal = chargeQuery(query.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
     return encodeOutcome(
       () =>
         query.value.type === 'nothing'
           ? null
-          : ask(query.value, context, readRevisionState(context)),
+          : answerQuery(query.value, context, readRevisionState(context)),
       etcdAnswerWriter,
       () => undefined,
     );
@@ -146,7 +152,7 @@ function execute(
   command: EtcdCommand,
   state: RevisionState,
   context: RawContext,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): Result<CommandResult> {
   const change = new RevisionWriter(context.state, state, context.client.role);
   switch (command.type) {
@@ -156,19 +162,18 @@ function execute(
     case 'assemble': {
       const whole = assembleTransaction(command, context);
       if (!permitsCommand(context.client.role, whole)) throw new Rejected('forbidden');
-      const refusal = chargeTransaction(whole, context, edition);
+      const refusal = chargeTransaction(whole, context, format);
       if (refusal === 'busy') throw new ReadBudgetExhausted(STATE_KEY);
       if (refusal !== null) throw new Rejected(refusal);
-      return execute(whole, state, context, edition);
+      return execute(whole, state, context, format);
     }
     case 'transaction':
-      if (writesKeyTwice([command.then, command.else], edition))
-        throw new Rejected('duplicate-key');
+      if (writesKeyTwice([command.then, command.else], format)) throw new Rejected('duplicate-key');
       if (writesUnsealedValue(command, context.sealed)) throw new Rejected('not-sealed');
       return withRanges(command, context, (ranges) =>
         finishCommand(
           change,
-          runTransaction(resolveBranches(command, ranges), ranges, change, edition),
+          runTransaction(resolveBranches(command, ranges), ranges, change, format),
         ),
       );
     case 'grant':
@@ -237,15 +242,15 @@ export function readRevisionState({ state }: Pick<RawQueryContext, 'state'>): Re
 export function answerLocalQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
   state: RevisionState,
 ): Result<EtcdAnswer> {
-  const refusal = chargeQuery(query, context, edition);
+  const refusal = chargeQuery(query, context, format);
   if (refusal !== null) throw new Rejected(refusal);
-  return ask(query, context, state);
+  return answerQuery(query, context, state);
 }
 
-function ask(
+function answerQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
   state: RevisionState,
@@ -254,25 +259,25 @@ function ask(
     case 'state':
       return { type: 'state', ...state };
     case 'range':
-      return readKeys(query, context, state);
+      return answerRangeQuery(query, context, state);
     case 'history':
-      return readHistory(query, context, state);
+      return answerHistoryQuery(query, context, state);
     case 'writes':
-      return readWrites(query, context, state);
+      return answerWritesQuery(query, context, state);
     case 'judge':
       return withRanges(query.transaction, context, (ranges) => {
         const steps = branchOutcomes(resolveBranches(query.transaction, ranges));
         return { type: 'judge', ...state, steps };
       });
     case 'leases':
-      return readLeases(query, context, state);
+      return answerLeasesQuery(query, context, state);
     case 'lease':
-      return readLease(query, context, state);
+      return answerLeaseQuery(query, context, state);
   }
 }
 
-export function etcdMachine(edition: EtcdFormatVersion): RawMachine {
-  return new EtcdMachine(edition);
+export function etcdMachine(format: EtcdFormatVersion): RawMachine {
+  return new EtcdMachine(format);
 }
 
 /**

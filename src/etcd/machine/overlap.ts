@@ -42,11 +42,11 @@ class WrittenKeys {
    * Adds the keys of a nested transaction. Returns false if it puts a key that is written already. Before format
    * version 3 it may not delete a key that was put, either.
    */
-  join(branches: readonly WrittenKeys[], edition: EtcdFormatVersion): boolean {
+  join(branches: readonly WrittenKeys[], format: EtcdFormatVersion): boolean {
     const isFree = branches.every(
       (branch) =>
         ![...branch.#puts].some((key) => this.#isWritten(key)) &&
-        (edition > 2 || ![...this.#puts].some((key) => branch.#isWritten(key))),
+        (format > 2 || ![...this.#puts].some((key) => branch.#isWritten(key))),
     );
     for (const branch of branches) {
       for (const key of branch.#puts) this.#puts.add(key);
@@ -78,34 +78,34 @@ const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
 /** The keys that the operations write, or null if a key is put twice, or both put and deleted. */
 function collectWrittenKeys(
   operations: readonly EtcdOperation[],
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): WrittenKeys | null {
   const named = new WrittenKeys();
   const isFree = (operation: EtcdOperation): boolean => {
     if (operation.type === 'put') return named.put(toBinaryString(operation.key));
     if (operation.type === 'delete') {
       const { keys } = operation;
-      return (edition > 1 && keys.isRange && keys.end === null) || named.delete(keys);
+      return (format > 1 && keys.isRange && keys.end === null) || named.delete(keys);
     }
     // Only one of the branches runs, so both may name the same key.
     const branches = [operation.then, operation.else].map((branch) =>
-      collectWrittenKeys(branch, edition),
+      collectWrittenKeys(branch, format),
     );
-    return branches.every((branch) => branch !== null) && named.join(branches, edition);
+    return branches.every((branch) => branch !== null) && named.join(branches, format);
   };
   const ordered =
-    edition < 3 ? operations : operations.toSorted((a, b) => ORDER[a.type] - ORDER[b.type]);
+    format < 3 ? operations : operations.toSorted((a, b) => ORDER[a.type] - ORDER[b.type]);
   return ordered.every(isFree) ? named : null;
 }
 
 export function writesKeyTwice(
   branches: readonly (readonly EtcdOperation[])[],
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): boolean {
   // Format version 1 skips a branch with a single operation, even if that is a transaction.
   const isSimple = ([first, second]: readonly EtcdOperation[]): boolean =>
-    second === undefined && (edition === 1 || first?.type !== 'transaction');
+    second === undefined && (format === 1 || first?.type !== 'transaction');
   return branches.some(
-    (branch) => !isSimple(branch) && collectWrittenKeys(branch, edition) === null,
+    (branch) => !isSimple(branch) && collectWrittenKeys(branch, format) === null,
   );
 }

@@ -154,8 +154,8 @@ export function encodeQuery(one: EtcdQuery): Uint8Array {
 }
 
 /** The result shares memory with `body`. Never throws. */
-export function decodeQuery(body: Uint8Array, edition: EtcdFormatVersion): DecodeResult<EtcdQuery> {
-  return decode(body, (reader) => query.read(reader, edition));
+export function decodeQuery(body: Uint8Array, format: EtcdFormatVersion): DecodeResult<EtcdQuery> {
+  return decode(body, (reader) => query.read(reader, format));
 }
 
 /** A list without a bound of its own, because the answer's bytes are bounded. */

@@ -78,7 +78,7 @@ export async function scanExistingKeys(
 export class PrefetchedRanges {
   readonly #context: RawQueryContext;
   readonly #pages: ReadonlyMap<KeySelector, KeyPage>;
-  #left: number;
+  #readsLeft: number;
 
   constructor(
     context: RawQueryContext,
@@ -87,7 +87,7 @@ export class PrefetchedRanges {
   ) {
     this.#context = context;
     this.#pages = pages;
-    this.#left = left;
+    this.#readsLeft = left;
   }
 
   static async read(
@@ -118,8 +118,8 @@ export class PrefetchedRanges {
 
   value(newest: NewestWrite): Uint8Array {
     const reads = valueReadCost(newest.bytes);
-    this.#left -= reads;
-    if (this.#left < 0) throw new Rejected('too-many-operations');
+    this.#readsLeft -= reads;
+    if (this.#readsLeft < 0) throw new Rejected('too-many-operations');
     chargeLookup(reads, this.#context);
     return readLiveWrite(this.#context.state, newest).value;
   }

@@ -33,7 +33,7 @@ function checkReadable(revision: number, { revision: newest, compacted }: Revisi
   if (revision < compacted) throw new Rejected('compacted', String(compacted));
 }
 
-export function readKeys(
+export function answerRangeQuery(
   query: RangeQuery,
   context: RawQueryContext,
   state: RevisionState,
@@ -53,7 +53,7 @@ export function readKeys(
 
 type Result<T> = T | Promise<T>;
 
-export async function readHistory(
+export async function answerHistoryQuery(
   { from }: Of<'history'>,
   context: RawQueryContext,
   state: RevisionState,
@@ -79,7 +79,7 @@ export async function readHistory(
   return { type: 'history', ...state, writes, next: null };
 }
 
-export function readWrites(
+export function answerWritesQuery(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
   state: RevisionState,
@@ -97,7 +97,7 @@ export function readWrites(
   return { type: 'writes', ...state, writes };
 }
 
-export async function readLeases(
+export async function answerLeasesQuery(
   { from }: Of<'leases'>,
   context: RawQueryContext,
   state: RevisionState,
@@ -116,7 +116,7 @@ export async function readLeases(
   return { type: 'leases', ...state, leases, next: null };
 }
 
-export async function readLease(
+export async function answerLeaseQuery(
   { lease, from }: Of<'lease'>,
   context: RawQueryContext,
   state: RevisionState,

@@ -136,5 +136,5 @@ const body: Codec<Transaction, number> = struct<Transaction, number>({
 
 export const transactionCodec: Codec<Transaction, EtcdFormatVersion> = {
   write: (writer, one) => transaction.write(writer, one),
-  read: (reader, edition) => transaction.read(reader, DEPTH_MAX[edition]),
+  read: (reader, format) => transaction.read(reader, DEPTH_MAX[format]),
 };

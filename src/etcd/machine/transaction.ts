@@ -93,7 +93,7 @@ export function runTransaction(
   judged: ResolvedTransaction,
   ranges: PrefetchedRanges,
   change: RevisionWriter,
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): readonly number[] {
   const steps: number[] = [];
   const puts: Uint8Array[] = [];
@@ -105,7 +105,7 @@ export function runTransaction(
       if (operation.type === 'judged') runOne(operation);
       else if (operation.type === 'put') {
         // Since format version 2 only the number of operations bounds the puts.
-        if (edition === 1) keys++;
+        if (format === 1) keys++;
         puts.push(operation.key);
         change.put(operation, (newest) => ranges.value(newest));
       } else {
@@ -114,7 +114,7 @@ export function runTransaction(
         bytes += found.reduce((sum, { newest }) => sum + newest.bytes, 0);
         if (keys > CHANGED_KEYS_MAX || bytes > CHANGED_BYTES_MAX)
           throw new Rejected('too-many-operations');
-        const named = [...found.map(({ key }) => key), ...putsIn(operation.keys, puts, edition)];
+        const named = [...found.map(({ key }) => key), ...putsIn(operation.keys, puts, format)];
         steps.push(named.filter((key) => change.delete(key)).length);
       }
     }
@@ -130,9 +130,9 @@ export function runTransaction(
 function putsIn(
   keys: KeySelector,
   puts: readonly Uint8Array[],
-  edition: EtcdFormatVersion,
+  format: EtcdFormatVersion,
 ): readonly Uint8Array[] {
-  const hasPuts = keys.isRange && (edition > 2 || keys.end === null);
+  const hasPuts = keys.isRange && (format > 2 || keys.end === null);
   return hasPuts ? puts.filter((key) => selectsKey(keys, key)) : [];
 }
 

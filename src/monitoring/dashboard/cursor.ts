@@ -14,12 +14,12 @@ interface PlotData {
 }
 
 let drawn: PlotData = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
-let shown: PerformanceSample | undefined;
+let selected: PerformanceSample | undefined;
 
 /** Called when the plots have been redrawn. */
 export function updateCursor(next: PlotData): void {
   drawn = next;
-  show(shown);
+  show(selected);
 }
 
 export function installCursor(): void {
@@ -38,17 +38,18 @@ export function installCursor(): void {
     if (step === undefined) return;
     event.preventDefault();
     const { samples } = drawn;
-    const next = shown === undefined ? samples.length - 1 : samples.indexOf(shown) + step;
+    const next = selected === undefined ? samples.length - 1 : samples.indexOf(selected) + step;
     show(samples[Math.min(samples.length - 1, Math.max(0, next))]);
   });
 }
 
 function show(sample: PerformanceSample | undefined): void {
-  shown = sample && drawn.samples.includes(sample) ? sample : undefined;
+  selected = sample && drawn.samples.includes(sample) ? sample : undefined;
   const line = elementById('cursor');
-  line.hidden = shown === undefined;
-  if (shown !== undefined) line.style.left = `${100 * positionOnAxis(drawn.axis, shown.timeMs)}%`;
-  elementById('readout').textContent = shown === undefined ? '' : textOf(shown);
+  line.hidden = selected === undefined;
+  if (selected !== undefined)
+    line.style.left = `${100 * positionOnAxis(drawn.axis, selected.timeMs)}%`;
+  elementById('readout').textContent = selected === undefined ? '' : textOf(selected);
 }
 
 function textOf({ timeMs, commandsPerSecond, medianMs, slowMs }: PerformanceSample): string {

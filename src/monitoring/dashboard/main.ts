@@ -17,7 +17,7 @@ import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './v
 const POLL_MS = 2_000;
 /** A hidden tab still polls, because its title shows the cluster's health. */
 const POLL_HIDDEN_MS = 10_000;
-const ANSWER_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 const SAMPLES_MAX = 900;
 const EVENTS_MAX = 1_000;
 
@@ -31,8 +31,8 @@ interface HistoryResponse extends NodeHistory {
   readonly status: ClusterOverview | { readonly state: 'opening'; readonly node: string };
 }
 
-async function ask(afterMs: number): Promise<HistoryResponse> {
-  const signal = AbortSignal.timeout(ANSWER_MS);
+async function fetchHistory(afterMs: number): Promise<HistoryResponse> {
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(`history?after=${afterMs}`, { signal });
   if (!response.ok) throw new Error(await response.text());
   return (await response.json()) as HistoryResponse;
@@ -99,7 +99,7 @@ function draw(overview: ClusterOverview): void {
 async function refresh(): Promise<void> {
   try {
     const after = known.samples.at(-1)?.timeMs ?? 0;
-    const { status: answer, ...past } = await ask(after);
+    const { status: answer, ...past } = await fetchHistory(after);
     if (answer.state === 'opening')
       return showConnectionStatus(
         `${answer.node} opens its log, or repairs it. This may take a while.`,

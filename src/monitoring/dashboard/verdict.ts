@@ -9,13 +9,13 @@ export function healthLevelOf(overview: ClusterOverview): HealthLevel {
   const { stalled, reserve, notReady, leader, diverged } = overview;
   if (stalled !== null) return 'lost';
   const isShort = reserve.mayStop <= 0 || reserve.healthy < reserve.voters;
-  const isOdd =
+  const isAbnormal =
     leader === null ||
     overview.logAhead !== null ||
     diverged.length > 0 ||
     faultyIn(overview).length > 0;
-  const isTight = nearlyFullLimits(overview).length > 0;
-  return isShort || isOdd || isTight || notReady.length > 0 ? 'worn' : 'well';
+  const isNearlyFull = nearlyFullLimits(overview).length > 0;
+  return isShort || isAbnormal || isNearlyFull || notReady.length > 0 ? 'worn' : 'well';
 }
 
 /**
@@ -24,15 +24,16 @@ export function healthLevelOf(overview: ClusterOverview): HealthLevel {
  */
 export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
-  const mood = healthLevelOf(overview);
-  if (mood === 'well') return 'All is well';
+  const level = healthLevelOf(overview);
+  if (level === 'well') return 'All is well';
   if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
-  if (mood === 'lost') return `${node} sees no write succeed`;
+  if (level === 'lost') return `${node} sees no write succeed`;
   const faulty = faultyIn(overview);
   if (faulty.length > 0) return `Available, but ${formatList(faulty)} signed contradictions`;
   const isCutOff = members.some(({ id, state }) => id === leader && state === 'silent');
-  const [tight] = nearlyFullLimits(overview);
-  if (tight !== undefined) return `Available, but ${tight.prefix || 'the cluster'} is nearly full`;
+  const [nearlyFull] = nearlyFullLimits(overview);
+  if (nearlyFull !== undefined)
+    return `Available, but ${nearlyFull.prefix || 'the cluster'} is nearly full`;
   if (isCutOff) return `${node} does not reach ${leader}`;
   if (leader === null) return `${node} knows no leader yet`;
   if (diverged.length > 0) return 'Available, but states differ';

@@ -92,7 +92,7 @@ export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): r
     const { fault } = nodeHealth(view, id);
     if (fault === null) return [];
     return [
-      `${id} ${fault}${view.configuration.suspended.includes(id) ? releaseText(view, id) : ''}`,
+      `${id} ${fault}${view.configuration.suspended.includes(id) ? suspensionAdvice(view, id) : ''}`,
     ];
   });
 }
@@ -101,7 +101,7 @@ export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): r
  * The advice depends on whether the node runs: a node that has detected a misuse of its key does not restart with it
  * (B6).
  */
-function releaseText(view: ClusterView, id: NodeId): string {
+function suspensionAdvice(view: ClusterView, id: NodeId): string {
   const how = isNodeUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
   return (
     `; find out why, then let ${id} stand by under another key: tangaroa member ${how}; ` +
@@ -125,12 +125,12 @@ function countedReports({ configuration, faults, reports }: ClusterView): Cluste
 export function isConfirmed(
   view: ClusterView,
   about: NodeId,
-  says: (report: StatusReport) => boolean,
+  confirms: (report: StatusReport) => boolean,
 ): boolean {
   const counted = countedReports(view);
   const others = [...counted].filter(([id]) => id !== about || counted.size === 1);
   const enough = confirmationsNeeded(view, others.length);
-  return enough > 0 && others.filter(([, report]) => says(report)).length >= enough;
+  return enough > 0 && others.filter(([, report]) => confirms(report)).length >= enough;
 }
 
 /** The number of reports that must agree: f+1, or all if there are fewer. */
@@ -202,8 +202,8 @@ function describeSilence(view: ClusterView, id: NodeId): string {
   const forMs = Math.min(...missing.map((each) => each.forMs));
   if (forMs === Infinity) return `does not answer${because(reason)}`;
   // A single node cannot distinguish a failed peer from a failed link.
-  const [witness] = reports.keys();
-  const from = reports.size === 1 && !unanswered.has(id) ? ` from ${witness}` : '';
+  const [reporter] = reports.keys();
+  const from = reports.size === 1 && !unanswered.has(id) ? ` from ${reporter}` : '';
   return `has been unreachable${from} for ${formatAge(forMs)}${because(reason)}`;
 }
 

@@ -39,8 +39,8 @@ export function eventsBetween(
   const exchanges = now.members.flatMap(({ id, replacedBy, standing }): readonly ClusterEvent[] => {
     const was = before?.members.find((member) => member.id === id)?.replacedBy;
     // After a restart, a node reports only replacements that still need an operator's attention.
-    const isNews = before === null ? standing === 'suspended' : was !== replacedBy;
-    if (replacedBy === null || !isNews) return [];
+    const isNew = before === null ? standing === 'suspended' : was !== replacedBy;
+    if (replacedBy === null || !isNew) return [];
     const text = `${replacedBy} votes in the place of ${id}`;
     return [{ type: 'exchange', text, detail: { node: id, by: replacedBy } }];
   });

@@ -12,7 +12,7 @@ export interface PerformanceSample {
   readonly slowMs: number | null;
 }
 
-const SLOW = 0.99;
+const P99 = 0.99;
 const SAMPLE_MS = 1_000;
 
 type SampledReport = Pick<StatusReport, 'clockMs' | 'timings' | 'counters'>;
@@ -41,7 +41,7 @@ export class PerformanceHistory {
       timeMs: report.clockMs,
       commandsPerSecond: Math.round((1_000 * commands) / tookMs),
       medianMs: rounded(quantileMs(commits, 0.5)),
-      slowMs: rounded(quantileMs(commits, SLOW)),
+      slowMs: rounded(quantileMs(commits, P99)),
     });
     if (this.#samples.length > limits.adminSamplesMax) this.#samples.shift();
   }

@@ -97,7 +97,7 @@ export interface ClusterOverview extends ReportedFields {
 }
 
 const KEY_CHARACTERS = 32;
-const CLIENTS_SHOWN = 100;
+const CLIENTS_LISTED_MAX = 100;
 /** A node counts as ready with up to this many unapplied entries, because applying them takes only a moment. */
 const READY_LAG_MAX = 1_024;
 
@@ -154,7 +154,7 @@ export function buildOverview(
     })),
     diverged: report.diverged ?? [],
     suspicions: core.suspicions,
-    clients: clients.slice(0, CLIENTS_SHOWN).map(({ name, role, publicKey }) => ({
+    clients: clients.slice(0, CLIENTS_LISTED_MAX).map(({ name, role, publicKey }) => ({
       name,
       role,
       key: toHex(publicKey).slice(0, KEY_CHARACTERS),

@@ -13,8 +13,10 @@ import { spaceByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
 const RECENT_MS = 600_000;
 
 function roleText({ name, role }: ClientRecord): readonly string[] {
-  const doubts = permittedPrefixes(role, 'read').flatMap((prefix) => patternWarning(prefix) ?? []);
-  return [`${name} is ${role}`, ...doubts];
+  const warnings = permittedPrefixes(role, 'read').flatMap(
+    (prefix) => patternWarning(prefix) ?? [],
+  );
+  return [`${name} is ${role}`, ...warnings];
 }
 
 /**

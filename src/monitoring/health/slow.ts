@@ -50,24 +50,24 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Diagn
   const led = all.find(({ pace }) => pace.node === leader);
   const commitMs = (led && meanMs(led.commits)) ?? Math.min(...means);
   if (means.length === 0 || commitMs < FAST_MS) return null;
-  const paces = all.map(({ pace }) => pace);
+  const loads = all.map(({ pace }) => pace);
   const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): Diagnosis => ({
     code,
     text: `a request takes ${Math.round(commitMs)} ms${why}`,
-    detail: { commitMs: Math.round(commitMs), nodes: paces },
+    detail: { commitMs: Math.round(commitMs), nodes: loads },
   });
-  const busy = paces.filter((pace) => (pace.busy ?? 0) >= BUSY_SHARE);
+  const busy = loads.filter((pace) => (pace.busy ?? 0) >= BUSY_SHARE);
   const leading = busy.find(({ node }) => node === leader);
   if (leading !== undefined) {
     const share = percent(leading.busy);
     return because('busy', `: ${leader} leads, and its thread is busy ${share} of the time`);
   }
-  const loaded = paces.filter(({ load }) => load >= HIGH_LOAD);
+  const loaded = loads.filter(({ load }) => load >= HIGH_LOAD);
   if (loaded.length > 0) {
     const who = loaded.map(({ node, load }) => `${node} (${Math.round(load)} for each)`);
     return because('load', `: too many programs compete for the processors of ${formatList(who)}`);
   }
-  const disk = slowestNeeded(view, paces);
+  const disk = slowestQuorumDisk(view, loads);
   if (disk !== null && SYNCS_PER_COMMIT * disk.syncMs >= commitMs / 2) {
     const each = `each write takes ${Math.round(disk.syncMs)} ms at ${disk.node}`;
     const spare = spareText(view);
@@ -128,12 +128,12 @@ export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView)
 }
 
 /** The disk of the q-th fastest running voter, where q is the quorum size. */
-function slowestNeeded(
+function slowestQuorumDisk(
   view: ClusterView,
-  paces: readonly NodeLoad[],
+  loads: readonly NodeLoad[],
 ): { readonly node: NodeId; readonly syncMs: number } | null {
   const { voters } = view.configuration;
-  const ofVoters = paces.flatMap(({ node, syncMs }) =>
+  const ofVoters = loads.flatMap(({ node, syncMs }) =>
     syncMs !== null && voters.includes(node) ? [{ node, syncMs }] : [],
   );
   ofVoters.sort((a, b) => a.syncMs - b.syncMs);

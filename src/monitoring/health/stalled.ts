@@ -98,9 +98,9 @@ function signaturesAt(view: ClusterView, index: number): readonly VoterSignature
   const hasSigned = (phase: 'accepted' | 'prepared') => (id: NodeId) => {
     const own = reports.get(id);
     if (own !== undefined && isOf(own) && own.core[phase].index >= index) return true;
-    const tells = ({ core }: StatusReport): boolean =>
+    const reportsSignature = ({ core }: StatusReport): boolean =>
       core.progress.some((held) => held.node === id && held[phase] >= index);
-    return isConfirmed(view, id, (report) => isOf(report) && tells(report));
+    return isConfirmed(view, id, (report) => isOf(report) && reportsSignature(report));
   };
   const accepted = voters.filter(hasSigned('accepted'));
   const isHeld = accepted.length >= quorumSizeOfView(view);

@@ -47,7 +47,7 @@ export class AdminPort {
   readonly #monitor: NodeMonitor;
   /** Created at the first scrape, because its observer of garbage collections starts running at once. */
   #metrics: PrometheusMetrics | null = null;
-  #opening = 'the node checks its log and its state';
+  #openingReason = 'the node checks its log and its state';
 
   constructor(options: AdminPortOptions, deps: AdminPortDeps) {
     this.#options = options;
@@ -101,7 +101,7 @@ export class AdminPort {
 
   /** Sets the reason that `/readyz` and `/status` give while the node is starting. */
   opening(reason: string): void {
-    this.#opening = reason;
+    this.#openingReason = reason;
   }
 
   /** Starts to report about the node, which is open now. */
@@ -125,7 +125,7 @@ export class AdminPort {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { node, address, listen } = this.#options;
-    const own = this.#monitor.seen?.overview.members.find(({ id }) => id === node)?.address;
+    const own = this.#monitor.latest?.overview.members.find(({ id }) => id === node)?.address;
     const listed = parseAddress(own ?? address ?? '')?.host;
     const names = [listen.host, ...(listed === undefined ? [] : [listed])];
     const denial = checkAdminRequest(request, names);
@@ -144,18 +144,18 @@ export class AdminPort {
 
   get #status(): ClusterOverview | object {
     const { node, cluster } = this.#options;
-    const opening = { cluster, node, state: 'opening', reason: this.#opening };
-    return this.#monitor.seen?.overview ?? opening;
+    const opening = { cluster, node, state: 'opening', reason: this.#openingReason };
+    return this.#monitor.latest?.overview ?? opening;
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-    const { seen, events, history } = this.#monitor;
+    const { latest: seen, events, history } = this.#monitor;
     switch (path) {
       case '/livez':
         return send(response, 200, TEXT, 'live\n');
       case '/readyz': {
-        const reasons = seen?.overview.notReady ?? [this.#opening];
+        const reasons = seen?.overview.notReady ?? [this.#openingReason];
         const text = reasons.length === 0 ? ['ready'] : ['not ready', ...reasons];
         return send(response, reasons.length === 0 ? 200 : 503, TEXT, `${text.join('\n')}\n`);
       }
@@ -168,8 +168,8 @@ export class AdminPort {
         return send(response, 200, JSON_TYPE, `${JSON.stringify(this.#status)}\n`);
       case '/history': {
         const after = Number(new URLSearchParams(query).get('after') ?? 0);
-        const news = events.kept.filter(({ timeMs }) => !(timeMs <= after));
-        const known = { status: this.#status, samples: history.after(after), events: news };
+        const recent = events.kept.filter(({ timeMs }) => !(timeMs <= after));
+        const known = { status: this.#status, samples: history.after(after), events: recent };
         return send(response, 200, JSON_TYPE, `${JSON.stringify(known)}\n`);
       }
       case '/events':

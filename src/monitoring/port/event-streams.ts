@@ -30,8 +30,8 @@ export class EventStreams {
     return this.#streams.size >= limits.adminStreamsMax;
   }
 
-  publish(news: ClusterEvent, timeMs: number): void {
-    const event = { ...news, number: ++this.#count, timeMs };
+  publish(clusterEvent: ClusterEvent, timeMs: number): void {
+    const event = { ...clusterEvent, number: ++this.#count, timeMs };
     this.kept.push(event);
     if (this.kept.length > limits.adminEventsMax) this.kept.shift();
     this.#sendAll(this.#format(event));

@@ -35,7 +35,7 @@ export class NodeMonitor {
   readonly history: PerformanceHistory = new PerformanceHistory();
   readonly #options: NodeMonitorOptions;
   /** Null until the node is open, which may take long (D6). */
-  seen: MetricsInput | null = null;
+  latest: MetricsInput | null = null;
   /** The last views, the oldest first. */
   #views: readonly ClusterView[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -80,9 +80,10 @@ export class NodeMonitor {
       dashboards: dashboards?.() ?? [],
       notReady: [...own.notReady, ...missing()],
     };
-    const before = this.seen?.overview ?? null;
-    for (const news of eventsBetween(overview, before)) this.events.publish(news, overview.timeMs);
-    this.seen = { report, overview, connections: connections() };
+    const before = this.latest?.overview ?? null;
+    for (const event of eventsBetween(overview, before))
+      this.events.publish(event, overview.timeMs);
+    this.latest = { report, overview, connections: connections() };
     this.history.record(report);
   }
 }

@@ -29,7 +29,7 @@ function gauge(name: string, help: string, value: number | readonly MetricSample
 }
 
 export class ProcessMetrics {
-  readonly #collections = new Map<string, { readonly counts: number[]; sum: number }>();
+  readonly #gcDurationsByKind = new Map<string, { readonly counts: number[]; sum: number }>();
   readonly #observer = new PerformanceObserver((list) => {
     for (const { duration, detail } of list.getEntries() as GcEntry[])
       this.#collected(GC_KINDS[detail.kind] ?? 'other', duration / 1_000);
@@ -64,7 +64,7 @@ export class ProcessMetrics {
         name: 'nodejs_gc_duration_seconds',
         help: 'How long garbage collections took, by kind',
         type: 'histogram',
-        samples: [...this.#collections].flatMap(([kind, of]) =>
+        samples: [...this.#gcDurationsByKind].flatMap(([kind, of]) =>
           histogramSamples(GC_BOUNDS_S, of, { kind }),
         ),
       },
@@ -72,11 +72,11 @@ export class ProcessMetrics {
   }
 
   #collected(kind: string, seconds: number): void {
-    const of = this.#collections.get(kind) ?? { counts: [0, ...GC_BOUNDS_S].fill(0), sum: 0 };
+    const of = this.#gcDurationsByKind.get(kind) ?? { counts: [0, ...GC_BOUNDS_S].fill(0), sum: 0 };
     const bucket = GC_BOUNDS_S.filter((bound) => bound < seconds).length;
     of.counts[bucket] = (of.counts[bucket] ?? 0) + 1;
     of.sum += seconds;
-    this.#collections.set(kind, of);
+    this.#gcDurationsByKind.set(kind, of);
   }
 }
 

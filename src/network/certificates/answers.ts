@@ -44,10 +44,11 @@ export async function installPendingCertificate(
   const path = certificateAnswerPath(directory, name);
   const answer = await readFileIfExists(path);
   if (answer === null) return;
-  const ofClient = clientCertificateFile(directory, name);
-  const isForClient = certificateFor((await readCertificateAndKey(ofClient)).key, answer) !== null;
+  const clientFile = clientCertificateFile(directory, name);
+  const isForClient =
+    certificateFor((await readCertificateAndKey(clientFile)).key, answer) !== null;
   const isForOwn = certificateFor((await readCertificateAndKey(own)).key, answer) !== null;
-  if (isForClient) await installCertificate(answer, path, { ca, own: ofClient });
+  if (isForClient) await installCertificate(answer, path, { ca, own: clientFile });
   if (isForOwn || !isForClient) await installCertificate(answer, path, { ca, own });
   await rm(path, { force: true });
 }
@@ -102,12 +103,12 @@ export async function installCertificate(
     signatures.some(({ pem }) =>
       verify('sha256', endorsedBytes(other, certificate), root.publicKey, pemToDer(pem)),
     );
-  const wanted = new Set([root, ...offered.filter(isEndorsed)].map(String));
-  const missing = [...wanted].filter((pem) => !text.includes(pem));
+  const accepted = new Set([root, ...offered.filter(isEndorsed)].map(String));
+  const missing = [...accepted].filter((pem) => !text.includes(pem));
   if (missing.length > 0) await writePem(ca, text, ...missing);
   await writePem(own, String(certificate), key);
   return offered
-    .filter((each) => !wanted.has(String(each)) && !text.includes(String(each)))
+    .filter((each) => !accepted.has(String(each)) && !text.includes(String(each)))
     .map(({ subject }) => quoteValue(subject));
 }
 

@@ -30,8 +30,8 @@ export interface CertificateSubject extends Pick<CertificateOwner, 'kind' | 'nam
 export async function createRootAuthority(domain: string): Promise<CertificateAndKey> {
   const { key, publicKey } = generateTlsKeyPair();
   const subject = `Root of ${domain}`;
-  const order = { subject, publicKey, uri: `spiffe://${domain}`, hosts: [], days: DAYS.root };
-  return { certificate: await issueCertificate({ type: 'root', ...order }, { key }), key };
+  const template = { subject, publicKey, uri: `spiffe://${domain}`, hosts: [], days: DAYS.root };
+  return { certificate: await issueCertificate({ type: 'root', ...template }, { key }), key };
 }
 
 /** Makes a client's certificate, or a node's intermediate authority. */
@@ -41,17 +41,20 @@ export function issueFromRoot(
 ): Promise<string> {
   const { kind, name, hosts, publicKey, clientKey } = candidate;
   const domain = domainOf(root);
-  const order = { publicKey, hosts: hosts.map(stripTrailingDot) };
+  const template = { publicKey, hosts: hosts.map(stripTrailingDot) };
   if (kind === 'client') {
     const uri = `${domain}/client/${name}`;
     return issueCertificate(
-      { type: 'end', subject: clientSubject(name, clientKey), uri, days: DAYS.client, ...order },
+      { type: 'end', subject: clientSubject(name, clientKey), uri, days: DAYS.client, ...template },
       root,
     );
   }
   const subject = `${NODE_AUTHORITY_PREFIX} ${name}`;
   const type = 'intermediate';
-  return issueCertificate({ type, subject, uri: domain, days: DAYS.intermediate, ...order }, root);
+  return issueCertificate(
+    { type, subject, uri: domain, days: DAYS.intermediate, ...template },
+    root,
+  );
 }
 
 /**
@@ -68,8 +71,8 @@ export async function issueOwnCertificate(
     kind === 'node' ? subjectAltNamesOf(new X509Certificate(issuer.certificate)).hosts : [];
   const uri = `${domainOf(issuer)}/${kind}/${name}`;
   const subject = `${kind === 'node' ? 'Node' : 'Client'} ${name}`;
-  const order = { subject, publicKey, uri, hosts, days: DAYS.node };
-  const certificate = await issueCertificate({ type: 'end', ...order }, issuer);
+  const template = { subject, publicKey, uri, hosts, days: DAYS.node };
+  const certificate = await issueCertificate({ type: 'end', ...template }, issuer);
   return { certificate: certificate + issuer.certificate, key };
 }
 

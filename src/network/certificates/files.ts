@@ -54,8 +54,8 @@ export async function readCertificateAndKey(path: string): Promise<CertificateAn
     if (errorCode(error) === 'ENOENT') return [];
     throw new TlsError('certificate-missing', path, `cannot be read (${errorCode(error)})`, error);
   });
-  const of = (wanted: string): string =>
-    blocks.flatMap(({ label, pem }) => (label === wanted ? [pem] : [])).join('');
+  const of = (kind: string): string =>
+    blocks.flatMap(({ label, pem }) => (label === kind ? [pem] : [])).join('');
   return { certificate: of('CERTIFICATE'), key: of('PRIVATE KEY') };
 }
 
@@ -108,8 +108,9 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
   if (issuer.certificate === '') return;
   const hasClient = existsSync(clientKeyFile(directory, name));
   for (const kind of hasClient ? (['node', 'client'] as const) : (['node'] as const)) {
-    const present = await readCertificateAndKey(files[kind]);
-    if (present.certificate.endsWith(issuer.certificate) && !isDue(present, issuer)) continue;
+    const current = await readCertificateAndKey(files[kind]);
+    if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer))
+      continue;
     // Loaded on demand, because most nodes never make certificates.
     const { issueOwnCertificate } = await import('./authority.ts');
     const { certificate, key } = await issueOwnCertificate(name, issuer, kind);
@@ -117,15 +118,15 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
   }
 }
 
-function isDue(present: CertificateAndKey, issuer: CertificateAndKey): boolean {
-  const [from, to] = datesOf(present);
+function isRenewalDue(current: CertificateAndKey, issuer: CertificateAndKey): boolean {
+  const [from, to] = validityOf(current);
   // The clock must have been ahead when the certificate was made.
   if (from > Date.now()) return true;
   // A certificate expires no later than its issuer's. Once it reaches that date, renewal cannot extend it.
-  return Date.now() > (from + to) / 2 && to < datesOf(issuer)[1];
+  return Date.now() > (from + to) / 2 && to < validityOf(issuer)[1];
 }
 
-function datesOf({ certificate }: CertificateAndKey): readonly [number, number] {
+function validityOf({ certificate }: CertificateAndKey): readonly [number, number] {
   const { validFrom, validTo } = new X509Certificate(certificate);
   return [Date.parse(validFrom), Date.parse(validTo)];
 }

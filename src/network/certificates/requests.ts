@@ -31,10 +31,10 @@ export async function requestCertificate(
   name: string,
   hosts: readonly string[],
 ): Promise<string> {
-  const { key: present } = await readCertificateAndKey(own);
-  const key = present === '' ? generateTlsKeyPair().key : present;
+  const { key: stored } = await readCertificateAndKey(own);
+  const key = stored === '' ? generateTlsKeyPair().key : stored;
   await makeDirectories(dirname(own), 0o700);
-  if (present === '') await writePem(own, key);
+  if (stored === '') await writePem(own, key);
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'pem' }) as string;
   return createCertificateRequest({ subject: name, hosts, publicKey }, key);
 }
@@ -65,7 +65,7 @@ export async function readPendingCertificate(
     throw new TlsError('certificate-missing', directory, 'this cluster has no certificates');
   const { subject: name, hosts, publicKey } = requested;
   const candidate = { ...(listed ?? { kind: 'node', name, hosts }), publicKey };
-  const fault = candidate.kind === 'node' ? nodeFault(candidate) : null;
+  const fault = candidate.kind === 'node' ? checkNodeSubject(candidate) : null;
   if (fault !== null) throw invalid(`${fault}: make it with tangaroa cert request`);
   const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   const roots = pemBlocks(Buffer.from(all)).map(({ pem }) => pem);
@@ -73,7 +73,7 @@ export async function readPendingCertificate(
 }
 
 /** A node's authority is constrained to its hosts. Without a host, or with an empty one, it could certify any name. */
-function nodeFault({ name, hosts }: CertificateSubject): string | null {
+function checkNodeSubject({ name, hosts }: CertificateSubject): string | null {
   if (!isNodeId(name)) return `has an invalid node name: ${quoteValue(name)}`;
   if (hosts.length === 0) return 'names no host';
   const bad = hosts.find((host) => !isHost(host));

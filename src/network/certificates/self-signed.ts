@@ -52,9 +52,9 @@ export async function certifyEtcdClient(
   secretKey: Uint8Array,
 ): Promise<string> {
   const file = etcdCertificateFile(cluster, name);
-  const present = parsed(await readCertificateAndKey(file));
+  const current = parseCertificate(await readCertificateAndKey(file));
   const { publicKey } = deriveKeyPair(secretKey);
-  if (present !== null && findCertificateSigner(present, [{ name, publicKey }]) !== undefined)
+  if (current !== null && findCertificateSigner(current, [{ name, publicKey }]) !== undefined)
     return file;
   const sign = (key: KeyObject): Uint8Array =>
     nodeEd25519().sign(signedBytes(name, key), secretKey);
@@ -75,9 +75,9 @@ export async function certifyEtcdNode(
 ): Promise<CertificateAndKey> {
   const file = join(directory, 'tls', 'etcd.pem');
   let holder = await readCertificateAndKey(file);
-  const present = parsed(holder);
+  const current = parseCertificate(holder);
   const named =
-    isIP(host) === 0 ? present?.checkHost(stripTrailingDot(host)) : present?.checkIP(host);
+    isIP(host) === 0 ? current?.checkHost(stripTrailingDot(host)) : current?.checkIP(host);
   if (named === undefined) {
     holder = await selfSigned(`Node ${name}`, [host], () => `tangaroa:node:${name}`);
     await makeDirectories(dirname(file), 0o700);
@@ -88,7 +88,7 @@ export async function certifyEtcdNode(
 }
 
 /** Null if the file is missing or damaged. */
-function parsed({ certificate, key }: CertificateAndKey): X509Certificate | null {
+function parseCertificate({ certificate, key }: CertificateAndKey): X509Certificate | null {
   try {
     return key === '' ? null : new X509Certificate(certificate);
   } catch {
@@ -104,6 +104,12 @@ async function selfSigned(
   // Loaded on demand, because most starts make no certificate.
   const { issueCertificate, generateTlsKeyPair } = await import('./x509.ts');
   const { key, publicKey } = generateTlsKeyPair();
-  const order = { subject, hosts, publicKey, uri: uriOf(createPublicKey(publicKey)), days: DAYS };
-  return { certificate: await issueCertificate({ type: 'end', ...order }, { key }), key };
+  const template = {
+    subject,
+    hosts,
+    publicKey,
+    uri: uriOf(createPublicKey(publicKey)),
+    days: DAYS,
+  };
+  return { certificate: await issueCertificate({ type: 'end', ...template }, { key }), key };
 }

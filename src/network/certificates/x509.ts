@@ -46,7 +46,7 @@ const OID = {
   extensionRequest: '1.2.840.113549.1.9.14',
 } as const;
 
-const URI = 6;
+const URI_NAME_TYPE = 6;
 
 /** A certificate and its secret key, each in PEM. */
 export interface CertificateAndKey {
@@ -79,23 +79,23 @@ export function generateTlsKeyPair(): { readonly key: string; readonly publicKey
 
 /** If `signer` has no certificate, the new one is self-signed. */
 export async function issueCertificate(
-  order: CertificateTemplate,
+  template: CertificateTemplate,
   signer: CertificateAndKey | Pick<CertificateAndKey, 'key'>,
 ): Promise<string> {
   const issuer = 'certificate' in signer ? Certificate.fromBER(pemToDer(signer.certificate)) : null;
-  const subject = nameOf(order.subject);
+  const subject = nameOf(template.subject);
   const certificate = new Certificate({
     version: 2,
     serialNumber: new Integer({ valueHex: serialNumber() }),
     subject,
     issuer: issuer?.subject ?? subject,
-    extensions: extensionsOf(order, issuer && keyIdOf(issuer)),
+    extensions: extensionsOf(template, issuer && keyIdOf(issuer)),
   });
-  const endMs = Date.now() + order.days * DAY_MS;
+  const endMs = Date.now() + template.days * DAY_MS;
   const issuerEndMs = issuer?.notAfter.value.getTime() ?? Infinity;
   certificate.notBefore = timeOf(Date.now() - CERTIFICATE_BACKDATE_MS);
   certificate.notAfter = timeOf(Math.min(endMs, issuerEndMs));
-  await certificate.subjectPublicKeyInfo.importKey(await publicKeyOf(order.publicKey));
+  await certificate.subjectPublicKeyInfo.importKey(await publicKeyOf(template.publicKey));
   await certificate.sign(await secretKeyOf(signer.key), HASH);
   return derToPem('CERTIFICATE', certificate.toSchema(true).toBER());
 }
@@ -143,20 +143,20 @@ export async function parseCertificateRequest(
 }
 
 /** `issuerKey` is null if the certificate is its own issuer. */
-function extensionsOf(order: CertificateTemplate, issuerKey: OctetString | null): Extension[] {
-  const ownKey = keyId(pemToDer(order.publicKey));
-  const isEnd = order.type === 'end';
+function extensionsOf(template: CertificateTemplate, issuerKey: OctetString | null): Extension[] {
+  const ownKey = keyId(pemToDer(template.publicKey));
+  const isEnd = template.type === 'end';
   // The first byte of the key usage extension, and its number of unused bits. An end entity signs data, and an
   // authority signs certificates.
   const [bits, unusedBits] = isEnd ? ([0x80, 7] as const) : ([0x06, 1] as const);
   const usage = new BitString({ valueHex: Uint8Array.of(bits).buffer, unusedBits });
   const constraints = new BasicConstraints({
     ...(isEnd ? {} : { cA: true }),
-    ...(order.type === 'intermediate' ? { pathLenConstraint: 0 } : {}),
+    ...(template.type === 'intermediate' ? { pathLenConstraint: 0 } : {}),
   });
   const names = [
-    new GeneralName({ type: URI, value: order.uri }),
-    ...order.hosts.map(hostToGeneralName),
+    new GeneralName({ type: URI_NAME_TYPE, value: template.uri }),
+    ...template.hosts.map(hostToGeneralName),
   ];
   const keyPurposes = [OID.serverAuthentication, OID.clientAuthentication];
   return [
@@ -165,8 +165,8 @@ function extensionsOf(order: CertificateTemplate, issuerKey: OctetString | null)
     extension(OID.basicConstraints, constraints, true),
     new Extension({ extnID: OID.keyUsage, critical: true, extnValue: usage.toBER() }),
     namesOf(names),
-    ...(order.type === 'intermediate'
-      ? [extension(OID.nameConstraints, hostNameConstraints(order.hosts), true)]
+    ...(template.type === 'intermediate'
+      ? [extension(OID.nameConstraints, hostNameConstraints(template.hosts), true)]
       : []),
     ...(isEnd ? [extension(OID.extendedKeyUsage, new ExtKeyUsage({ keyPurposes }))] : []),
   ];
@@ -227,6 +227,6 @@ function secretKeyOf(pem: string): Promise<webcrypto.CryptoKey> {
 /** An external authority may have an RSA key, or another curve. */
 function algorithmOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject) {
   if (asymmetricKeyType === 'rsa') return { name: 'RSASSA-PKCS1-v1_5', hash: HASH };
-  const isLonger = asymmetricKeyDetails?.namedCurve === 'secp384r1';
-  return isLonger ? { ...CURVE, namedCurve: 'P-384' } : CURVE;
+  const isP384 = asymmetricKeyDetails?.namedCurve === 'secp384r1';
+  return isP384 ? { ...CURVE, namedCurve: 'P-384' } : CURVE;
 }

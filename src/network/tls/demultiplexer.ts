@@ -139,7 +139,7 @@ export class TlsDemultiplexer {
         ? createRejectFrame('certificate', `${who} shows no certificate`)
         : null;
     const fault = socket.authorized
-      ? describeOwnerMismatch(certificate, owner, credentials.current.family)
+      ? describeOwnerMismatch(certificate, owner, credentials.current.uriPrefix)
       : describeCertificateError(String(socket.authorizationError));
     if (fault === null) return null;
     // If client certificates are optional, an expired one is accepted, too.

@@ -11,7 +11,7 @@ import { derToPem } from './pem.ts';
 /** A server that does not listen itself. `secured` is called when a TLS handshake is complete. */
 export function createListedKeyServer(secured: (socket: TLSSocket) => void): Server {
   const server = new Server({ ALPNProtocols: [ALPN_WITH_LISTED_KEYS] }, secured);
-  setSecureContext(server, secureContext({ ...anyCertificate(), ca: [] }));
+  setSecureContext(server, secureContext({ ...throwawayCertificate(), ca: [] }));
   return server.on('tlsClientError', (_, socket) => socket.destroy());
 }
 
@@ -27,7 +27,7 @@ function der(tag: keyof typeof TAG, ...parts: readonly Uint8Array[]): Buffer {
 }
 
 /** The required fields of RFC 5280, 4.1. Loading the library of `x509.ts` would delay the first links. */
-function anyCertificate(): { readonly cert: string; readonly key: string } {
+function throwawayCertificate(): { readonly cert: string; readonly key: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   const algorithm = der('sequence', der('oid', ED25519));
   const attribute = der('sequence', der('oid', COMMON_NAME), der('text', Buffer.from('tangaroa')));

@@ -64,18 +64,18 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
  */
 export function findCertifiedClient(
   certificate: X509Certificate,
-  family: string | null,
+  uriPrefix: string | null,
   trusted: readonly X509Certificate[] | null = [],
 ): string | null {
   const [uri = '', ...others] = subjectAltNamesOf(certificate).uris;
   const [, prefix = null, kind, name = null] = NAME.exec(uri) ?? [];
-  if (kind !== 'client' || prefix !== family || others.length > 0) return null;
+  if (kind !== 'client' || prefix !== uriPrefix || others.length > 0) return null;
   const sent = receivedChain(certificate);
   if (sent.some(isNodeAuthority)) return null;
   // Node.js does not list its built-in authorities. None of them is a node's authority, so such an authority would be
   // in the received chain.
   if (trusted === null) return name;
-  return leadsTo(
+  return chainsTo(
     trusted.filter((each) => !isNodeAuthority(each)),
     certificate,
     sent,
@@ -89,7 +89,7 @@ function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X
   return next === undefined ? [] : [next, ...receivedChain(next)];
 }
 
-function leadsTo(
+function chainsTo(
   trusted: readonly X509Certificate[],
   certificate: X509Certificate,
   sent: readonly X509Certificate[],
@@ -97,7 +97,7 @@ function leadsTo(
   if (trusted.some((each) => isIssuer(each, certificate))) return true;
   const issuer = sent.find((each) => each.ca && isIssuer(each, certificate));
   const rest = sent.filter((each) => each !== issuer);
-  return issuer !== undefined && leadsTo(trusted, issuer, rest);
+  return issuer !== undefined && chainsTo(trusted, issuer, rest);
 }
 
 export function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
@@ -161,7 +161,7 @@ export function stripTrailingDot(host: string): string {
 export function describeOwnerMismatch(
   certificate: X509Certificate,
   { kind, name, host }: CertificateOwner,
-  family: string | null,
+  uriPrefix: string | null,
 ): string | null {
   const [uri, ...others] = subjectAltNamesOf(certificate).uris;
   if (others.length > 0) return 'has more than one URI';
@@ -173,6 +173,6 @@ export function describeOwnerMismatch(
   }
   const [, prefix, ...owner] = NAME.exec(uri) ?? [];
   if (owner.join('/') !== `${kind}/${name}`) return `is that of ${uri}`;
-  if (family !== null && prefix !== family) return `is of ${prefix}, and not of ${family}`;
+  if (uriPrefix !== null && prefix !== uriPrefix) return `is of ${prefix}, and not of ${uriPrefix}`;
   return null;
 }

@@ -31,10 +31,10 @@ export function createClientTlsReloader(
   let warnedMs = -Infinity;
   const warn = (tls: ClientTls | undefined): void => {
     const [now, endMs] = [Date.now(), certificateEndMs(tls)];
-    const ending = endMs === null ? null : expiryWarning(endMs, now);
-    if (endMs === null || ending === null || now - warnedMs < DAY_MS) return;
+    const warning = endMs === null ? null : expiryWarning(endMs, now);
+    if (endMs === null || warning === null || now - warnedMs < DAY_MS) return;
     warnedMs = now;
-    const text = `the client's certificate ${ending}; docs/tls.md says how to renew it, without a restart`;
+    const text = `the client's certificate ${warning}; docs/tls.md says how to renew it, without a restart`;
     log(endMs < now ? 'error' : 'warn', 'certificate-ends', text);
   };
   warn(first);

@@ -67,11 +67,11 @@ export class CheckpointEntryTracker {
     this.#lastWrite = null;
   }
 
-  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isOrdered`: it requests a backup (B1). */
-  onApplied({ header, content }: Entry, isOrdered: boolean): boolean {
+  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isForBackup`: it requests a backup (B1). */
+  onApplied({ header, content }: Entry, isForBackup: boolean): boolean {
     const stable = content.kind === 'checkpoint' ? certifiedSnapshotOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
-      if (!isOrdered) this.#lastWrite = header.index;
+      if (!isForBackup) this.#lastWrite = header.index;
       return false;
     }
     const all = [{ ...stable, entryIndex: header.index }, ...this.#committed];

@@ -10,7 +10,7 @@ type HeaderServerDeps = Pick<SnapshotManagerDeps, 'store' | 'links' | 'charge'>;
 
 export class HeaderServer {
   readonly #deps: HeaderServerDeps;
-  readonly #serving = new Set<NodeId>();
+  readonly #peersBeingServed = new Set<NodeId>();
   /** The lowest header that each peer has received since the last truncation. */
   readonly #lowest = new Map<NodeId, number>();
 
@@ -28,11 +28,11 @@ export class HeaderServer {
   async serve(peer: NodeId, lowest: LogIndex, to: Position): Promise<void> {
     const { store, links, charge } = this.#deps;
     const from = Math.max(lowest, to.index - limits.offerHeadersMax + 1) as LogIndex;
-    if (this.#serving.has(peer) || from > to.index) return;
-    this.#serving.add(peer);
+    if (this.#peersBeingServed.has(peer) || from > to.index) return;
+    this.#peersBeingServed.add(peer);
     const { headers, bytes } = await store
       .readAncestors(from, to, limits.offerEntryBytesMax)
-      .finally(() => this.#serving.delete(peer));
+      .finally(() => this.#peersBeingServed.delete(peer));
     const last = headers.at(-1);
     if (last !== undefined && to.index < (this.#lowest.get(peer) ?? Infinity))
       this.#lowest.set(peer, last.index);

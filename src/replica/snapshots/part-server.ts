@@ -10,11 +10,11 @@ type PartServerDeps = Pick<SnapshotManagerDeps, 'parts' | 'links' | 'clock' | 'c
 export class SnapshotPartServer {
   readonly #deps: PartServerDeps;
   /** The oldest request of each peer comes first. */
-  readonly #asked = new Map<NodeId, Set<Hash>>();
+  readonly #requested = new Map<NodeId, Set<Hash>>();
   #isServing = false;
   #stateBytes = 0;
   /** Bytes sent to each peer since the newest snapshot. */
-  readonly #given = new Map<NodeId, number>();
+  readonly #sentBytes = new Map<NodeId, number>();
 
   constructor(deps: PartServerDeps) {
     this.#deps = deps;
@@ -23,14 +23,14 @@ export class SnapshotPartServer {
   /** L2: each peer may download each new snapshot once for free. Further bytes are charged to the peer. */
   renew(stateBytes: number): void {
     this.#stateBytes = stateBytes;
-    this.#given.clear();
+    this.#sentBytes.clear();
   }
 
-  ask(from: NodeId, digest: Hash): void {
-    const waiting = this.#asked.get(from) ?? new Set();
+  enqueue(from: NodeId, digest: Hash): void {
+    const waiting = this.#requested.get(from) ?? new Set();
     // An honest peer never has more open requests.
     if (waiting.size >= SNAPSHOT_PARTS_IN_FLIGHT) return;
-    this.#asked.set(from, waiting.add(digest));
+    this.#requested.set(from, waiting.add(digest));
     if (this.#isServing) return;
     this.#isServing = true;
     void this.#serve().finally(() => (this.#isServing = false));
@@ -38,25 +38,25 @@ export class SnapshotPartServer {
 
   async #serve(): Promise<void> {
     const { parts, clock } = this.#deps;
-    for (let [next] = this.#asked; next !== undefined; [next] = this.#asked) {
+    for (let [next] = this.#requested; next !== undefined; [next] = this.#requested) {
       const [peer, waiting] = next;
       const [digest] = waiting;
-      this.#asked.delete(peer);
+      this.#requested.delete(peer);
       if (digest === undefined) continue;
       waiting.delete(digest);
-      if (waiting.size > 0) this.#asked.set(peer, waiting);
+      if (waiting.size > 0) this.#requested.set(peer, waiting);
       // An unreadable part counts as missing, and the peer asks another node.
       const bytes = (await parts.read(digest).catch(() => null)) ?? new Uint8Array();
-      this.#give(peer, digest, bytes);
+      this.#send(peer, digest, bytes);
       await new Promise<void>((resolve) => clock.defer(resolve));
     }
   }
 
-  #give(peer: NodeId, digest: Hash, bytes: Uint8Array): void {
+  #send(peer: NodeId, digest: Hash, bytes: Uint8Array): void {
     const { links, charge } = this.#deps;
-    const given = (this.#given.get(peer) ?? 0) + bytes.length;
-    this.#given.set(peer, given);
-    if (given > this.#stateBytes) charge(peer, bytes.length * WORK_COST_US.byteAnswered);
+    const sentBytes = (this.#sentBytes.get(peer) ?? 0) + bytes.length;
+    this.#sentBytes.set(peer, sentBytes);
+    if (sentBytes > this.#stateBytes) charge(peer, bytes.length * WORK_COST_US.byteAnswered);
     links.sendToPeer(peer, encodeSnapshotFrame({ kind: 'part', digest, bytes }));
   }
 }

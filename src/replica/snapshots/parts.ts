@@ -100,17 +100,17 @@ export class SnapshotPartWriter {
     this.parts.push(...parts);
     this.bytes += bytes;
     // The range begins where the last one ended, so that it also covers keys that are later written into the gap.
-    this.ranges.push({ ...range, gte: this.#next });
+    this.ranges.push({ ...range, gte: this.#nextRangeStart });
     return true;
   }
 
-  get #next(): Uint8Array {
+  get #nextRangeStart(): Uint8Array {
     return this.ranges.at(-1)?.lt ?? STATE_RECORDS_RANGE.gte;
   }
 
   /** Ends the last part, and returns the snapshot. */
   async end(of: Pick<SnapshotManifest, 'header' | 'stateDigest'>): Promise<WrittenSnapshot> {
-    if (compareBytes(this.#next, STATE_RECORDS_RANGE.lt) < 0)
+    if (compareBytes(this.#nextRangeStart, STATE_RECORDS_RANGE.lt) < 0)
       await this.#storeRange(this.#chunker.end(), STATE_RECORDS_RANGE.lt);
     await Promise.all(this.#writes);
     if (this.parts.length > limits.snapshotPartsMax)
@@ -140,7 +140,7 @@ export class SnapshotPartWriter {
       write.catch(() => undefined);
     }
     const [parts, bytes] = [this.parts.slice(before), this.bytes - bytesBefore];
-    this.ranges.push({ gte: this.#next, lt, parts, bytes });
+    this.ranges.push({ gte: this.#nextRangeStart, lt, parts, bytes });
   }
 }
 

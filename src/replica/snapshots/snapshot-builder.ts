@@ -32,7 +32,7 @@ export interface LocalSnapshot {
 
 interface SnapshotBuilderDeps extends Pick<
   SnapshotManagerDeps,
-  'parts' | 'openState' | 'lastCut' | 'digest' | 'clock' | 'log' | 'sizes' | 'onUnreadable'
+  'parts' | 'openState' | 'layout' | 'digest' | 'clock' | 'log' | 'sizes' | 'onUnreadable'
 > {
   /** Called with the finished snapshot, or with null after a failure, which is logged. */
   readonly onBuilt: (own: LocalSnapshot | null) => void;
@@ -47,10 +47,10 @@ export class SnapshotBuilder {
    */
   #grown = { entries: 0, bytes: 0, seen: 0 };
   #stateBytes = 0;
-  #present: {
+  #inProgress: {
     readonly index: LogIndex;
     readonly writer: SnapshotPartWriter;
-    readonly isWhole: boolean;
+    readonly readsAll: boolean;
   } | null = null;
 
   constructor(deps: SnapshotBuilderDeps) {
@@ -60,61 +60,61 @@ export class SnapshotBuilder {
 
   /** The parts that are stored so far. */
   get parts(): readonly Hash[] {
-    return this.#present?.writer.parts ?? [];
+    return this.#inProgress?.writer.parts ?? [];
   }
 
   /** How many bytes of the state the snapshot in progress has read. */
   get bytes(): number {
-    return this.#present?.writer.bytes ?? 0;
+    return this.#inProgress?.writer.bytes ?? 0;
   }
 
   get index(): LogIndex | null {
-    return this.#present?.index ?? null;
+    return this.#inProgress?.index ?? null;
   }
 
   /** The node's state was replaced, so a snapshot in progress is abandoned. */
   reset(stateBytes: number): void {
-    this.#present = null;
+    this.#inProgress = null;
     this.#stateBytes = stateBytes;
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
   }
 
-  applied(entry: Entry, stateDigest: Hash, isOrdered = false): void {
+  applied(entry: Entry, stateDigest: Hash, isForBackup = false): void {
     this.#grown.entries++;
     this.#grown.bytes += entry.payload.length;
     const growth = { ...this.#grown, stateBytes: this.#stateBytes };
     // B1: a snapshot for a backup replaces the one in progress.
     if (
-      !isOrdered &&
-      (this.#present !== null || !isSnapshotDue(entry.header.index, growth, this.#sizes))
+      !isForBackup &&
+      (this.#inProgress !== null || !isSnapshotDue(entry.header.index, growth, this.#sizes))
     )
       return;
     // K7: only a snapshot that reads the whole state detects disk corruption. If a backup's snapshot replaces such a
     // snapshot, it reads the whole state, too.
-    this.#begin(entry, stateDigest, !isOrdered || this.#present?.isWhole === true);
+    this.#begin(entry, stateDigest, !isForBackup || this.#inProgress?.readsAll === true);
   }
 
   /** `readsAll`: the snapshot reuses no parts. */
-  #begin(entry: Entry, stateDigest: Hash, isWhole: boolean): void {
+  #begin(entry: Entry, stateDigest: Hash, readsAll: boolean): void {
     const position = positionOf(entry);
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
     const writer = new SnapshotPartWriter(this.#deps.parts, this.#deps.digest, this.#sizes);
-    this.#present = { index: position.index, writer, isWhole };
-    const begun = this.#deps.lastCut.begin(isWhole);
+    this.#inProgress = { index: position.index, writer, readsAll };
+    const plan = this.#deps.layout.begin(readsAll);
     // The state is opened at once, because the snapshot must not contain later entries.
     const state = this.#deps.openState();
-    void this.#build(state, begun.ranges, writer)
+    void this.#build(state, plan.ranges, writer)
       .then(async (isDone) => (isDone ? writer.end({ header: entry.header, stateDigest }) : null))
       .catch((error: unknown) => {
-        if (this.#present?.writer === writer) this.#warn(position, errorText(error));
+        if (this.#inProgress?.writer === writer) this.#warn(position, errorText(error));
         return null;
       })
       .then((written) => {
-        if (this.#present?.writer !== writer) return;
-        this.#present = null;
+        if (this.#inProgress?.writer !== writer) return;
+        this.#inProgress = null;
         if (written !== null) {
           this.#stateBytes = writer.bytes;
-          begun.end(writer.ranges);
+          plan.end(writer.ranges);
         }
         this.#deps.onBuilt(written && { position, ...written });
       });
@@ -143,13 +143,13 @@ export class SnapshotBuilder {
       for (;;) {
         const sinceMs = clock.now().monotonicMs;
         const rows = await records.nextv(SCAN_BATCH_ROWS).catch((error: unknown) => {
-          if (this.#present?.writer === writer) this.#deps.onUnreadable(error);
+          if (this.#inProgress?.writer === writer) this.#deps.onUnreadable(error);
           throw error;
         });
         if (rows.length === 0) return true;
         await writer.add(rows);
         await this.#pause(clock.now().monotonicMs - sinceMs);
-        if (this.#present?.writer !== writer) return false;
+        if (this.#inProgress?.writer !== writer) return false;
       }
     } finally {
       await records.close();
@@ -158,11 +158,11 @@ export class SnapshotBuilder {
 
   #pause(roundMs: number): Promise<void> {
     const grown = this.#grown;
-    const wantedMs = grown.entries > grown.seen ? BUSY_PAUSE_FACTOR * roundMs : 0;
+    const busyPauseMs = grown.entries > grown.seen ? BUSY_PAUSE_FACTOR * roundMs : 0;
     grown.seen = grown.entries;
     return new Promise((resolve) => {
-      const restMs = Math.min(Math.max(PAUSE_MS, wantedMs), PAUSE_MS_MAX);
-      const end = this.#deps.clock.every(restMs, () => {
+      const pauseMs = Math.min(Math.max(PAUSE_MS, busyPauseMs), PAUSE_MS_MAX);
+      const end = this.#deps.clock.every(pauseMs, () => {
         end();
         resolve();
       });
@@ -175,7 +175,7 @@ export class SnapshotBuilder {
   }
 }
 
-interface Growth {
+interface GrowthSinceSnapshot {
   readonly entries: number;
   readonly bytes: number;
   /** The size of the state at the last snapshot. */
@@ -189,10 +189,10 @@ interface Growth {
  */
 export function isSnapshotDue(
   index: number,
-  { entries, bytes, stateBytes }: Growth,
+  { entries, bytes, stateBytes }: GrowthSinceSnapshot,
   { spacingBytesMin, spacingOfState }: SnapshotSizes = SNAPSHOT_SIZES,
 ): boolean {
-  let apart = 1;
-  while (index % (2 * apart) === 0) apart *= 2;
-  return apart * bytes >= Math.max(spacingOfState * stateBytes, spacingBytesMin) * entries;
+  let spacing = 1;
+  while (index % (2 * spacing) === 0) spacing *= 2;
+  return spacing * bytes >= Math.max(spacingOfState * stateBytes, spacingBytesMin) * entries;
 }

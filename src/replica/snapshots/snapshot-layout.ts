@@ -39,7 +39,7 @@ export class SnapshotLayout {
   written(key: Uint8Array): void {
     // Every entry writes the machine's position, which is not a part of snapshots.
     if (compareBytes(key, STATE_RECORDS_RANGE.gte) >= 0)
-      this.#writtenAt[this.#find(key)] = this.#begun;
+      this.#writtenAt[this.#findRangeIndex(key)] = this.#begun;
   }
 
   /** K6: the state was replaced, so all ranges are dirty. This also holds for a snapshot that has already begun. */
@@ -49,12 +49,12 @@ export class SnapshotLayout {
   }
 
   /** With `readsAll`, the snapshot reuses no parts. */
-  begin(isWhole: boolean): SnapshotBuildPlan {
+  begin(readsAll: boolean): SnapshotBuildPlan {
     const since = ++this.#begun;
     const known = (range: SnapshotRange, at: number): SnapshotRange =>
       (this.#writtenAt[at] as number) < this.#since ? range : { ...range, parts: null };
     return {
-      ranges: isWhole ? [UNKNOWN] : this.#ranges.map(known),
+      ranges: readsAll ? [UNKNOWN] : this.#ranges.map(known),
       end: (ranges) => {
         this.#writtenAt = ranges.map((range) => this.#lastWriteIn(range));
         this.#ranges = ranges;
@@ -64,14 +64,14 @@ export class SnapshotLayout {
   }
 
   #lastWriteIn({ gte, lt }: DatabaseKeyRange): number {
-    let at = this.#find(gte);
+    let at = this.#findRangeIndex(gte);
     let last = this.#writtenAt[at] as number;
     while (compareBytes((this.#ranges[at] as SnapshotRange).lt, lt) < 0)
       last = Math.max(last, this.#writtenAt[++at] as number);
     return last;
   }
 
-  #find(key: Uint8Array): number {
+  #findRangeIndex(key: Uint8Array): number {
     let [at, beyond] = [0, this.#ranges.length];
     while (beyond - at > 1) {
       const middle = (at + beyond) >>> 1;

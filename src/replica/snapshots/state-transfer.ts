@@ -40,7 +40,7 @@ export interface StateTransferDeps
 
 export class StateTransfer {
   readonly #deps: StateTransferDeps;
-  #present: Attempt | null = null;
+  #attempt: Attempt | null = null;
   #required: CertifiedSnapshot | null = null;
   /** How often the download of each source's snapshot has stalled. */
   readonly #failures = new Map<Source, number>();
@@ -52,7 +52,7 @@ export class StateTransfer {
   }
 
   get download(): SnapshotDownload | null {
-    return this.#present?.download ?? null;
+    return this.#attempt?.download ?? null;
   }
 
   /** K4, K7: this node's state is lost or wrong, so it needs this snapshot, or an offered one. */
@@ -62,7 +62,7 @@ export class StateTransfer {
 
   reset(): void {
     this.download?.end();
-    this.#present = null;
+    this.#attempt = null;
     this.#required = null;
     this.#failures.clear();
   }
@@ -77,27 +77,27 @@ export class StateTransfer {
     this.#dropIfUnproven();
     // The log has brought the node up to date.
     if (this.#required === null && applied >= (this.download?.of.index ?? Infinity)) this.reset();
-    if (this.#present !== null && !this.#hasStalled(this.#present, nowMs)) return;
+    if (this.#attempt !== null && !this.#hasStalled(this.#attempt, nowMs)) return;
     const candidates = this.#candidates(nowMs);
     if (candidates.length === 0) return;
-    if (this.#present !== null)
-      this.#failures.set(this.#present.source, this.#failuresOf(this.#present.source) + 1);
+    if (this.#attempt !== null)
+      this.#failures.set(this.#attempt.source, this.#failuresOf(this.#attempt.source) + 1);
     // The source with the fewest failures goes first, and among those the one with the newest snapshot.
     const [source, stable] = candidates.toSorted(
       ([a, x], [b, y]) => this.#failuresOf(a) - this.#failuresOf(b) || y.index - x.index,
     )[0] as Candidate;
     const { epoch } = this.#deps.epochs.configuration;
-    this.#present = { download: this.#downloadOf(stable), source, epoch };
+    this.#attempt = { download: this.#downloadOf(stable), source, epoch };
   }
 
   /**
    * K6: an offer needs a new proof when an epoch ends, because an attacker may have forged it with that epoch's keys.
    */
   #dropIfUnproven(): void {
-    if (this.#present === null || this.#present.source === null) return;
-    if (this.#present.epoch === this.#deps.epochs.configuration.epoch) return;
-    this.#present.download.end();
-    this.#present = null;
+    if (this.#attempt === null || this.#attempt.source === null) return;
+    if (this.#attempt.epoch === this.#deps.epochs.configuration.epoch) return;
+    this.#attempt.download.end();
+    this.#attempt = null;
   }
 
   #failuresOf(source: Source): number {
@@ -105,8 +105,9 @@ export class StateTransfer {
   }
 
   #hasStalled({ download, source }: Attempt, nowMs: number): boolean {
-    const isLacking = source === null ? download.lacking.size > 0 : download.lacking.has(source);
-    const timeoutMs = isLacking
+    const isPartMissing =
+      source === null ? download.peersWithoutPart.size > 0 : download.peersWithoutPart.has(source);
+    const timeoutMs = isPartMissing
       ? MISSING_PART_TIMEOUT_MS
       : backoffMs(STALL_TIMEOUT, this.#failuresOf(source));
     return nowMs - download.progressMs > timeoutMs;
@@ -126,12 +127,12 @@ export class StateTransfer {
   /** Continues the current download if it is for this snapshot, so that the parts in flight are not lost. */
   #downloadOf(stable: CertifiedSnapshot): SnapshotDownload {
     const { log, clock, applied, onDone } = this.#deps;
-    const present = this.download;
-    if (present?.of.snapshot === stable.snapshot) {
-      present.retry();
-      return present;
+    const current = this.download;
+    if (current?.of.snapshot === stable.snapshot) {
+      current.retry();
+      return current;
     }
-    present?.end();
+    current?.end();
     const { index } = stable;
     const text = `downloading the state after entry ${index} from peers; this node is at ${applied()}`;
     const { parts, links, digest, onBegun, onFailure } = this.#deps;
@@ -145,9 +146,9 @@ export class StateTransfer {
       onMissing: () => log('info', 'fetching-state', text, { index, applied: applied() }),
       onDone: (manifest) => {
         this.#dropIfUnproven();
-        if (this.#present !== null) onDone(stable, manifest);
+        if (this.#attempt !== null) onDone(stable, manifest);
       },
     };
-    return new SnapshotDownload(stable, deps, present);
+    return new SnapshotDownload(stable, deps, current);
   }
 }

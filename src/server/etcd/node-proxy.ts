@@ -19,7 +19,7 @@ export interface NodeProxyDeps {
   readonly state: StateReader;
   readonly edition: EtcdFormatVersion;
   /** Requests the node's status. The reply arrives at `onMessage`. */
-  readonly askStatus: () => void;
+  readonly requestStatus: () => void;
 }
 
 /** K6: the state is missing while the node installs a snapshot from its peers. */
@@ -74,7 +74,7 @@ export class NodeProxy implements EtcdBackend {
 
   status(): Promise<EtcdNodeStatus> {
     return new Promise((resolve) => {
-      if (this.#statusWaiters.push(resolve) === 1) this.#deps.askStatus();
+      if (this.#statusWaiters.push(resolve) === 1) this.#deps.requestStatus();
     });
   }
 

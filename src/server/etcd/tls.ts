@@ -94,9 +94,9 @@ export async function openEtcdTls(
       credentials.onChange(set);
     },
     roleOf: (certificate) => {
-      const { family, authorities } = credentials.current;
+      const { uriPrefix, authorities } = credentials.current;
       if (!owners.has(certificate))
-        owners.set(certificate, findCertifiedClient(certificate, family, authorities));
+        owners.set(certificate, findCertifiedClient(certificate, uriPrefix, authorities));
       const shown = owners.get(certificate);
       const client = current.known.clients.find((each) => each.name === shown);
       if (client === undefined) return null;

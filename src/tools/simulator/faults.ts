@@ -60,7 +60,7 @@ export class FaultInjector {
     this.#injectPeriodically(plan.resigns, 2_000, 'resignations', () => this.#resign());
     const honest = this.#world.honestNodes;
     this.#injectPeriodically(plan.snapshots !== null, 4_000, 'absences', () =>
-      this.#stayAway(random.pick(honest)),
+      this.#keepDown(random.pick(honest)),
     );
     this.#injectPeriodically(plan.snapshots?.losesStates === true, 4_000, 'lost states', () =>
       this.#loseState(random.pick(honest)),
@@ -99,7 +99,7 @@ export class FaultInjector {
   }
 
   /** Keeps a node down long enough for the others to delete the entries that it needs next. */
-  #stayAway(node: SimNode): void {
+  #keepDown(node: SimNode): void {
     node.crash(this.#random);
     this.#world.scheduler.after(this.#random.between(1_000, 8_000), () => node.start());
   }
@@ -145,9 +145,9 @@ export class FaultInjector {
   /** Isolates the leader alone, or with a few followers. */
   #cutOff(leader: SimNode): void {
     const { network, nodes, plan, scheduler, genesis } = this.#world;
-    const inside = new Set([leader.place]);
+    const inside = new Set([leader.address]);
     const few = this.#random.below(Math.ceil(nodes.length / 2));
-    for (let i = 0; i < few; i++) inside.add(this.#random.pick(nodes).place);
+    for (let i = 0; i < few; i++) inside.add(this.#random.pick(nodes).address);
     network.partition(this.#between(inside, plan.oneWay));
     const { electionTimeoutMs } = genesis.configuration.parameters;
     const forMs = electionTimeoutMs + this.#random.below(4 * electionTimeoutMs);
@@ -157,8 +157,8 @@ export class FaultInjector {
   /** All links between inside and outside, or one direction of them. */
   #between(inside: ReadonlySet<ProcessAddress>, isOneWay: boolean): ReadonlySet<string> {
     const cut = new Set<string>();
-    for (const { place: a } of this.#world.nodes)
-      for (const { place: b } of this.#world.nodes) {
+    for (const { address: a } of this.#world.nodes)
+      for (const { address: b } of this.#world.nodes) {
         if (!inside.has(a) || inside.has(b)) continue;
         if (!isOneWay || this.#random.chance(1, 2)) cut.add(`${a}>${b}`);
         if (!isOneWay || this.#random.chance(1, 2)) cut.add(`${b}>${a}`);
@@ -191,11 +191,11 @@ export class FaultInjector {
     const { network, nodes, plan } = this.#world;
     const random = this.#random;
     const cut = new Set<string>();
-    const places = nodes.map(({ place }) => place);
-    const side = new Set(places.filter(() => random.chance(1, 2)));
+    const addresses = nodes.map(({ address }) => address);
+    const side = new Set(addresses.filter(() => random.chance(1, 2)));
     const byLink = random.chance(1, 3);
-    for (const a of places) {
-      for (const b of places) {
+    for (const a of addresses) {
+      for (const b of addresses) {
         if (a === b) continue;
         const apart = byLink ? random.chance(1, 4) : side.has(a) !== side.has(b);
         if (!apart) continue;

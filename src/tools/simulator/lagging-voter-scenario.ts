@@ -32,19 +32,19 @@ export interface LaggingVoterRoles {
 export async function runLaggingVoterScenario(world: SimCluster, random: Random): Promise<boolean> {
   const roles = drawRoles(world, random);
   if (roles === null) return false;
-  const ending = new LaggingVoterScenario(world, roles, random);
-  if (!(await ending.leaveBehind())) return false;
+  const scenario = new LaggingVoterScenario(world, roles, random);
+  if (!(await scenario.leaveBehind())) return false;
   for (const node of roles.staying) {
-    await ending.commit(random.pick([0, 5, 20]));
-    if (random.chance(7, 8)) ending.hideCheckpointsFrom(node);
+    await scenario.commit(random.pick([0, 5, 20]));
+    if (random.chance(7, 8)) scenario.hideCheckpointsFrom(node);
   }
-  if (!(await ending.enterNextEpoch())) return false;
+  if (!(await scenario.enterNextEpoch())) return false;
   const reached = roles.staying.filter(() => random.chance(1, 2));
-  await ending.stopWhileResponding(random.between(1, 5), reached);
+  await scenario.stopWhileResponding(random.between(1, 5), reached);
   // A node that restarts at once has not stored its last commit certificate (D4).
   await world.run(world.scheduler.nowMs + random.pick([200, 3_000]));
-  ending.restart({ losesWrites: random.chance(1, 2), losesParts: random.chance(1, 3) });
-  return ending.assertProgress();
+  scenario.restart({ losesWrites: random.chance(1, 2), losesParts: random.chance(1, 3) });
+  return scenario.assertProgress();
 }
 
 /** Assigns the roles. All traitors are among the nodes that leave. Returns null if the voters tolerate no fault. */
@@ -99,7 +99,7 @@ export class LaggingVoterScenario {
   enterNextEpoch(): Promise<boolean> {
     const { history, clients } = this.#world;
     const { epoch } = history.configuration;
-    clients.administrator?.conclude((present, means) => addClient(present, means) ?? {});
+    clients.administrator?.conclude((present, deps) => addClient(present, deps) ?? {});
     return this.#runUntil(() => this.#roles.staying.every(({ status }) => status.epoch > epoch));
   }
 
@@ -158,8 +158,8 @@ export class LaggingVoterScenario {
     throw new InvariantViolation('liveness', [text, ...lines].join('\n'));
   }
 
-  #isLeaving(place: string): boolean {
-    return this.#roles.leaving.some(({ id }) => id === nodeIdOfAddress(place));
+  #isLeaving(address: string): boolean {
+    return this.#roles.leaving.some(({ id }) => id === nodeIdOfAddress(address));
   }
 
   #isHidden(from: string, to: string, frame: Uint8Array): boolean {

@@ -110,10 +110,10 @@ export class SimNetwork {
     return new Map(
       others.map(([id, addresses]) => {
         const connected = addresses.some((from) => this.#isLinked(from, address));
-        const heard = addresses.map(
+        const linkedMs = addresses.map(
           (from) => this.#lastLinkedMs.get(`${from}>${address}`) ?? -Infinity,
         );
-        const lastMs = Math.max(...heard);
+        const lastMs = Math.max(...linkedMs);
         const roundTripMs = connected ? this.#roundTripMs(address, id) : undefined;
         return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs, roundTripMs }];
       }),

@@ -186,8 +186,8 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     ? 0
     : of('traitors').between(Math.min(1, tolerated), tolerated);
   const count = fixed.traitors ?? drawnTraitors;
-  const wanted = { nodes, traitors: count, attacks: fixed.attacks };
-  const traitors = drawTraitorPlans(of('attacks'), wanted, catalogue);
+  const options = { nodes, traitors: count, attacks: fixed.attacks };
+  const traitors = drawTraitorPlans(of('attacks'), options, catalogue);
   const honest = genesisNodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
   const storm = of('storm').pick(storms);
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);

@@ -6,7 +6,7 @@ import type {
 } from '../../consensus/model/certificate.ts';
 import type { VoteBundle } from '../../consensus/model/entry.ts';
 import type { Term } from '../../consensus/model/ids.ts';
-import type { EvidenceBody } from '../../consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../consensus/model/equivocation.ts';
 import {
   checkBaseCertificate,
   checkVoteBundle,

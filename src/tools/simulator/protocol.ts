@@ -54,7 +54,7 @@ export interface SimReplicaDeps extends Omit<
   keyof ConsensusProtocol<AnyPeerMessage>
 > {
   readonly options: ReplicaOptions;
-  readonly place: ProcessAddress;
+  readonly address: ProcessAddress;
   readonly recovered: RecoveredState;
   readonly watch: NodeObserverDeps;
 }
@@ -86,10 +86,10 @@ export interface SimAdversary {
 
 export interface SimProtocol {
   readonly checkers: CommonCheckerSet;
-  readonly conspiracy: SimAdversary;
+  readonly adversary: SimAdversary;
   run(process: SimReplicaDeps): RunningReplica;
   /** The links of a process for the exchange of its snapshots (K5). */
-  snapshotLinks(place: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'>;
+  snapshotLinks(address: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'>;
   /** C3: how many of these voters must give the same answer before a client accepts it. */
   repliesNeeded(voters: number): number;
   /** Makes a verifier for the nodes' messages to clients in the epoch that this entry began. */

@@ -74,8 +74,8 @@ export class SimFailure extends Error {
  * If more nodes are faulty than the protocol tolerates, returns a preamble that states the limit and lists their
  * attacks.
  */
-function describeExcessFaults({ plan, nodeIds, isBetrayed, scripts }: SimCluster): string {
-  if (!isBetrayed) return '';
+function describeExcessFaults({ plan, nodeIds, hasTooManyTraitors, scripts }: SimCluster): string {
+  if (!hasTooManyTraitors) return '';
   const { title, toleratedFaults, catalogue } = PROTOCOL_PROFILES[plan.protocol];
   const triesOf = (name: string): string =>
     (scripts?.get(name)?.[plan.protocol] ?? catalogue.attacks.find((kind) => kind.name === name))
@@ -90,10 +90,10 @@ function describeExcessFaults({ plan, nodeIds, isBetrayed, scripts }: SimCluster
 }
 
 export function formatReplayCommand(seed: number, fixed: SimPlanOverrides): string {
-  return `npm run sim -- --seed ${seed}${optionsOf(fixed)}`;
+  return `npm run sim -- --seed ${seed}${formatOptions(fixed)}`;
 }
 
-function optionsOf({
+function formatOptions({
   protocol,
   nodes,
   traitors,
@@ -171,7 +171,7 @@ async function runWorld(
     seed,
     plan,
     faults: Object.fromEntries(storm.exercised),
-    attacks: Object.fromEntries([...world.protocol.conspiracy.exercised, ...clients.exercised]),
+    attacks: Object.fromEntries([...world.protocol.adversary.exercised, ...clients.exercised]),
     answered:
       clients.honest.reduce((sum, client) => sum + client.answered, 0) + (programs?.answered ?? 0),
     terms,

@@ -53,23 +53,23 @@ const EPOCHS_TO_END = 6;
  * C10: the number of requests from which an entry gets shared replies. It is low, because simulated entries have few
  * requests.
  */
-const CROWDED_REQUESTS = 2;
+const SHARED_REPLY_REQUESTS_MIN = 2;
 
 export class SimTangaroa implements SimProtocol {
-  readonly conspiracy: TangaroaAdversary;
+  readonly adversary: TangaroaAdversary;
   readonly checkers: CheckerSet<PeerMessage, TangaroaState>;
   readonly #sim: SimContext;
   readonly #specification: SpecificationChecker;
-  readonly #outsiders = new Map<Epoch, ProofVerifier>();
+  readonly #publicVerifiers = new Map<Epoch, ProofVerifier>();
 
   constructor(sim: SimContext) {
     this.#sim = sim;
-    this.conspiracy = new TangaroaAdversary(sim, (node, key) => {
+    this.adversary = new TangaroaAdversary(sim, (node, key) => {
       const keys = sim.keysOf(node);
       const { secretKey } = (key && keys.stolen(key)) ?? keys.present;
       return this.#makeSigner(node, { secretKey });
     });
-    const isHonest = (node: NodeId): boolean => !this.conspiracy.ids.has(node);
+    const isHonest = (node: NodeId): boolean => !this.adversary.ids.has(node);
     const { history } = sim;
     this.#specification = new SpecificationChecker({
       isHonest,
@@ -87,8 +87,8 @@ export class SimTangaroa implements SimProtocol {
     const members = nodeIds.length;
     return [
       new SuccessionChecker({ fault: (proof) => history.note(proof) }),
-      new CertificateChecker((epoch) => this.#outsiderOf(epoch)),
-      new ConvictionChecker(isHonest, (node, epoch) => this.conspiracy.isKeyStolen(node, epoch)),
+      new CertificateChecker((epoch) => this.#publicVerifierOf(epoch)),
+      new ConvictionChecker(isHonest, (node, epoch) => this.adversary.isKeyStolen(node, epoch)),
       new VoterReplacementChecker({
         isHonest,
         configurationOf: (epoch) => history.configurationOf(epoch),
@@ -112,14 +112,14 @@ export class SimTangaroa implements SimProtocol {
     ];
   }
 
-  run({ options, place, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
+  run({ options, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
     const { context, clock } = deps;
     const { isChecked } = this.#sim;
     const eagerEntries = this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window;
     const { self, configuration } = options;
     // B6: traitors do not halt when they detect a rollback. In the playground no node does, because any node may become
     // a traitor later and must behave identically until then.
-    const isHonest = !this.conspiracy.ids.has(self);
+    const isHonest = !this.adversary.ids.has(self);
     const noticesCopies = isChecked && isHonest;
     const { epochs, linkKeys } = deps;
     const verifier = this.#verifierOf(recovered.genesis, {
@@ -132,7 +132,7 @@ export class SimTangaroa implements SimProtocol {
     const signer = this.#makeSigner(self, secrets, (signed) =>
       checkers?.notify('signed', self, signed),
     );
-    const replyKinds = new ReplyModeRegistry(CROWDED_REQUESTS);
+    const replyKinds = new ReplyModeRegistry(SHARED_REPLY_REQUESTS_MIN);
     const nodes = this.#sim.plan.areBesideNodes ? assignClientsToNodes(configuration) : NO_NODES;
     const core = createTangaroa(
       { ...options, votes, eagerEntries, noticesCopies },
@@ -149,8 +149,8 @@ export class SimTangaroa implements SimProtocol {
       clock.now(),
     );
     const honest = observeCore(core, watch, checkers);
-    this.conspiracy.enter(self, recovered.genesis);
-    const wrapper = this.conspiracy.wrapperFor(place);
+    this.adversary.enter(self, recovered.genesis);
+    const wrapper = this.adversary.wrapperFor(address);
     const wire = tangaroaMessageCodec({ context, verifier, signer });
     const encode: typeof wire.encode = (message) => {
       if (isChecked && isHonest) this.#specification.sent(self, message, watch.isWatched);
@@ -173,8 +173,8 @@ export class SimTangaroa implements SimProtocol {
     };
   }
 
-  snapshotLinks(place: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'> {
-    return this.conspiracy.wrapperFor(place)?.wrapSharing(links) ?? links;
+  snapshotLinks(address: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'> {
+    return this.adversary.wrapperFor(address)?.wrapSnapshotLinks(links) ?? links;
   }
 
   #makeSigner(
@@ -193,12 +193,12 @@ export class SimTangaroa implements SimProtocol {
   }
 
   /** A verifier that has only the public keys of an epoch. */
-  #outsiderOf(epoch: Epoch): ProofVerifier {
-    const known = this.#outsiders.get(epoch);
+  #publicVerifierOf(epoch: Epoch): ProofVerifier {
+    const known = this.#publicVerifiers.get(epoch);
     if (known !== undefined) return known;
-    const outsider = this.makeVerifier(this.#sim.history.entryOf(epoch));
-    this.#outsiders.set(epoch, outsider);
-    return outsider;
+    const verifier = this.makeVerifier(this.#sim.history.entryOf(epoch));
+    this.#publicVerifiers.set(epoch, verifier);
+    return verifier;
   }
 
   makeVerifier(genesis: Entry): ProofVerifier {

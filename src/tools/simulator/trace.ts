@@ -12,14 +12,14 @@ export class SimTrace {
 
   /** Adds a line. If it repeats the last line, it is only counted. */
   add(atMs: number, who: string, what: string): void {
-    const said = `${who.padEnd(4)} ${what}`;
-    if (said === this.#last) {
+    const line = `${who.padEnd(4)} ${what}`;
+    if (line === this.#last) {
       this.#repeats++;
       return;
     }
     this.#endRepeats();
-    this.#last = said;
-    this.#lines.push(`${String(atMs).padStart(8)} ${said}`);
+    this.#last = line;
+    this.#lines.push(`${String(atMs).padStart(8)} ${line}`);
     if (this.#lines.length > 2 * KEPT) this.#lines.splice(0, KEPT);
   }
 

@@ -103,14 +103,14 @@ export class SimCluster implements SimNodeEnvironment {
       naming: entryHasherOf(plan.protocol, digest),
     };
     this.protocol = makeProtocol(this);
-    const places = this.#addresses();
-    this.network = new SimNetwork(places, {
+    const addresses = this.#addresses();
+    this.network = new SimNetwork(addresses, {
       scheduler: this.scheduler,
       random: random.fork(),
       reconnected: (a, b) => this.#reconnected(a, b),
     });
-    this.protocol.conspiracy.join(this.network);
-    this.nodes = places.map((place) => this.#makeNode(place));
+    this.protocol.adversary.join(this.network);
+    this.nodes = addresses.map((address) => this.#makeNode(address));
     this.clients = new SimClients(this);
     this.history.onEpoch((configuration) => this.#install(configuration));
   }
@@ -120,10 +120,10 @@ export class SimCluster implements SimNodeEnvironment {
     return [...this.nodeIds, ...twins.map(({ node }) => `${this.nodeIds[node]}~2`)];
   }
 
-  #makeNode(place: ProcessAddress): SimNode {
-    const id = nodeIdOfAddress(place);
+  #makeNode(address: ProcessAddress): SimNode {
+    const id = nodeIdOfAddress(address);
     const isFounder = this.genesis.configuration.voters.includes(id);
-    return new SimNode({ place, keys: this.keysOf(id), isFounder }, this);
+    return new SimNode({ address, keys: this.keysOf(id), isFounder }, this);
   }
 
   /** After a random delay, starts the nodes that a configuration lists for the first time, or with a new key. */
@@ -139,14 +139,14 @@ export class SimCluster implements SimNodeEnvironment {
 
   /** All possible members, each listed once, because a twin is the same node. */
   get candidates(): readonly SimNode[] {
-    return this.nodes.filter(({ place, id }) => place === id);
+    return this.nodes.filter(({ address, id }) => address === id);
   }
 
   get honestNodes(): readonly SimNode[] {
     return this.nodes.filter((node) => node.isHonest);
   }
 
-  get isBetrayed(): boolean {
+  get hasTooManyTraitors(): boolean {
     return (
       this.plan.traitors.length >
       PROTOCOL_PROFILES[this.plan.protocol].toleratedFaults(this.plan.nodes)
@@ -154,7 +154,7 @@ export class SimCluster implements SimNodeEnvironment {
   }
 
   isHonest(node: NodeId): boolean {
-    return !this.protocol.conspiracy.ids.has(node);
+    return !this.protocol.adversary.ids.has(node);
   }
 
   isHonestClient(client: ClientId): boolean {
@@ -179,7 +179,7 @@ export class SimCluster implements SimNodeEnvironment {
   }
 
   sendToClient(from: NodeId, client: ClientId, frame: Uint8Array): void {
-    this.protocol.conspiracy.overhearAnswer?.(from, frame);
+    this.protocol.adversary.overhearAnswer?.(from, frame);
     this.clients.answer(from, client, frame);
   }
 
@@ -190,8 +190,8 @@ export class SimCluster implements SimNodeEnvironment {
   #reconnected(a: ProcessAddress, b: ProcessAddress): void {
     this.scheduler.after(this.network.delayMs(), () => {
       if (!this.network.isUp(a, b) || !this.network.isUp(b, a)) return;
-      this.nodes.find(({ place }) => place === a)?.connected(nodeIdOfAddress(b));
-      this.nodes.find(({ place }) => place === b)?.connected(nodeIdOfAddress(a));
+      this.nodes.find(({ address }) => address === a)?.connected(nodeIdOfAddress(b));
+      this.nodes.find(({ address }) => address === b)?.connected(nodeIdOfAddress(a));
     });
   }
 
@@ -246,11 +246,11 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
   );
 }
 
-function makeProtocol(grounds: SimContext): SimProtocol {
-  switch (grounds.plan.protocol) {
+function makeProtocol(sim: SimContext): SimProtocol {
+  switch (sim.plan.protocol) {
     case 'tangaroa':
-      return new SimTangaroa(grounds);
+      return new SimTangaroa(sim);
     case 'raft':
-      return new SimRaft(grounds);
+      return new SimRaft(sim);
   }
 }

@@ -6,7 +6,7 @@ import { EvidenceChecker, verifyEvidence } from '../../../src/client/admin/evide
 import type { EvidenceReport } from '../../../src/client/admin/evidence.ts';
 import { evidenceId, evidenceSubjectOf } from '../../../src/consensus/model/evidence.ts';
 import type { ClusterId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import { decodeNodeToClientMessage } from '../../../src/wire/client.ts';
 import {

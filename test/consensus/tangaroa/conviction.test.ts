@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
-import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import {
   cancellationOf,

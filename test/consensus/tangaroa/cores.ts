@@ -202,7 +202,7 @@ export abstract class CoreHarness<
     const { monotonicMs, wallMs } = this.now;
     this.now = { monotonicMs: monotonicMs + ms, wallMs: wallMs + ms };
     for (const node of this.nodes)
-      node.step({ type: 'tick', now: this.now, heard: this.heard?.(node) ?? new Map() });
+      node.step({ type: 'tick', now: this.now, activity: this.heard?.(node) ?? new Map() });
   }
 
   run(ms: number): void {

@@ -4,7 +4,7 @@ import { limits } from '../../../src/base/limits.ts';
 import { Random } from '../../../src/base/random.ts';
 import { isSameEvidence } from '../../../src/consensus/model/evidence.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
-import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import { TangaroaTestCluster, idOf, trust } from './cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 

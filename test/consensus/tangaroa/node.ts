@@ -10,7 +10,7 @@ import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { configurationIn } from '../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import type { EvidenceBody } from '../../../src/consensus/model/testimony.ts';
+import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import type {
   AcceptedRecord,
   RecoveredState,

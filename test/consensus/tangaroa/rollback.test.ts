@@ -75,7 +75,7 @@ test('B6: an honest voter remembers what it named on another chain, and ignores 
     false,
   );
   const lacks = (said: readonly (readonly [number, number])[]): readonly boolean[] =>
-    said.map(([of, index]) => memory.lacks(response(of, index)));
+    said.map(([of, index]) => memory.hasForgotten(response(of, index)));
   // Alternates between Responses that the voter knows, and ones that it does not.
   expect(
     lacks([

@@ -5,7 +5,7 @@ import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from './memory-node.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 

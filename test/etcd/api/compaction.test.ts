@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { HistoryCompactor } from '../../../src/etcd/api/compaction.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const MINUTE = 60_000;

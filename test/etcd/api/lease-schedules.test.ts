@@ -3,9 +3,9 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { LeaseExpirer } from '../../../src/etcd/api/lease/countdown.ts';
+import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from './memory-node.ts';
 
 const TTL = 4;

@@ -3,10 +3,10 @@ import { expect, test, vi } from 'vitest';
 import type { CommandResult } from '../../../src/etcd/machine/command.ts';
 import { ResponseHeaders } from '../../../src/etcd/api/headers.ts';
 import { LeaseService } from '../../../src/etcd/api/lease/calls.ts';
-import { LeaseExpirer } from '../../../src/etcd/api/lease/countdown.ts';
+import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { int64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { put, txn } from '../machine/support.ts';
 import { MemoryNode } from './memory-node.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
@@ -72,7 +72,7 @@ async function counting(own = 'n1', role = 'writer') {
     log: () => undefined,
   });
   const left = async (): Promise<readonly number[]> =>
-    (await countdown.all('known')).leases.map((lease) => countdown.left(lease));
+    (await countdown.all('known')).leases.map((lease) => countdown.remainingTtl(lease));
   const look = async (times: number): Promise<void> => {
     for (let time = 0; time < times; time++) await countdown.poll();
     // Leases are revoked independently of the polls.

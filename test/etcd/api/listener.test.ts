@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { listen, type EtcdListener } from '../../../src/etcd/api/net/listener.ts';
+import { openEtcdListener, type EtcdListener } from '../../../src/etcd/api/net/listener.ts';
 import type { Endpoint } from '../../../src/etcd/api/ports.ts';
 
 let found: readonly string[] = [];
@@ -8,8 +8,8 @@ let found: readonly string[] = [];
 const protocol = { accept: () => undefined, leave: () => undefined, close: () => undefined };
 
 function open(...places: readonly Omit<Endpoint, 'isSecure'>[]): Promise<EtcdListener> {
-  return listen(
-    { places: places.map((place) => ({ ...place, isSecure: false })), secure: null },
+  return openEtcdListener(
+    { endpoints: places.map((place) => ({ ...place, isSecure: false })), secure: null },
     {
       http1: protocol,
       http2: protocol,
@@ -55,8 +55,8 @@ test('W20: a client that is asked to leave and connects again is refused, and no
   const again: Promise<boolean>[] = [];
   const leave = () => void again.push(reaches('127.0.0.1', portOf(listener.addresses[0])));
   const http = { ...protocol, leave };
-  const listener = await listen(
-    { places, secure: null },
+  const listener = await openEtcdListener(
+    { endpoints: places, secure: null },
     { http1: http, http2: http, enter: (socket) => void socket.destroy(), log: () => undefined },
   );
   await listener.leave();

@@ -11,7 +11,7 @@ import { selectsKey, type KeySelector } from '../../../src/etcd/machine/write.ts
 import type { OutboundProto } from '../../../src/etcd/api/messages/types.ts';
 import { joinMessageParts } from '../../../src/etcd/api/chunked-message.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
 import { WatchOutbox, type WatchOutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
 import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
@@ -42,7 +42,7 @@ class Listener {
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
       return new Promise((resolve) => this.#given.push(resolve));
     };
-    this.outbox = new Kind({ send, taken: () => hub.kick() });
+    this.outbox = new Kind({ send, onDrain: () => hub.wakeLoop() });
   }
 
   take(): void {
@@ -124,7 +124,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   for (let at = 0; at < 5; at++) await turn();
   expect(questions).toBeLessThan(5);
   hasEvents = true;
-  hub.kick();
+  hub.wakeLoop();
   await vi.waitFor(() => expect(listener.heard).toEqual([2]));
   hub.close();
 });

@@ -8,11 +8,11 @@ import {
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/times.ts';
+import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { ByteWriter } from '../../../src/base/writer.ts';
 import { Rejected } from '../../../src/machine/api.ts';
 import type { FramedResult } from '../../../src/machine/frame.ts';
-import { GatewayNode } from '../../../src/etcd/gateway/gateway-node.ts';
+import { GatewayBackend } from '../../../src/etcd/gateway/backend.ts';
 import type { MemoryNode } from '../api/memory-node.ts';
 
 /** Adds false content to an answer, and hides some of the true content. */
@@ -83,7 +83,7 @@ export function makeGatewayNode(
   node: MemoryNode,
   voters: FakeVoters = new FakeVoters(node),
 ): EtcdBackend {
-  return new GatewayNode({
+  return new GatewayBackend({
     client: {
       polls: voters as unknown as QuorumPoller,
       known: voters.configuration as Configuration,

@@ -6,14 +6,14 @@ import { duplexPair, type Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { accept } from '../../../src/etcd/http2/accept.ts';
+import { serveHttp2 } from '../../../src/etcd/http2/accept.ts';
 import { encodeHeaders } from '../../../src/etcd/http2/hpack.ts';
 
 const OK = encodeHeaders({ ':status': '200' });
 
 /** Answers each request with its header `x` and its body. */
 function echo(socket: Duplex): void {
-  accept(socket as Socket, {
+  serveHttp2(socket as Socket, {
     streamsMax: 100,
     onFailure: (error) => socket.destroy(error),
     refuse: (stream) => stream.reset(),

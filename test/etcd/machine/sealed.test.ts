@@ -1,11 +1,15 @@
 /** Q4: tests that the etcd service refuses plain values below a sealed prefix. */
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
-import { formatSealed, NONCE_BYTES } from '../../../src/base/sealed-value.ts';
+import { formatSealed, SEAL_NONCE_BYTES } from '../../../src/base/sealed-value.ts';
 import { EtcdMachineFixture, singleKey, put, txn } from './support.ts';
 
 const value = fromUtf8(
-  formatSealed({ keyId: '0123abcd', nonce: new Uint8Array(NONCE_BYTES), box: new Uint8Array(48) }),
+  formatSealed({
+    keyId: '0123abcd',
+    nonce: new Uint8Array(SEAL_NONCE_BYTES),
+    box: new Uint8Array(48),
+  }),
 );
 
 test('Q4: a transaction with a plain value in any branch changes nothing', async () => {

@@ -2,7 +2,7 @@
 import { duplexPair } from 'node:stream';
 import type { Socket } from 'node:net';
 import { GrpcDispatcher } from '../../../src/etcd/api/grpc/calls.ts';
-import { LiveCalls } from '../../../src/etcd/api/live-calls.ts';
+import { ActiveCalls } from '../../../src/etcd/api/active-calls.ts';
 import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 import { AccessControl } from '../../../src/etcd/api/net/access.ts';
 import { JsonGateway } from '../../../src/etcd/api/net/gateway.ts';
@@ -111,7 +111,7 @@ class Serving {
       roleOf: null,
       mayUseLease: () => Promise.resolve(true),
     });
-    const parts = { guard, pools: new MemoryPools(), calls: new LiveCalls(), access };
+    const parts = { guard, pools: new MemoryPools(), calls: new ActiveCalls(), access };
     const deps = { ...parts, log: () => undefined, services: { Health: health } };
     const methods = loadRpcMethods();
     const gateway = new JsonGateway(methods, { ...deps, pages: new Map() });

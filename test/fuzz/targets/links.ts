@@ -131,7 +131,7 @@ class Listening {
       sign: keyOf(SELF).sign,
       ed25519,
       randomBytes: () => NONCE,
-      chance: () => 0,
+      random: () => 0,
       // No node listens at this address.
       addressOf: () => ({ host: '127.0.0.1', port: 1 }),
     },

@@ -201,7 +201,7 @@ it.each([
   await renewNodeCertificates(join(directory, 'n5'), 'n5');
   const files = { ca, own: { cert: node, key: node } };
   const owner = { kind: 'node', name: 'n5', host: null } as const;
-  expect((await readCredentials(files, owner)).family).toBe('spiffe://acme.example/db');
+  expect((await readCredentials(files, owner)).uriPrefix).toBe('spiffe://acme.example/db');
 
   await writeRootAuthority(directory, await foreignRoot(pair, ''));
   await expect(answerRequest(directory, request, 'n5.request')).rejects.toThrow(

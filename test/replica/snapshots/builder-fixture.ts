@@ -22,7 +22,7 @@ export const sizes: SnapshotSizes = {
 /** A state, and a node that takes snapshots of it. */
 export class SnapshotBuilderFixture {
   readonly state = new Map<string, string>();
-  readonly lastCut = new SnapshotLayout();
+  readonly layout = new SnapshotLayout();
   readonly parts = new MemoryPartStore();
   /** The keys that were read for snapshots. */
   read: string[] = [];
@@ -36,7 +36,7 @@ export class SnapshotBuilderFixture {
     digest,
     sizes,
     parts: this.parts,
-    lastCut: this.lastCut,
+    layout: this.layout,
     clock: {
       now: () => ({ monotonicMs: this.#nowMs, wallMs: 0 }),
       defer: queueMicrotask,
@@ -70,7 +70,7 @@ export class SnapshotBuilderFixture {
   });
 
   write(key: string, value: string | null): void {
-    this.lastCut.written(utf8(key));
+    this.layout.written(utf8(key));
     if (value === null) this.state.delete(key);
     else this.state.set(key, value);
   }

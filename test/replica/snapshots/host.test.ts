@@ -187,7 +187,7 @@ test('G8: a node whose log does not show its removal leaves once peers prove it'
   const removal: HostDeps['removal'] = {
     start: (told) => (onRemoved = told),
     stop: () => undefined,
-    hear: (from) => onRemoved(`${from} says so`),
+    peerFrame: (from) => onRemoved(`${from} says so`),
   };
   const { host } = makeHost({ removal });
   host.start();

@@ -70,7 +70,7 @@ test('a snapshot reads only the changed parts again', async () => {
 test('K6: after another state has replaced it, a snapshot reads the whole state', async () => {
   const node = await filled();
   const cut = node.takeSnapshot();
-  node.lastCut.invalidate();
+  node.layout.invalidate();
   await cut;
   node.read = [];
   await node.takeSnapshot();

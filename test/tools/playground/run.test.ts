@@ -28,14 +28,14 @@ function begin(
 
 /** All data for the pictures up to a moment. */
 function shownOf({ clusters }: PlaygroundRun, untilMs: number): unknown {
-  return clusters.map(({ watcher: { record } }) => ({
+  return clusters.map(({ recorder: { record } }) => ({
     moments: record.moments.filter(({ atMs }) => atMs <= untilMs),
     flights: record.flights.filter(({ sentMs }) => sentMs <= untilMs),
   }));
 }
 
 function sceneIn({ clusters, nowMs }: PlaygroundRun): ClusterScene {
-  return (clusters.at(-1) as PlaygroundRun['clusters'][0]).watcher.record.sceneAt(nowMs);
+  return (clusters.at(-1) as PlaygroundRun['clusters'][0]).recorder.record.sceneAt(nowMs);
 }
 
 test('the same actions at the same times look the same, even with many stops on the way', async () => {
@@ -61,7 +61,7 @@ test('an attack changes nothing before it begins', async () => {
   await run.act({ ...WRITE, value: '2' });
   await run.advance(1_100);
   expect(
-    run.clusters.map(({ watcher }) => findDivergedIndexes(watcher.record.sceneAt(1_100))),
+    run.clusters.map(({ recorder: watcher }) => findDivergedIndexes(watcher.record.sceneAt(1_100))),
   ).toEqual([[4], []]);
 });
 
@@ -71,7 +71,7 @@ test('a node that breaks a rule is named with the rule, from that moment on', as
   await run.act(LIE);
   await run.act(WRITE);
   await run.advance(1_100);
-  const [raft, tangaroa] = run.clusters.map(({ watcher }) => watcher.record);
+  const [raft, tangaroa] = run.clusters.map(({ recorder: watcher }) => watcher.record);
   expect(tangaroa?.violationsAt(700)).toEqual([]);
   expect(tangaroa?.violationsAt(1_100)[0]).toEqual({
     node: N1,
@@ -139,13 +139,13 @@ test('a disconnected leader is replaced, and follows the new one after its links
   await run.advance(700);
   await run.act({ type: 'split', nodes: [N1] });
   await run.advance(2_500);
-  const leaders = run.clusters.map(({ watcher }) =>
+  const leaders = run.clusters.map(({ recorder: watcher }) =>
     findLeaderView(watcher.record.sceneAt(run.nowMs)),
   );
   for (const leader of leaders) expect([N1, undefined]).not.toContain(leader?.id);
   await run.act({ type: 'heal' });
   await run.advance(3_200);
-  for (const { watcher } of run.clusters) {
+  for (const { recorder: watcher } of run.clusters) {
     const terms = new Set(watcher.record.sceneAt(run.nowMs).nodes.map(({ term }) => term));
     expect(terms.size).toBe(1);
   }

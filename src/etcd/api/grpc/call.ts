@@ -11,7 +11,7 @@ import {
   type EtcdServices,
 } from '../calls.ts';
 import { retrySafeError, EtcdError, etcdError } from '../errors.ts';
-import type { LiveCall, LiveCalls } from '../live-calls.ts';
+import type { ActiveCall, ActiveCalls } from '../active-calls.ts';
 import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
 import { toCallError } from '../net/failure.ts';
 import type { AccessControl } from '../net/access.ts';
@@ -30,11 +30,11 @@ export interface GrpcCallDeps {
   readonly access: AccessControl;
   readonly guard: LeaderGuard;
   readonly pools: MemoryPools;
-  readonly calls: LiveCalls;
+  readonly calls: ActiveCalls;
   readonly log: EtcdLogger;
 }
 
-export class GrpcCall implements EtcdCaller, StreamReceiver, LiveCall {
+export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
   readonly #deps: GrpcCallDeps;
   readonly #stream: ServerStream;
   readonly #connection: Socket;
@@ -182,10 +182,10 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, LiveCall {
    * Reads a response to learn its length. W17: a long response must reserve memory. If none is free, the call drops
    * what it has read, and reads it again later.
    */
-  async #measure({ response }: RpcMethod, portions: ChunkedMessage): Promise<MeasuredMessage> {
+  async #measure({ response }: RpcMethod, message: ChunkedMessage): Promise<MeasuredMessage> {
     let reservation: Promise<void> | null = null;
     let isLong = false;
-    const first = new MeasuredMessage(response, portions, this.#sent);
+    const first = new MeasuredMessage(response, message, this.#sent);
     await first.measure((bytes) => {
       if (!isLong && bytes > SHORT_RESPONSE_BYTES_MAX) {
         isLong = true;
@@ -195,22 +195,22 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, LiveCall {
     });
     if (reservation === null) return first;
     first.drop();
-    return this.#measureAgain(response, portions, reservation);
+    return this.#measureAgain(response, message, reservation);
   }
 
   async #measureAgain(
     response: RpcMethod['response'],
-    portions: ChunkedMessage,
+    message: ChunkedMessage,
     reservation: Promise<void>,
   ): Promise<MeasuredMessage> {
     await reservation;
-    const measured = new MeasuredMessage(response, portions, this.#sent);
+    const measured = new MeasuredMessage(response, message, this.#sent);
     if (!this.isOver) await measured.measure(() => this.isOver);
     return measured;
   }
 
-  async #send(method: RpcMethod, portions: ChunkedMessage): Promise<void> {
-    const measured = await this.#measure(method, portions);
+  async #send(method: RpcMethod, message: ChunkedMessage): Promise<void> {
+    const measured = await this.#measure(method, message);
     if (this.isOver) return;
     const { whole, length } = measured;
     if (whole !== null) {

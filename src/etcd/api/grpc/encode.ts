@@ -51,7 +51,7 @@ function joined(length: number, encoded: readonly Uint8Array[]): EncodedMessage 
   return { buffers: length <= COPIED_BYTES_MAX ? [Buffer.concat(all)] : all, ownBytes: length };
 }
 
-function headOf(type: protobuf.Type, field: string, length: number): Uint8Array {
+function encodeTagAndLength(type: protobuf.Type, field: string, length: number): Uint8Array {
   const id = type.fields[field]?.id ?? 0;
   return protobuf.Writer.create()
     .uint32((id << 3) | LENGTH_DELIMITED)
@@ -66,8 +66,8 @@ function typeOf(type: protobuf.Type, field: string): protobuf.Type {
 /** Measures a chunked message, and encodes it once its length is known. */
 export class MeasuredMessage {
   readonly #type: protobuf.Type;
-  readonly #portions: ChunkedMessage;
-  readonly #share: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>;
+  readonly #message: ChunkedMessage;
+  readonly #memory: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>;
   readonly #lengths: number[] = [];
   /** The encoded message; null if it is too large to be kept. */
   #kept: Uint8Array[] | null = [];
@@ -79,34 +79,34 @@ export class MeasuredMessage {
   /** The bytes that are kept are charged to `memory`. */
   constructor(
     type: protobuf.Type,
-    portions: ChunkedMessage,
-    share: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>,
+    message: ChunkedMessage,
+    memory: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>,
     keptBytesMax: number = KEPT_BYTES_MAX,
   ) {
     this.#keptBytesMax = keptBytesMax;
     this.#type = type;
-    this.#portions = portions;
-    this.#share = share;
+    this.#message = message;
+    this.#memory = memory;
   }
 
   /** Stops early when `isOver` returns true for the number of bytes read so far. */
   async measure(isOver: (bytes: number) => boolean): Promise<void> {
-    this.length = await this.#measure(this.#type, this.#portions, isOver);
+    this.length = await this.#measure(this.#type, this.#message, isOver);
   }
 
   async #measure(
     type: protobuf.Type,
-    portions: ChunkedMessage,
+    message: ChunkedMessage,
     isOver: (bytes: number) => boolean,
   ): Promise<number> {
     let length = 0;
-    for await (const part of portions.read()) {
+    for await (const part of message.read()) {
       if (part instanceof ChunkedField) {
         const at = this.#lengths.push(0) - 1;
         const head = this.#kept?.push(grpcLengthPrefix(0));
         const nested = await this.#measure(typeOf(type, part.field), part, isOver);
         this.#lengths[at] = nested;
-        const encoded = headOf(type, part.field, nested);
+        const encoded = encodeTagAndLength(type, part.field, nested);
         if (this.#kept !== null && head !== undefined) this.#kept[head - 1] = encoded;
         length += encoded.length + nested;
       } else {
@@ -124,12 +124,12 @@ export class MeasuredMessage {
     if (this.#kept === null) return;
     this.#kept.push(encoded);
     this.#keptBytes += encoded.length;
-    this.#share.add(encoded.length);
-    if (this.#keptBytes > this.#keptBytesMax || this.#share.isScarce) this.drop();
+    this.#memory.add(encoded.length);
+    if (this.#keptBytes > this.#keptBytesMax || this.#memory.isScarce) this.drop();
   }
 
   drop(): void {
-    if (this.#kept !== null) this.#share.give(this.#keptBytes);
+    if (this.#kept !== null) this.#memory.give(this.#keptBytes);
     this.#kept = null;
   }
 
@@ -140,17 +140,17 @@ export class MeasuredMessage {
 
   /** Reads the message again, and encodes it without its prefix. */
   encoded(): AsyncGenerator<Uint8Array, void, undefined> {
-    return this.#encode(this.#type, this.#portions, this.#lengths.values());
+    return this.#encode(this.#type, this.#message, this.#lengths.values());
   }
 
   async *#encode(
     type: protobuf.Type,
-    portions: ChunkedMessage,
+    message: ChunkedMessage,
     lengths: Iterator<number>,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const part of portions.read())
+    for await (const part of message.read())
       if (part instanceof ChunkedField) {
-        yield headOf(type, part.field, Number(lengths.next().value));
+        yield encodeTagAndLength(type, part.field, Number(lengths.next().value));
         yield* this.#encode(typeOf(type, part.field), part, lengths);
       } else yield encode(type, part);
   }

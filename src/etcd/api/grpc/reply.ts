@@ -12,15 +12,15 @@ const SUCCESS = encodeHeaders({ 'grpc-status': String(GRPC_STATUS.OK) });
 
 export class GrpcResponseWriter {
   readonly #stream: ServerStream;
-  readonly #share: MemoryReservation;
+  readonly #memory: MemoryReservation;
   #hasBegun = false;
   /** The number of writes that flow control still holds back. */
   #unflushed = 0;
   #isOver = false;
 
-  constructor(stream: ServerStream, share: MemoryReservation) {
+  constructor(stream: ServerStream, memory: MemoryReservation) {
     this.#stream = stream;
-    this.#share = share;
+    this.#memory = memory;
   }
 
   get #isGone(): boolean {
@@ -41,13 +41,13 @@ export class GrpcResponseWriter {
 
   /** Resolves when the pending writes are flushed. Until then, `bytes` count against the call's memory. */
   #flushed(bytes: number): Promise<void> {
-    this.#share.add(bytes);
-    if (this.#unflushed++ === 0) this.#share.awaitCaller();
+    this.#memory.add(bytes);
+    if (this.#unflushed++ === 0) this.#memory.awaitCaller();
     return new Promise((resolve) => {
       this.#stream.whenFlushed(() => {
-        this.#share.give(bytes);
-        if (--this.#unflushed === 0) this.#share.proceed();
-        else this.#share.awaitCaller();
+        this.#memory.give(bytes);
+        if (--this.#unflushed === 0) this.#memory.proceed();
+        else this.#memory.awaitCaller();
         resolve();
       });
     });

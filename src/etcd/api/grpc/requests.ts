@@ -17,7 +17,7 @@ interface PendingRead {
 
 export class GrpcRequestReader {
   readonly #stream: ServerStream;
-  readonly #share: MemoryReservation;
+  readonly #memory: MemoryReservation;
   #waiting: PendingRead | null = null;
   /** The received bytes of this message and the next ones. */
   #chunks: Buffer[] = [];
@@ -29,9 +29,9 @@ export class GrpcRequestReader {
   /** Whether the requests ended because the server is stopping, and not because the caller had no more. */
   isInterrupted = false;
 
-  constructor(stream: ServerStream, share: MemoryReservation) {
+  constructor(stream: ServerStream, memory: MemoryReservation) {
     this.#stream = stream;
-    this.#share = share;
+    this.#memory = memory;
   }
 
   add(chunk: Buffer): void {
@@ -61,7 +61,7 @@ export class GrpcRequestReader {
    * EtcdError
    */
   next(): Promise<Buffer | null> {
-    if (this.#length > 0) this.#share.give(this.#length);
+    if (this.#length > 0) this.#memory.give(this.#length);
     this.#length = 0;
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
@@ -80,7 +80,7 @@ export class GrpcRequestReader {
       const message = this.#read();
       if (message === undefined) return;
       this.#waiting = null;
-      this.#share.proceed();
+      this.#memory.proceed();
       waiting.resolve(message);
     } catch (error) {
       this.#waiting = null;
@@ -100,7 +100,7 @@ export class GrpcRequestReader {
     if (!this.#hasEnded) {
       this.isInterrupted = this.#isStopped;
       if (this.isInterrupted) return null;
-      if (this.#bytes > 0) this.#share.awaitCaller();
+      if (this.#bytes > 0) this.#memory.awaitCaller();
       return undefined;
     }
     if (this.#bytes > 0) throw new EtcdError('INTERNAL', 'grpc: the request ends before its end');
@@ -119,18 +119,18 @@ export class GrpcRequestReader {
     }
     this.#length = GRPC_PREFIX_BYTES + bytes;
     if (this.#bytes >= this.#length) {
-      this.#share.add(this.#length);
+      this.#memory.add(this.#length);
       return;
     }
-    const reservation = this.#share.take(this.#length);
+    const reservation = this.#memory.take(this.#length);
     if (reservation === null) return;
     this.#stream.pause();
     reservation.then(
       () => {
-        this.#share.awaitCaller();
+        this.#memory.awaitCaller();
         this.#stream.resume();
       },
-      (error: EtcdError) => this.#share.end(error),
+      (error: EtcdError) => this.#memory.end(error),
     );
   }
 

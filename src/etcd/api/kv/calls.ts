@@ -20,8 +20,8 @@ import {
   checkTransaction,
 } from './check.ts';
 import {
-  isReadOnly,
-  isSerializable,
+  isReadOnlyTxn,
+  isSerializableTxn,
   flattenOperations,
   toPutOperation,
   toTransaction,
@@ -135,9 +135,9 @@ export class KeyValueService {
     checkTransaction(request);
     const command = toTransaction(request);
     const { cluster, state, headers } = this.#deps;
-    const isReading = isReadOnly(request);
+    const isReading = isReadOnlyTxn(request);
     if (!isReading) await checkRevisions(request, command, state);
-    const view = state.view(isReading && !isSerializable(request) ? 'newest' : 'known', caller);
+    const view = state.view(isReading && !isSerializableTxn(request) ? 'newest' : 'known', caller);
     const done = isReading
       ? await view.ask({ type: 'judge', transaction: command })
       : await cluster.execute(command, caller);
@@ -154,9 +154,9 @@ export class KeyValueService {
     caller: EtcdCaller,
   ): Promise<OutboundProto<'CompactionResponse'>> {
     const { compaction, headers } = this.#deps;
-    const wanted = request.revision.toNumber();
-    checkRevision(wanted);
-    const revision = await compaction.compact(wanted, request.physical, caller);
+    const target = request.revision.toNumber();
+    checkRevision(target);
+    const revision = await compaction.compact(target, request.physical, caller);
     return { header: headers.of(revision) };
   }
 }

@@ -79,14 +79,14 @@ export function flattenOperations(
   });
 }
 
-export function isReadOnly(request: InboundProto<'TxnRequest'>): boolean {
+export function isReadOnlyTxn(request: InboundProto<'TxnRequest'>): boolean {
   return flattenOperations(request).every(
     ({ request_range, request_txn }) => request_range !== null || request_txn !== null,
   );
 }
 
 /** Whether a stale state suffices. A transaction that only compares needs the newest state. */
-export function isSerializable(request: InboundProto<'TxnRequest'>): boolean {
+export function isSerializableTxn(request: InboundProto<'TxnRequest'>): boolean {
   const operations = flattenOperations(request);
   const isStale = operations.every(({ request_range }) => request_range?.serializable === true);
   return isStale && operations.length > 0;

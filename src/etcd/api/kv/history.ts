@@ -26,11 +26,11 @@ export interface RangeReadResult {
 /** @throws EtcdError if the requested state was compacted, or lies in the future */
 export async function* readRangePages(
   view: RevisionView,
-  wanted: RangeReadOptions,
+  options: RangeReadOptions,
 ): AsyncGenerator<RangeReadResult, void, undefined> {
-  let limit = Math.min(wanted.limit, LIMIT_MAX);
-  const { at, isCounting = false, withValues } = wanted;
-  let { keys } = wanted;
+  let limit = Math.min(options.limit, LIMIT_MAX);
+  const { at, isCounting = false, withValues } = options;
+  let { keys } = options;
   let resume: WriteId | null = null;
   for (;;) {
     const query = { type: 'range', keys, at, limit, withValues, isCounting, resume } as const;
@@ -47,12 +47,12 @@ export async function* readRangePages(
 /** Reads all pages into one result, so it is only suitable for small ranges. */
 export async function readRange(
   view: RevisionView,
-  wanted: RangeReadOptions,
+  options: RangeReadOptions,
 ): Promise<RangeReadResult> {
   const writes: KeyWrite[] = [];
   let revision = 0;
   let count = 0;
-  for await (const page of readRangePages(view, wanted)) {
+  for await (const page of readRangePages(view, options)) {
     for (const write of page.writes) writes.push(write);
     ({ revision } = page);
     count += page.count;

@@ -6,9 +6,9 @@ import type { KeySelector, WriteId } from '../../machine/write.ts';
 import { nextPossibleKey } from './keys.ts';
 
 /** After an eviction, the keys are counted again. */
-const LISTS_MAX = 1_024;
+const CACHED_COUNTS_MAX = 1_024;
 
-export interface CountedState {
+export interface PageCountSnapshot {
   readonly at: WriteId;
   /** How often the node had replaced its state (K6). Counts from before may be wrong. */
   readonly statesInstalled: number;
@@ -17,7 +17,7 @@ export interface CountedState {
 function cacheKey(
   start: Uint8Array,
   end: Uint8Array | null,
-  { at: { revision, place }, statesInstalled }: CountedState,
+  { at: { revision, place }, statesInstalled }: PageCountSnapshot,
 ): string {
   const hex = (bytes: Uint8Array | null): string =>
     bytes === null ? '' : Buffer.from(bytes).toString('hex');
@@ -29,9 +29,9 @@ export class PageCountCache {
   readonly #counts = new Map<string, number>();
 
   /** `last`: the last key of a page of `keys`. `count`: how many keys follow it. */
-  keep(keys: KeySelector, state: CountedState, last: Uint8Array, count: number): void {
+  keep(keys: KeySelector, state: PageCountSnapshot, last: Uint8Array, count: number): void {
     if (!keys.isRange) return;
-    if (this.#counts.size >= LISTS_MAX) {
+    if (this.#counts.size >= CACHED_COUNTS_MAX) {
       const [oldest = ''] = this.#counts.keys();
       this.#counts.delete(oldest);
     }
@@ -39,7 +39,7 @@ export class PageCountCache {
   }
 
   /** Returns the cached count for a page that begins at the start of `keys`; null if there is none. */
-  take(keys: KeySelector, state: CountedState): number | null {
+  take(keys: KeySelector, state: PageCountSnapshot): number | null {
     return keys.isRange ? (this.#counts.get(cacheKey(keys.start, keys.end, state)) ?? null) : null;
   }
 }

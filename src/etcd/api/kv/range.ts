@@ -17,7 +17,7 @@ import {
   SORT_TARGET,
 } from './order.ts';
 import type { PageCountCache } from './page-counts.ts';
-import { readValues } from './values.ts';
+import { readValuePages } from './values.ts';
 
 const NO_VALUE = new Uint8Array();
 /** The memory for a key that is kept for sorting, without its value. */
@@ -50,10 +50,10 @@ export class RangeReader {
 
   async *#count(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const keys = toKeySelector(request.key, request.range_end);
-    const wanted = { keys, at, limit: 0, withValues: false, isCounting: true };
+    const options = { keys, at, limit: 0, withValues: false, isCounting: true };
     let count = 0;
     let revision = 0;
-    for await (const page of readRangePages(this.#view, wanted)) {
+    for await (const page of readRangePages(this.#view, options)) {
       count += page.count;
       ({ revision } = page);
       yield { revision };
@@ -72,13 +72,13 @@ export class RangeReader {
     const known = at === null ? null : this.#counts.take(keys, { at, statesInstalled });
     const withValues = !request.keys_only;
     // Reads one key beyond the limit, to learn whether there are more.
-    const wanted = { keys, at, limit: limit + 1, withValues, isCounting: known === null };
+    const options = { keys, at, limit: limit + 1, withValues, isCounting: known === null };
     let left = limit;
     let more = false;
     let count = 0;
     let revision = 0;
     let last: Uint8Array | null = null;
-    for await (const page of readRangePages(this.#view, wanted)) {
+    for await (const page of readRangePages(this.#view, options)) {
       const writes = page.writes.slice(0, left);
       left -= writes.length;
       more ||= page.writes.length > writes.length;
@@ -100,8 +100,8 @@ export class RangeReader {
     let count = 0;
     let revision = 0;
     const keys = toKeySelector(request.key, request.range_end);
-    const wanted = { keys, at, limit: Infinity, withValues: false };
-    for await (const page of readRangePages(this.#view, wanted)) {
+    const options = { keys, at, limit: Infinity, withValues: false };
+    for await (const page of readRangePages(this.#view, options)) {
       count += page.count;
       ({ revision } = page);
       const found = filterByRevision(page.writes, request);
@@ -122,7 +122,7 @@ export class RangeReader {
     const limit = limitOf(request);
     const byValue = request.sort_target === SORT_TARGET.value;
     const keys = toKeySelector(request.key, request.range_end);
-    const wanted = {
+    const options = {
       keys,
       at,
       withValues: byValue,
@@ -130,17 +130,17 @@ export class RangeReader {
       isCounting: true,
     };
     const { pool } = this.#view;
-    const share = pool.open(() => undefined);
+    const memory = pool.open(() => undefined);
     try {
       let writes: KeyWrite[] = [];
       let count = 0;
       let revision = 0;
-      for await (const page of readRangePages(this.#view, wanted)) {
+      for await (const page of readRangePages(this.#view, options)) {
         count += page.count;
         ({ revision } = page);
         const found = filterByRevision(page.writes, request);
-        share.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
-        if (share.bytes > pool.bytesMax) throw etcdError('too-large');
+        memory.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
+        if (memory.bytes > pool.bytesMax) throw etcdError('too-large');
         writes = writes.concat(found);
         yield { revision };
       }
@@ -151,7 +151,7 @@ export class RangeReader {
       else yield* this.#withValues(writes, request, revision);
       yield { revision, more, count };
     } finally {
-      share.close();
+      memory.close();
     }
   }
 
@@ -162,7 +162,7 @@ export class RangeReader {
   ): RangeResponseParts {
     if (request.keys_only) yield { revision, kvs: toResponseKeyValues(writes, request) };
     else
-      for await (const some of readValues(this.#view, writes))
+      for await (const some of readValuePages(this.#view, writes))
         yield { revision, kvs: toResponseKeyValues(some, request) };
   }
 }

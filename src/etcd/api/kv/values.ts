@@ -19,7 +19,7 @@ export async function readWrites(
 }
 
 /** @throws EtcdError if a write was compacted */
-export async function* readValues(
+export async function* readValuePages(
   view: RevisionView,
   writes: readonly KeyWrite[],
 ): AsyncGenerator<readonly KeyWrite[], void, undefined> {

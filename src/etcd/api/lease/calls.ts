@@ -13,8 +13,8 @@ import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { AnswerToQuery } from '../state/view.ts';
-import type { ServerClock } from '../state/times.ts';
-import type { LeaseExpirer } from './countdown.ts';
+import type { ServerClock } from '../state/clock.ts';
+import type { LeaseExpirer } from './expirer.ts';
 import { grantLease } from './rights.ts';
 
 const TTL_SECONDS_MIN = 2;
@@ -42,9 +42,9 @@ export class LeaseService {
     request: InboundProto<'LeaseGrantRequest'>,
     caller: EtcdCaller,
   ): Promise<OutboundProto<'LeaseGrantResponse'>> {
-    const wanted = request.TTL.toNumber();
-    if (wanted > LEASE_TTL_MAX) throw etcdError('ttl-too-large');
-    const ttl = Math.max(wanted, TTL_SECONDS_MIN);
+    const requested = request.TTL.toNumber();
+    if (requested > LEASE_TTL_MAX) throw etcdError('ttl-too-large');
+    const ttl = Math.max(requested, TTL_SECONDS_MIN);
     const lease = request.ID.toBigInt() || makeLeaseId();
     const { revision } = await grantLease({ lease, ttl }, caller, this.#deps.cluster);
     return { header: this.#deps.headers.of(revision), ID: int64(lease), TTL: ttl };
@@ -97,15 +97,15 @@ export class LeaseService {
   ): Promise<OutboundProto<'LeaseTimeToLiveResponse'>> {
     const { state, headers, countdown } = this.#deps;
     const view = state.view('newest');
-    const asked = { type: 'lease', lease: ID.toBigInt() } as const;
-    const { found, revision, ...first } = await view.ask({ ...asked, from: null });
+    const query = { type: 'lease', lease: ID.toBigInt() } as const;
+    const { found, revision, ...first } = await view.ask({ ...query, from: null });
     const header = headers.of(revision);
     if (found === null || found.hasEnded) return { header, ID, TTL: -1 };
-    const left = { header, ID, TTL: countdown.left(found), grantedTTL: found.ttl };
+    const left = { header, ID, TTL: countdown.remainingTtl(found), grantedTTL: found.ttl };
     if (!withKeys) return left;
     const keys = [...first.keys];
     for (let from = first.next; from !== null;) {
-      const more: AnswerToQuery<'lease'> = await view.ask({ ...asked, from });
+      const more: AnswerToQuery<'lease'> = await view.ask({ ...query, from });
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }

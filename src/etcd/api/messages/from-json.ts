@@ -4,14 +4,20 @@
  */
 import protobuf from 'protobufjs';
 import { EtcdError } from '../errors.ts';
-import { JsonFields, JsonNumber, parseJson, jsonExcerpt, type ParsedJson } from './json-text.ts';
+import {
+  JsonFields,
+  JsonNumber,
+  parseLosslessJson,
+  jsonExcerpt,
+  type ParsedJson,
+} from './json-text.ts';
 import { int64, uint64 } from './numbers.ts';
 import type { ProtoMessage } from './schema.ts';
 
 /** Missing fields get their defaults. @throws EtcdError */
 export function messageFromJson(type: protobuf.Type, text: string): ProtoMessage {
   try {
-    return messageOf(type, parseJson(text));
+    return messageOf(type, parseLosslessJson(text));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new EtcdError('INVALID_ARGUMENT', `the request is not JSON: ${error.message}`);

@@ -42,7 +42,7 @@ export function jsonExcerpt(value: ParsedJson): string {
 }
 
 /** @throws SyntaxError */
-export function parseJson(text: string): ParsedJson {
+export function parseLosslessJson(text: string): ParsedJson {
   return new Parser(text).whole();
 }
 

@@ -19,7 +19,7 @@ export interface AccessControlDeps {
   /** Null if the server has no TLS listener. */
   readonly roleOf: CertificateRoleLookup | null;
   readonly mayUseLease: (
-    wanted: { readonly role: string; readonly access: AccessMode },
+    usage: { readonly role: string; readonly access: AccessMode },
     lease: bigint,
   ) => Promise<boolean>;
 }
@@ -28,7 +28,7 @@ export interface AccessControlDeps {
 type PeerCertificate = X509Certificate | null | undefined;
 
 interface ConnectionIdentity {
-  readonly shown: PeerCertificate;
+  readonly certificate: PeerCertificate;
   readonly role: Role | null;
 }
 
@@ -40,32 +40,32 @@ export class AccessControl {
     this.#deps = deps;
   }
 
-  #currentRole(shown: PeerCertificate): Role | null {
+  #currentRole(certificate: PeerCertificate): Role | null {
     const { roleOf, ownRole } = this.#deps;
-    if (shown === undefined) return ownRole();
-    return shown === null ? null : (roleOf?.(shown) ?? null);
+    if (certificate === undefined) return ownRole();
+    return certificate === null ? null : (roleOf?.(certificate) ?? null);
   }
 
   /** Registers a connection, and returns its role; null if it has none. */
   enter(socket: Socket): Role | null {
     const isSecure = socket instanceof TLSSocket;
-    const shown = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;
-    const role = this.#currentRole(shown);
-    this.#identities.set(socket, { shown, role });
+    const certificate = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;
+    const role = this.#currentRole(certificate);
+    this.#identities.set(socket, { certificate, role });
     socket.once('close', () => this.#identities.delete(socket));
     return role;
   }
 
   /** Ends the connections of clients that were removed or have another role, and with them their watches. */
   recheck(): void {
-    for (const [socket, { shown, role }] of this.#identities)
-      if (this.#currentRole(shown) !== role) socket.destroy();
+    for (const [socket, { certificate, role }] of this.#identities)
+      if (this.#currentRole(certificate) !== role) socket.destroy();
   }
 
   /** Returns the role of the program at the other end. @throws EtcdError if it has none */
   roleOf(socket: Socket): Role {
     const entered = this.#identities.get(socket);
-    const role = entered === undefined ? null : this.#currentRole(entered.shown);
+    const role = entered === undefined ? null : this.#currentRole(entered.certificate);
     if (role === null) throw etcdError('forbidden');
     return role;
   }
@@ -78,8 +78,8 @@ export class AccessControl {
     const { keys, leases } = resourcesOfCall(method, request);
     if (!permitsAccesses(role, keys)) throw etcdError('forbidden');
     if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
-    const wanted = { role, access: leases.access };
+    const usage = { role, access: leases.access };
     for (const lease of leases.ids)
-      if (!(await this.#deps.mayUseLease(wanted, lease))) throw etcdError('forbidden');
+      if (!(await this.#deps.mayUseLease(usage, lease))) throw etcdError('forbidden');
   }
 }

@@ -12,7 +12,7 @@ import type { EtcdLogger } from '../ports.ts';
 import { toCallError } from './failure.ts';
 import { runJsonCall, deadlineExceededError, type JsonCallDeps } from './json-call.ts';
 import type { StatusPageHandler } from './pages.ts';
-import type { WebRequest } from './web-request.ts';
+import type { HttpExchange } from './http-exchange.ts';
 
 const VERSIONS = ['/v3', '/v3beta', '/v3alpha'];
 
@@ -23,15 +23,15 @@ export interface JsonGatewayDeps extends JsonCallDeps {
   readonly log: EtcdLogger;
 }
 
-export interface RequestHead {
+export interface HttpRequestHead {
   readonly url?: string | undefined;
   readonly headers: IncomingHttpHeaders;
   readonly socket: Socket;
 }
 
 /** Any web page could otherwise use this port with the rights of its visitor. @throws EtcdError */
-function refuseCrossOrigin({ headers: { origin, host }, socket }: RequestHead): void {
-  if (origin === undefined || isOwn(origin, host, socket instanceof TLSSocket)) return;
+function refuseCrossOrigin({ headers: { origin, host }, socket }: HttpRequestHead): void {
+  if (origin === undefined || isOwnOrigin(origin, host, socket instanceof TLSSocket)) return;
   const text = `web pages may not use this port, and the header Origin names the page ${origin}`;
   throw new EtcdError('PERMISSION_DENIED', `etcdserver: ${text}`);
 }
@@ -41,14 +41,14 @@ function refuseCrossOrigin({ headers: { origin, host }, socket }: RequestHead): 
  * this origin, because this port serves none. Without TLS, a page's owner could point a host name at this address (DNS
  * rebinding), so only an IP address or localhost counts.
  */
-function isOwn(origin: string, host: string | undefined, isSecure: boolean): boolean {
+function isOwnOrigin(origin: string, host: string | undefined, isSecure: boolean): boolean {
   if (isSecure) return origin === `https://${host}`;
   const name = host?.replace(/:\d+$/u, '').replace(/^\[(.*)\]$/u, '$1') ?? '';
   return origin === `http://${host}` && (isIP(name) !== 0 || name === 'localhost');
 }
 
 /** Reads the timeout like grpc-gateway: 0 sets no deadline, and a negative one has passed already. @throws EtcdError */
-function timeoutOf({ headers }: WebRequest): number | null {
+function timeoutOf({ headers }: HttpExchange): number | null {
   const header = headers['grpc-timeout']?.toString() ?? '';
   if (header === '') return null;
   const [, number, unit = ''] = /^([+-]?\d{1,18})([HMSmun])$/u.exec(header) ?? [];
@@ -62,7 +62,9 @@ function timeoutOf({ headers }: WebRequest): number | null {
 }
 
 /** Some programs send a whole URL, or join an address that ends with a slash to a path that begins with one. */
-function splitUrl({ url = '/' }: Pick<RequestHead, 'url'>): readonly [path: string, query: string] {
+function splitUrl({
+  url = '/',
+}: Pick<HttpRequestHead, 'url'>): readonly [path: string, query: string] {
   const [path = '/', query = ''] = url.replace(/^https?:\/\/[^/?]*/iu, '').split('?', 2);
   return [path.replace(/\/{2,}/gu, '/'), query];
 }
@@ -88,14 +90,14 @@ export class JsonGateway {
   }
 
   /** The method that a WebSocket asks for. @throws EtcdError */
-  methodOf(asked: RequestHead): RpcMethod {
-    refuseCrossOrigin(asked);
-    const method = this.#routes.get(splitUrl(asked)[0]);
+  methodOf(request: HttpRequestHead): RpcMethod {
+    refuseCrossOrigin(request);
+    const method = this.#routes.get(splitUrl(request)[0]);
     if (method === undefined) throw new EtcdError('NOT_FOUND', 'Not Found');
     return method;
   }
 
-  async answer(request: WebRequest): Promise<void> {
+  async answer(request: HttpExchange): Promise<void> {
     const [path, query] = splitUrl(request);
     const method = this.#routes.get(path);
     const page = this.#deps.pages.get(path);
@@ -128,7 +130,7 @@ export class JsonGateway {
     }
   }
 
-  async #call(method: RpcMethod, request: WebRequest): Promise<void> {
+  async #call(method: RpcMethod, request: HttpExchange): Promise<void> {
     const controller = new AbortController();
     request.whenClosed(() => controller.abort());
     const peer = {
@@ -139,9 +141,9 @@ export class JsonGateway {
       controller,
       timeoutMs: timeoutOf(request),
       wantsLeader: request.headers['grpc-metadata-hasleader'] === 'true',
-      write: (text: string, taken: () => void): void => request.write(text, taken),
+      write: (text: string, onFlushed: () => void): void => request.write(text, onFlushed),
       end: (text: string): void => request.end(text),
-      cut: () => request.cut(),
+      abort: () => request.abort(),
     };
     request.begin(200, { 'content-type': 'application/json' });
     await runJsonCall(method, peer, this.#deps);
@@ -152,7 +154,7 @@ export function streamErrorLine(failure: EtcdError): string {
   return JSON.stringify({ error: { ...jsonErrorBody(failure), http_code: failure.httpStatus } });
 }
 
-function reply(request: WebRequest, status: number, body: object | string): void {
+function reply(request: HttpExchange, status: number, body: object | string): void {
   const isText = typeof body === 'string';
   const type = isText ? 'text/plain; charset=utf-8' : 'application/json';
   request.begin(status, { 'content-type': type });

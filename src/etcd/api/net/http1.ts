@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { limits } from '../../../base/limits.ts';
 import type { JsonGateway } from './gateway.ts';
 import type { HttpProtocolServer } from './listener.ts';
-import type { WebRequest } from './web-request.ts';
+import type { HttpExchange } from './http-exchange.ts';
 import type { WebSocketGateway } from './web-sockets.ts';
 
 /**
@@ -22,7 +22,7 @@ class Message extends IncomingMessage {
   }
 }
 
-class Http1Request implements WebRequest {
+class Http1Request implements HttpExchange {
   readonly isAlone = true;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -73,9 +73,9 @@ class Http1Request implements WebRequest {
     if (!this.hasBegun && this.#isLast()) this.#response.setHeader('connection', 'close');
   }
 
-  write(text: string, taken: () => void): void {
+  write(text: string, onFlushed: () => void): void {
     this.#send();
-    this.#response.write(text, taken);
+    this.#response.write(text, onFlushed);
   }
 
   end(text: string): void {
@@ -83,7 +83,7 @@ class Http1Request implements WebRequest {
     this.#response.end(text);
   }
 
-  cut(): void {
+  abort(): void {
     this.socket.destroy();
   }
 
@@ -99,7 +99,7 @@ export class Http1Server implements HttpProtocolServer {
     (request, response) => this.#answer(request, response),
   );
   readonly #webSockets: WebSocketGateway;
-  readonly #connections = new Map<Socket, number>();
+  readonly #unansweredCounts = new Map<Socket, number>();
   #isLeaving = false;
   #isClosing = false;
 
@@ -118,8 +118,8 @@ export class Http1Server implements HttpProtocolServer {
 
   accept(connection: Socket): void {
     connection.allowHalfOpen = true;
-    this.#connections.set(connection, 0);
-    connection.once('close', () => this.#connections.delete(connection));
+    this.#unansweredCounts.set(connection, 0);
+    connection.once('close', () => this.#unansweredCounts.delete(connection));
     this.#server.emit('connection', connection);
   }
 
@@ -129,13 +129,13 @@ export class Http1Server implements HttpProtocolServer {
 
   close(): void {
     this.#isClosing = true;
-    for (const connection of this.#connections.keys()) this.#count(connection, 0);
+    for (const connection of this.#unansweredCounts.keys()) this.#count(connection, 0);
   }
 
   #count(connection: Socket, change: number): void {
-    const unanswered = this.#connections.get(connection);
+    const unanswered = this.#unansweredCounts.get(connection);
     if (unanswered === undefined) return;
-    this.#connections.set(connection, unanswered + change);
+    this.#unansweredCounts.set(connection, unanswered + change);
     if (this.#isClosing && unanswered + change === 0) connection.destroySoon();
   }
 
@@ -144,7 +144,7 @@ export class Http1Server implements HttpProtocolServer {
     this.#count(socket, 1);
     response.once('close', () => this.#count(socket, -1));
     // Pipelined requests that have already arrived are answered, too.
-    const isLast = (): boolean => this.#isLeaving && this.#connections.get(socket) === 1;
+    const isLast = (): boolean => this.#isLeaving && this.#unansweredCounts.get(socket) === 1;
     void this.#gateway.answer(new Http1Request(request, response, isLast));
   }
 

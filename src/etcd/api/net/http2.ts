@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
-import { accept } from '../../http2/accept.ts';
+import { serveHttp2 } from '../../http2/accept.ts';
 import type { Http2Connection } from '../../http2/connection.ts';
 import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import { encodeHeaders } from '../../http2/hpack.ts';
@@ -13,12 +13,12 @@ import { isGrpc, type GrpcDispatcher } from '../grpc/calls.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { JsonGateway } from './gateway.ts';
 import type { HttpProtocolServer } from './listener.ts';
-import type { WebRequest } from './web-request.ts';
+import type { HttpExchange } from './http-exchange.ts';
 
 const CONTINUE = encodeHeaders({ ':status': '100' });
 const TOO_LONG = encodeHeaders({ ':status': '431' });
 
-class Http2Request implements WebRequest, StreamReceiver {
+class Http2Request implements HttpExchange, StreamReceiver {
   readonly isAlone = false;
   readonly socket: Socket;
   readonly method: string;
@@ -72,10 +72,10 @@ class Http2Request implements WebRequest, StreamReceiver {
     this.hasBegun = true;
   }
 
-  write(text: string, taken: () => void): void {
+  write(text: string, onFlushed: () => void): void {
     this.#send();
     this.#stream.write([Buffer.from(text)]);
-    this.#stream.whenFlushed(taken);
+    this.#stream.whenFlushed(onFlushed);
   }
 
   end(text: string): void {
@@ -84,7 +84,7 @@ class Http2Request implements WebRequest, StreamReceiver {
     this.#stream.end(null, this.method === 'HEAD' ? [] : [bytes]);
   }
 
-  cut(): void {
+  abort(): void {
     this.#stream.reset(HTTP2_ERROR_CODE.internal);
   }
 }
@@ -106,7 +106,7 @@ export class Http2Server implements HttpProtocolServer {
 
   accept(socket: Socket): void {
     const { grpc, gateway, log } = this.#deps;
-    const connection = accept(socket, {
+    const connection = serveHttp2(socket, {
       streamsMax: limits.apiCallsMax,
       serve: (stream, headers) => {
         if (isGrpc(headers)) grpc.begin(stream, headers, socket);

@@ -9,7 +9,7 @@ import {
   type EtcdServices,
 } from '../calls.ts';
 import { asEtcdError, retrySafeError, EtcdError, etcdError } from '../errors.ts';
-import type { LiveCall, LiveCalls } from '../live-calls.ts';
+import type { ActiveCall, ActiveCalls } from '../active-calls.ts';
 import { messageToJson } from '../messages/json.ts';
 import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
 import { SHORT_RESPONSE_BYTES_MAX, type MemoryPools, type MemoryReservation } from '../pool.ts';
@@ -20,7 +20,7 @@ import { JsonRequestReader, type JsonRequestSource } from './json-requests.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { localEndpointOf } from './listener.ts';
 
-const PART_CHARACTERS = 65_536;
+const RESPONSE_CHUNK_CHARACTERS = 65_536;
 
 export interface JsonCallTransport extends JsonRequestSource {
   readonly socket: Socket;
@@ -30,9 +30,9 @@ export interface JsonCallTransport extends JsonRequestSource {
   readonly timeoutMs: number | null;
   /** Whether the call fails when this node has no leader. */
   readonly wantsLeader: boolean;
-  write(text: string, taken: () => void): void;
+  write(text: string, onFlushed: () => void): void;
   end(text: string): void;
-  cut(): void;
+  abort(): void;
 }
 
 export interface JsonCallDeps {
@@ -40,7 +40,7 @@ export interface JsonCallDeps {
   readonly access: AccessControl;
   readonly guard: LeaderGuard;
   readonly pools: MemoryPools;
-  readonly calls: LiveCalls;
+  readonly calls: ActiveCalls;
 }
 
 export function deadlineExceededError(): EtcdError {
@@ -56,7 +56,7 @@ export async function runJsonCall(
   await new JsonCall(method, peer, deps).run();
 }
 
-class JsonCall implements EtcdCaller, LiveCall {
+class JsonCall implements EtcdCaller, ActiveCall {
   readonly #method: RpcMethod;
   readonly #peer: JsonCallTransport;
   readonly #deps: JsonCallDeps;
@@ -86,7 +86,7 @@ class JsonCall implements EtcdCaller, LiveCall {
     this.#failed = new Promise((_, reject) => (this.#fail = reject));
     this.#failed.catch(() => undefined);
     this.#received = deps.pools.requests.open((error) => this.end(error));
-    this.#sent = deps.pools.answers.open(() => peer.cut());
+    this.#sent = deps.pools.answers.open(() => peer.abort());
     this.#requests = new JsonRequestReader(peer, this.#received);
   }
 
@@ -150,8 +150,8 @@ class JsonCall implements EtcdCaller, LiveCall {
   #read(): AsyncGenerator<ProtoMessage, void, undefined> {
     const { socket } = this.#peer;
     const { name } = this.#method;
-    return this.#requests.read(this.#method, (asked) =>
-      this.#deps.access.check(socket, name, asked),
+    return this.#requests.read(this.#method, (decoded) =>
+      this.#deps.access.check(socket, name, decoded),
     );
   }
 
@@ -175,10 +175,10 @@ class JsonCall implements EtcdCaller, LiveCall {
     const { access, services } = this.#deps;
     const { name, request, response } = this.#method;
     const { value } = await this.#read().next();
-    const asked = value ?? request.create();
-    if (value === undefined) await access.check(this.#peer.socket, name, asked);
+    const decoded = value ?? request.create();
+    if (value === undefined) await access.check(this.#peer.socket, name, decoded);
     await retryOnLostView(this, async () => {
-      const answered = await findCallHandler(this.#method, services)(asked as never, this);
+      const answered = await findCallHandler(this.#method, services)(decoded as never, this);
       if (answered instanceof ChunkedMessage) await this.#send(answered);
       else this.#finish(JSON.stringify(messageToJson(response, answered as ProtoMessage)));
     });
@@ -207,11 +207,11 @@ class JsonCall implements EtcdCaller, LiveCall {
    * Sends a response in chunks. W17: a long response must reserve memory. If none is free, the call drops what it has
    * read, and reads it again later.
    */
-  async #send(portions: ChunkedMessage): Promise<void> {
-    const { wait } = await this.#stream(portions, false);
+  async #send(message: ChunkedMessage): Promise<void> {
+    const { wait } = await this.#stream(message, false);
     if (wait === null) return;
     await wait;
-    if (!this.isOver) await this.#stream(portions, true);
+    if (!this.isOver) await this.#stream(message, true);
   }
 
   /**
@@ -219,16 +219,16 @@ class JsonCall implements EtcdCaller, LiveCall {
    * is sent, and `wait` resolves once it is reserved.
    */
   async #stream(
-    portions: ChunkedMessage,
+    message: ChunkedMessage,
     isReserved: boolean,
   ): Promise<{ readonly wait: Promise<void> | null }> {
     let text = '';
     let isLong = isReserved;
     let isBegun = false;
     try {
-      for await (const part of streamJsonText(this.#method.response, portions)) {
+      for await (const part of streamJsonText(this.#method.response, message)) {
         text += part;
-        if (text.length < (isLong ? PART_CHARACTERS : SHORT_RESPONSE_BYTES_MAX)) continue;
+        if (text.length < (isLong ? RESPONSE_CHUNK_CHARACTERS : SHORT_RESPONSE_BYTES_MAX)) continue;
         const wait = isLong ? null : this.#sent.takeLong();
         if (wait !== null) return { wait };
         isLong = isBegun = true;
@@ -238,7 +238,7 @@ class JsonCall implements EtcdCaller, LiveCall {
       this.#finish(text);
     } catch (error) {
       if (!isBegun) throw error;
-      this.#peer.cut();
+      this.#peer.abort();
     }
     return { wait: null };
   }
@@ -267,11 +267,11 @@ class Fields {
 
 export async function* streamJsonText(
   type: protobuf.Type,
-  portions: ChunkedMessage,
+  message: ChunkedMessage,
 ): AsyncGenerator<string, void, undefined> {
   const fields = new Fields();
   yield '{';
-  for await (const part of portions.read()) {
+  for await (const part of message.read()) {
     if (part instanceof ChunkedField) {
       const field = type.fields[part.field];
       yield fields.begin(part.field, field?.repeated === true);

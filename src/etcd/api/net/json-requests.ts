@@ -23,13 +23,13 @@ export interface JsonRequestSource {
 
 export class JsonRequestReader {
   readonly #source: JsonRequestSource;
-  readonly #share: MemoryReservation;
+  readonly #memory: MemoryReservation;
   /** Whether the requests ended because the server is stopping, and not because the client had no more. */
   isInterrupted = false;
 
-  constructor(source: JsonRequestSource, share: MemoryReservation) {
+  constructor(source: JsonRequestSource, memory: MemoryReservation) {
     this.#source = source;
-    this.#share = share;
+    this.#memory = memory;
   }
 
   /** W20: accepts no requests beyond those that have already arrived. */
@@ -58,11 +58,11 @@ export class JsonRequestReader {
     for await (const chunk of this.#chunks()) {
       const wasSmall = bytes <= SMALL_BYTES;
       bytes += chunk.length;
-      if (wasSmall && bytes > SMALL_BYTES) await this.#share.take(REQUEST_BYTES);
-      this.#share.awaitCaller();
+      if (wasSmall && bytes > SMALL_BYTES) await this.#memory.take(REQUEST_BYTES);
+      this.#memory.awaitCaller();
       yield chunk;
     }
-    this.#share.proceed();
+    this.#memory.proceed();
   }
 
   /**

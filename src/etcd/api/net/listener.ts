@@ -39,7 +39,7 @@ export interface EtcdListenerDeps {
 }
 
 export interface EtcdListenOptions {
-  readonly places: readonly Endpoint[];
+  readonly endpoints: readonly Endpoint[];
   /** Sets a server's certificates, now and whenever they change. Only TLS endpoints need it. */
   readonly secure: ((server: TlsServer) => void) | null;
   /** Whether TLS refuses certificates that no trusted authority has signed; default: true. */
@@ -62,8 +62,8 @@ export function localEndpointOf(socket: Socket): Endpoint {
 }
 
 /** @throws the error of the operating system; its `place` is the address that could not be opened */
-export async function listen(
-  { places, secure, hasAuthority = true }: EtcdListenOptions,
+export async function openEtcdListener(
+  { endpoints, secure, hasAuthority = true }: EtcdListenOptions,
   deps: EtcdListenerDeps,
 ): Promise<EtcdListener> {
   /** All connections, including those whose TLS handshake is not complete. */
@@ -152,11 +152,11 @@ export async function listen(
   };
   const addresses: string[] = [];
   try {
-    for (const place of places) {
-      const bound = await bind(place, deps, () => makeServer(place.isSecure));
+    for (const endpoint of endpoints) {
+      const bound = await bind(endpoint, deps, () => makeServer(endpoint.isSecure));
       servers.push(...bound.servers);
       const { port } = bound;
-      addresses.push(formatEndpoint({ ...place, port }));
+      addresses.push(formatEndpoint({ ...endpoint, port }));
     }
   } catch (error) {
     await close();
@@ -189,15 +189,15 @@ async function hostsOf(
  * dial either. Addresses that this machine does not have are skipped, unless none is left.
  */
 async function bind(
-  place: Endpoint,
+  endpoint: Endpoint,
   deps: Pick<EtcdListenerDeps, 'resolve'>,
   makeServer: () => Server,
 ): Promise<{ readonly servers: readonly Server[]; readonly port: number }> {
   const bound: Server[] = [];
-  let { port } = place;
+  let { port } = endpoint;
   let missing: unknown = new Error('its name stands for no address of this machine');
   try {
-    for (const host of await hostsOf(place, deps)) {
+    for (const host of await hostsOf(endpoint, deps)) {
       const server = makeServer();
       try {
         server.listen({ host, port });
@@ -214,7 +214,7 @@ async function bind(
     return { servers: bound, port };
   } catch (error) {
     for (const server of bound) server.close();
-    throw Object.assign(error as Error, { place: formatEndpoint(place) });
+    throw Object.assign(error as Error, { place: formatEndpoint(endpoint) });
   }
 }
 

@@ -44,8 +44,8 @@ export function createStatusPages(deps: StatusPagesDeps): ReadonlyMap<string, St
         );
         const check = query.get('serializable') === 'true' ? serializable : linearizable;
         const reason = alarms.length > 0 ? `ALARM ${alarms[0]}` : await problemOf(check);
-        const isWell = reason === '';
-        return { status: isWell ? 200 : 503, body: { health: String(isWell), reason } };
+        const isHealthy = reason === '';
+        return { status: isHealthy ? 200 : 503, body: { health: String(isHealthy), reason } };
       },
     ],
     ['/metrics', async () => ({ status: 200, body: await metricsOf(deps) })],
@@ -78,11 +78,11 @@ function probes(
     (names: readonly string[]): StatusPageHandler =>
     async (query) => {
       const excluded = query.getAll('exclude');
-      const wanted = names.filter((name) => !excluded.includes(name));
+      const included = names.filter((name) => !excluded.includes(name));
       const problems = await Promise.all(
-        wanted.map((name) => problemOf(checks[name] ?? (() => Promise.resolve()))),
+        included.map((name) => problemOf(checks[name] ?? (() => Promise.resolve()))),
       );
-      const lines = wanted.map((name, at) =>
+      const lines = included.map((name, at) =>
         problems[at] === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${problems[at]}\n`,
       );
       if (problems.some((problem) => problem !== '')) return { status: 503, body: lines.join('') };

@@ -69,9 +69,10 @@ export class WebSocketGateway {
       // Etcd's gateway ignores the headers `grpc-timeout` and `grpc-metadata-hasleader` of a WebSocket.
       timeoutMs: null,
       wantsLeader: false,
-      write: (text: string, taken: () => void): void => void stream.write(text.trim(), taken),
+      write: (text: string, onFlushed: () => void): void =>
+        void stream.write(text.trim(), onFlushed),
       end: (text: string): void => void (text === '' ? stream.end() : stream.end(text)),
-      cut: () => void socket.destroy(),
+      abort: () => void socket.destroy(),
     };
     runJsonCall(method, peer, this.#deps).catch((error: unknown) => {
       if (webSocket.readyState !== webSocket.OPEN) return;

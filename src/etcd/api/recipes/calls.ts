@@ -30,9 +30,9 @@ export class LockElectionService {
     request: InboundProto<'LockRequest'>,
     caller: EtcdCaller,
   ): Promise<OutboundProto<'LockResponse'>> {
-    const place = await this.#queues.join(request, NO_VALUE, caller);
-    const revision = await this.#queues.wait(request.name, place, caller);
-    return { header: this.#deps.headers.of(revision), key: place.key };
+    const entry = await this.#queues.join(request, NO_VALUE, caller);
+    const revision = await this.#queues.wait(request.name, entry, caller);
+    return { header: this.#deps.headers.of(revision), key: entry.key };
   }
 
   async unlock(
@@ -51,9 +51,9 @@ export class LockElectionService {
     caller: EtcdCaller,
   ): Promise<OutboundProto<'CampaignResponse'>> {
     const { name, value } = request;
-    const place = await this.#queues.join(request, value, caller);
-    await this.#queues.wait(name, place, caller);
-    const { key, created, lease } = place;
+    const entry = await this.#queues.join(request, value, caller);
+    await this.#queues.wait(name, entry, caller);
+    const { key, created, lease } = entry;
     const leader = { name, key, rev: created, lease: int64(lease) };
     return { header: this.#deps.headers.of(created), leader };
   }
@@ -62,11 +62,11 @@ export class LockElectionService {
     { leader, value }: InboundProto<'ProclaimRequest'>,
     caller: EtcdCaller,
   ): Promise<OutboundProto<'ProclaimResponse'>> {
-    const place = toQueueEntry(leader);
+    const entry = toQueueEntry(leader);
     checkValueSize(value);
-    const { key, lease } = place;
+    const { key, lease } = entry;
     const put = { type: 'put', key, value, lease } as const;
-    const { hasChanged, revision } = await this.#queues.write(place, put, caller);
+    const { hasChanged, revision } = await this.#queues.write(entry, put, caller);
     if (!hasChanged) throw new EtcdError('UNKNOWN', 'election: not leader');
     return { header: this.#deps.headers.of(revision) };
   }
@@ -98,8 +98,8 @@ export class LockElectionService {
           reported = first.revision;
           await send({ header: this.#deps.headers.of(revision), kv: leaderIn(first) });
         }
-        const wanted = { keys: lockQueueRange(name), skipsPuts: false };
-        await waitForWrite(this.#deps, wanted, revision + 1, signal);
+        const filter = { keys: lockQueueRange(name), skipsPuts: false };
+        await waitForWrite(this.#deps, filter, revision + 1, signal);
       }
     }
     throwIfServerEnded(exchange);

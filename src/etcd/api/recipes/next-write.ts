@@ -9,12 +9,12 @@ const CANCELLED = new EtcdError('CANCELLED', 'etcdserver: request canceled');
 /** Resolves with the first write to these keys since revision `from`. @throws EtcdError if the signal fires first */
 export async function waitForWrite(
   { hub }: { readonly hub: WatchHub },
-  wanted: Pick<EtcdWatchOptions, 'keys' | 'skipsPuts'>,
+  filter: Pick<EtcdWatchOptions, 'keys' | 'skipsPuts'>,
   from: number,
   signal: AbortSignal,
 ): Promise<void> {
   const options = {
-    ...wanted,
+    ...filter,
     id: 0n,
     skipsDeletions: false,
     withPrevious: false,
@@ -30,7 +30,7 @@ export async function waitForWrite(
       signal.addEventListener('abort', onAbort);
       // A compacted history also ends the wait; the caller then reads the keys again.
       const send = (): Promise<void> => Promise.resolve(resolve());
-      const outbox = new WatchOutbox({ send, taken: () => undefined });
+      const outbox = new WatchOutbox({ send, onDrain: () => undefined });
       watch = new EtcdWatch(options, outbox, from, 0);
       hub.add(watch, from - 1);
     });

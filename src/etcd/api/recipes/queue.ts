@@ -18,7 +18,7 @@ import type { ReadFreshness } from '../state/view.ts';
 import type { WatchHub } from '../watch/hub.ts';
 import { waitForWrite } from './next-write.ts';
 
-const TTL = 60;
+const DEFAULT_TTL_SECONDS = 60;
 
 export interface LockQueueDeps {
   readonly state: EtcdStateReader;
@@ -71,7 +71,7 @@ export class LockQueues {
 
   async #grant(caller: EtcdCaller): Promise<bigint> {
     const lease = makeLeaseId();
-    await grantLease({ lease, ttl: TTL }, caller, this.#deps.cluster);
+    await grantLease({ lease, ttl: DEFAULT_TTL_SECONDS }, caller, this.#deps.cluster);
     return lease;
   }
 

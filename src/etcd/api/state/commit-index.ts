@@ -1,14 +1,14 @@
 /** Asks the cluster how far the log is committed (W11). */
 import { encodeQuery } from '../../machine/query.ts';
 import type { ClusterClient } from '../ports.ts';
-import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './times.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
 const NOTHING = encodeQuery({ type: 'nothing' });
 
 export class CommitIndexReader {
   readonly #client: Pick<ClusterClient, 'read'>;
   readonly #time: ServerClock;
-  #asked: Promise<number> | null = null;
+  #inFlight: Promise<number> | null = null;
   #next: Promise<number> | null = null;
   #answeredMs: number;
   /** When the oldest unanswered query was sent; null if there is none. */
@@ -28,9 +28,9 @@ export class CommitIndexReader {
 
   /** Checks whether the cluster answers, unless it has answered within the last `ageMs`. */
   probe(ageMs: number): void {
-    const isAsking = this.#asked !== null || this.#next !== null;
-    if (isAsking || this.#time.now() - this.#answeredMs < ageMs) return;
-    this.#ask().catch(() => undefined);
+    const isQuerying = this.#inFlight !== null || this.#next !== null;
+    if (isQuerying || this.#time.now() - this.#answeredMs < ageMs) return;
+    this.#query().catch(() => undefined);
   }
 
   /**
@@ -38,26 +38,26 @@ export class CommitIndexReader {
    * the call, so all calls that arrive meanwhile share the next query.
    */
   index(): Promise<number> {
-    return (this.#next ??= this.#askNext());
+    return (this.#next ??= this.#queryNext());
   }
 
   /**
    * Each query costs every voter a signature. So the server first handles the calls that have arrived, and they share
    * one query.
    */
-  async #askNext(): Promise<number> {
-    if (this.#asked !== null) await this.#asked.catch(() => undefined);
+  async #queryNext(): Promise<number> {
+    if (this.#inFlight !== null) await this.#inFlight.catch(() => undefined);
     await new Promise<void>((resolve) => this.#time.defer(resolve));
     this.#next = null;
-    return this.#ask();
+    return this.#query();
   }
 
-  #ask(): Promise<number> {
+  #query(): Promise<number> {
     const nowMs = this.#time.now();
     // After a long time without queries, earlier failures say nothing about the cluster.
     if (nowMs - this.#endedMs > CALL_TIMEOUT_MS) this.#unansweredMs = null;
     this.#unansweredMs ??= nowMs;
-    const asked = this.#client
+    const query = this.#client
       .read(NOTHING, { timeoutMs: CALL_TIMEOUT_MS })
       .then(({ index }) => {
         this.#answeredMs = this.#time.now();
@@ -66,9 +66,9 @@ export class CommitIndexReader {
       })
       .finally(() => {
         this.#endedMs = this.#time.now();
-        this.#asked = null;
+        this.#inFlight = null;
       });
-    this.#asked = asked;
-    return asked;
+    this.#inFlight = query;
+    return query;
   }
 }

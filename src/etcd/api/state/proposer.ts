@@ -17,7 +17,7 @@ import { EtcdError, etcdError } from '../errors.ts';
 import type { ClusterClient } from '../ports.ts';
 import type { EtcdStateReader } from './state-reader.ts';
 import { guardTransaction } from './sealed-compares.ts';
-import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './times.ts';
+import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
 /** The base delay before a command is retried that was not executed. */
 const RETRY_MS = 20;
@@ -53,13 +53,13 @@ export class CommandProposer {
    * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
    */
   execute(command: SingleRequestCommand, caller: Partial<EtcdCaller> = {}): Promise<CommandResult> {
-    const isHidden =
+    const comparesSealed =
       command.type === 'transaction' && this.#state.sealing.comparesSealedValues(command);
-    return isHidden ? this.#compareHere(command, caller) : this.#send(command, caller);
+    return comparesSealed ? this.#compareLocally(command, caller) : this.#send(command, caller);
   }
 
   /** W21: nodes cannot compare sealed values. */
-  async #compareHere(
+  async #compareLocally(
     transaction: Transaction,
     caller: Partial<EtcdCaller>,
   ): Promise<CommandResult> {

@@ -36,8 +36,8 @@ async function evaluateLocally(
   const found = new Map<KeySelector, readonly KeyWrite[]>();
   let revision = 0;
   for (const { keys, target } of comparesIn(transaction)) {
-    const wanted = { keys, at: null, limit: Infinity, withValues: target === 'value' };
-    const read = await readRange(view, wanted);
+    const options = { keys, at: null, limit: Infinity, withValues: target === 'value' };
+    const read = await readRange(view, options);
     found.set(keys, read.writes);
     ({ revision } = read);
   }

@@ -14,7 +14,7 @@ import type { EtcdBackend, BackendProgress } from '../ports.ts';
 import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateBranches } from './sealed-compares.ts';
 import { ValueSealing } from './sealing.ts';
-import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './times.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './clock.ts';
 import { RevisionView, type AnswerToQuery, type ReadFreshness } from './view.ts';
 
 interface ApplyWaiter {
@@ -39,22 +39,22 @@ const SERVER: Pick<EtcdCaller, 'isOver'> = { isOver: false };
 
 /** Queries beyond the limit wait in order. */
 class QuerySemaphore {
-  readonly #most: number;
-  #asked = 0;
+  readonly #max: number;
+  #inFlight = 0;
   readonly #queue: (() => void)[] = [];
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(max: number) {
+    this.#max = max;
   }
 
   async enter(): Promise<void> {
-    if (this.#asked < this.#most) this.#asked++;
+    if (this.#inFlight < this.#max) this.#inFlight++;
     else await new Promise<void>((resolve) => this.#queue.push(resolve));
   }
 
   leave(): void {
     const next = this.#queue.shift();
-    if (next === undefined) this.#asked--;
+    if (next === undefined) this.#inFlight--;
     else next();
   }
 }

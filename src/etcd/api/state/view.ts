@@ -69,8 +69,8 @@ export class RevisionView {
     const at = query.type === 'range' ? (query.at ?? endOfRevision(revision)) : null;
     if (at !== null && requiredRevision(at) > revision) throw etcdError('future-revision');
     try {
-      const asked = at === null ? query : { ...query, at };
-      const answer = await this.#state.ask(asked, 'known', this.#caller);
+      const pinned = at === null ? query : { ...query, at };
+      const answer = await this.#state.ask(pinned, 'known', this.#caller);
       // K6: the earlier answers may have been wrong.
       if (this.#state.progress.statesInstalled !== this.statesInstalled)
         throw new ViewLostError(etcdError('replaced'));

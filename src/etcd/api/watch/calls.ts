@@ -9,7 +9,7 @@ import { toKeySelector } from '../kv/keys.ts';
 import { int64, type Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import { untilAborted, type ServerClock } from '../state/times.ts';
+import { untilAborted, type ServerClock } from '../state/clock.ts';
 import { NO_WATCH_ID, type WatchHub } from './hub.ts';
 import { WatchOutbox, type WatchCallStream } from './outbox.ts';
 import { EtcdWatch } from './watch.ts';
@@ -44,7 +44,7 @@ class WatchStream {
     this.#exchange = exchange;
     const { send } = exchange;
     const { hub } = deps;
-    this.#outbox = new WatchOutbox({ send, taken: () => hub.kick() });
+    this.#outbox = new WatchOutbox({ send, onDrain: () => hub.wakeLoop() });
   }
 
   async run(): Promise<void> {
@@ -64,7 +64,7 @@ class WatchStream {
       else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
       // Like etcd, the server does not answer on a stream without watches.
       else if (this.#watches.size > 0)
-        this.#deps.hub.askProgress(this.#outbox, { revision, watches: this.#watches });
+        this.#deps.hub.requestProgress(this.#outbox, { revision, watches: this.#watches });
     }
     // A client that sends no more requests still receives events.
     await untilAborted(this.#exchange.signal);
@@ -77,14 +77,14 @@ class WatchStream {
     // The key is copied, because the request shares its memory with everything that arrived with it.
     const key = request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key);
     const keys = toKeySelector(key, Uint8Array.from(request.range_end));
-    const wanted = request.watch_id.toBigInt();
-    const cancel_reason = this.#refusalOf(keys, wanted, request.start_revision);
+    const requestedId = request.watch_id.toBigInt();
+    const cancel_reason = this.#refusalReason(keys, requestedId, request.start_revision);
     if (cancel_reason !== null) {
       const watch_id = int64(NO_WATCH_ID);
       void this.#outbox.send({ header, watch_id, created: true, canceled: true, cancel_reason });
       return;
     }
-    const id = wanted === 0n ? this.#freeId() : wanted;
+    const id = requestedId === 0n ? this.#freeId() : requestedId;
     const options = {
       id,
       keys,
@@ -102,11 +102,11 @@ class WatchStream {
   }
 
   /** Null if the watch is valid. */
-  #refusalOf(keys: KeySelector, wanted: bigint, start: Int64): string | null {
+  #refusalReason(keys: KeySelector, requestedId: bigint, start: Int64): string | null {
     if (!permitsAccesses(this.#exchange.role, [accessToKeys('read', keys)])) return NOT_ALLOWED;
     if (isEmpty(keys)) return 'mvcc: watcher range is empty';
     if (start.toBigInt() < 0n) return etcdError('compacted').message;
-    if (wanted !== 0n && this.#watches.has(wanted))
+    if (requestedId !== 0n && this.#watches.has(requestedId))
       return 'mvcc: duplicate watch ID provided on the WatchStream';
     return this.#deps.hub.isFull ? etcdError('busy').message : null;
   }

@@ -34,7 +34,7 @@ function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
 /** The events of a batch. All watches share them, so each event is encoded, held and counted only once. */
 export class SharedWatchEvents {
   readonly #previous: PreviousValues;
-  readonly #share: MemoryReservation;
+  readonly #memory: MemoryReservation;
   /** The number of responses that were not sent yet, plus one until all watches have been served. */
   #unsent = 1;
   readonly #bare = new Map<KeyWrite, Event>();
@@ -43,12 +43,12 @@ export class SharedWatchEvents {
   constructor(previous: PreviousValues, pool: MemoryPool) {
     this.#previous = previous;
     // The pool may end a watch whose client does not read, but it must not drop events that other watches share.
-    this.#share = pool.open(() => undefined);
+    this.#memory = pool.open(() => undefined);
   }
 
   /** Called when all watches have been served, and after each sent response. */
   close(): void {
-    if (--this.#unsent === 0) this.#share.close();
+    if (--this.#unsent === 0) this.#memory.close();
   }
 
   #of(write: KeyWrite, withPrevious: boolean): Event {
@@ -58,7 +58,7 @@ export class SharedWatchEvents {
     if (known !== undefined) return known;
     const event = eventOf(write, previous);
     events.set(write, event);
-    this.#share.add(event.bytes);
+    this.#memory.add(event.bytes);
     return event;
   }
 

@@ -13,7 +13,7 @@ import type { OutboundProto } from '../messages/types.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import { lacksSealingKey, unsealErrorOf } from '../state/sealing.ts';
-import { sleepOnClock, type ServerClock } from '../state/times.ts';
+import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import { SharedWatchEvents } from './events.ts';
 import { SyncedWatches } from './synced-watches.ts';
 import { readHistoryBatch, readPreviousValues, type HistoryBatch } from './history.ts';
@@ -23,7 +23,7 @@ import type { EtcdWatch } from './watch.ts';
 /** The interval between progress notifications for an idle watch that has requested them. */
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 100;
-const KEY_MS = 1_000;
+const SEALING_KEY_RETRY_MS = 1_000;
 export const NO_WATCH_ID = -1n;
 
 export interface WatchHubDeps {
@@ -56,7 +56,7 @@ export class WatchHub {
   readonly #wantProgress = new Set<EtcdWatch>();
   readonly #progressRequests = new Map<WatchOutbox, ProgressRequest>();
   readonly #stop: () => void;
-  #ticker: (() => void) | null = null;
+  #stopProgressTimer: (() => void) | null = null;
   #size = 0;
   #isDue = false;
   /** W13: the node replaced its state by one from its peers, so earlier events may have been wrong. */
@@ -70,7 +70,7 @@ export class WatchHub {
     this.#stop = deps.state.watch((progress) => {
       if (progress.statesInstalled !== statesInstalled) this.#isReplaced = true;
       ({ statesInstalled } = progress);
-      this.kick();
+      this.wakeLoop();
     });
     void this.#run();
   }
@@ -89,12 +89,12 @@ export class WatchHub {
     if (this.#size++ === 0) this.#deps.state.follow(true);
     if (watch.options.wantsProgress) {
       this.#wantProgress.add(watch);
-      this.#ticker ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
+      this.#stopProgressTimer ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
     }
     // A watch may begin at a future revision. It then counts as synced, and receives nothing until that revision.
     if (watch.next < Math.max(this.#head, this.#reading)) this.#behind.add(watch);
     else this.#synced.add(watch);
-    this.kick();
+    this.wakeLoop();
   }
 
   remove(watch: EtcdWatch): void {
@@ -110,14 +110,14 @@ export class WatchHub {
   }
 
   #stopTicker(): void {
-    this.#ticker?.();
-    this.#ticker = null;
+    this.#stopProgressTimer?.();
+    this.#stopProgressTimer = null;
   }
 
   /** Reports the progress of a stream once all its watches have got the events up to the revision. */
-  askProgress(outbox: WatchOutbox, request: ProgressRequest): void {
+  requestProgress(outbox: WatchOutbox, request: ProgressRequest): void {
     this.#progressRequests.set(outbox, request);
-    this.kick();
+    this.wakeLoop();
   }
 
   /** Removes a stream that has ended. */
@@ -126,7 +126,7 @@ export class WatchHub {
     this.#progressRequests.delete(outbox);
   }
 
-  kick(): void {
+  wakeLoop(): void {
     this.#isDue = true;
     this.#wake();
   }
@@ -157,9 +157,9 @@ export class WatchHub {
     try {
       const batch = await this.#read(from);
       if (batch === null) return;
-      const wanted = this.#synced.wanted(batch.writes);
+      const byWatch = this.#synced.writesByWatch(batch.writes);
       this.#reading = batch.to;
-      const { to, unserved } = await this.#serve(wanted, batch);
+      const { to, unserved } = await this.#serve(byWatch, batch);
       for (const watch of unserved) {
         this.#synced.delete(watch);
         watch.next = Math.max(watch.next, from);
@@ -197,10 +197,10 @@ export class WatchHub {
     }
     this.#isDue = true;
     const within = ready.filter(({ next }) => next >= from && next < batch.to);
-    const wanted = new Map(
+    const byWatch = new Map(
       within.map((watch) => [watch, batch.writes.filter((write) => watch.wants(write))]),
     );
-    const { to, unserved } = await this.#serve(wanted, batch);
+    const { to, unserved } = await this.#serve(byWatch, batch);
     for (const watch of within) {
       if (watch.isOver || watch.next >= to || unserved.has(watch)) continue;
       watch.next = to;
@@ -217,10 +217,11 @@ export class WatchHub {
     } catch (error) {
       if (!(error instanceof EtcdError && error.code === GRPC_STATUS.OUT_OF_RANGE)) throw error;
       const { compacted } = await this.#deps.state.ask({ type: 'state' }, 'known');
-      for (const watch of this.#behind) if (watch.next < compacted) this.#cancel(watch, compacted);
+      for (const watch of this.#behind)
+        if (watch.next < compacted) this.#cancelCompacted(watch, compacted);
       if (this.#head < compacted)
         for (const watch of this.#synced)
-          if (watch.next < compacted) this.#cancel(watch, compacted);
+          if (watch.next < compacted) this.#cancelCompacted(watch, compacted);
       this.#head = Math.max(this.#head, compacted);
       this.#isDue = true;
       return null;
@@ -232,19 +233,19 @@ export class WatchHub {
    * memory. A watch is skipped if its stream is slow, or if the pool is full.
    */
   async #serve(
-    wanted: ReadonlyMap<EtcdWatch, readonly KeyWrite[]>,
+    byWatch: ReadonlyMap<EtcdWatch, readonly KeyWrite[]>,
     { to: end }: HistoryBatch,
   ): Promise<{ readonly to: number; readonly unserved: ReadonlySet<EtcdWatch> }> {
     const replaced = new Set<KeyWrite>();
-    for (const [{ options }, events] of wanted)
+    for (const [{ options }, events] of byWatch)
       if (options.withPrevious) for (const event of events) replaced.add(event);
-    const { previous, to: cut } = await readPreviousValues(this.#deps.state, replaced);
-    const to = Math.min(end, cut);
+    const { previous, to: fitting } = await readPreviousValues(this.#deps.state, replaced);
+    const to = Math.min(end, fitting);
     const header = this.#deps.headers.of(to - 1);
     const events = new SharedWatchEvents(previous, this.#deps.state.pool);
     const unserved = new Set<EtcdWatch>();
     let hasServed = false;
-    for (const [watch, writes] of wanted) {
+    for (const [watch, writes] of byWatch) {
       const due = to === end ? writes : writes.filter(({ revision }) => revision < to);
       if (watch.isOver || due.length === 0) continue;
       if (watch.outbox.isFull || (hasServed && !this.#deps.state.pool.hasCapacity)) {
@@ -281,9 +282,9 @@ export class WatchHub {
     watch.next = unopened.revision;
     const resume = (): void => {
       this.#held.delete(watch);
-      this.kick();
+      this.wakeLoop();
     };
-    this.#held.set(watch, this.#deps.time.after(KEY_MS, resume));
+    this.#held.set(watch, this.#deps.time.after(SEALING_KEY_RETRY_MS, resume));
   }
 
   #refuse(watch: EtcdWatch, unopened: KeyWrite, header: OutboundProto<'ResponseHeader'>): void {
@@ -293,7 +294,7 @@ export class WatchHub {
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
   }
 
-  #cancel(watch: EtcdWatch, compacted: number): void {
+  #cancelCompacted(watch: EtcdWatch, compacted: number): void {
     this.remove(watch);
     const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));
     const watch_id = int64(watch.options.id);
@@ -304,7 +305,7 @@ export class WatchHub {
     const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
     this.#isReplaced = false;
     this.#head = revision + 1;
-    for (const watch of [...this.#synced, ...this.#behind]) this.#cancel(watch, revision);
+    for (const watch of [...this.#synced, ...this.#behind]) this.#cancelCompacted(watch, revision);
   }
 
   /**

@@ -13,7 +13,7 @@ export type WatchCallStream = CallStream<
 export interface WatchOutboxDeps {
   readonly send: WatchCallStream['send'];
   /** Called when the outbox is no longer full. */
-  readonly taken: () => void;
+  readonly onDrain: () => void;
 }
 
 export class WatchOutbox {
@@ -38,6 +38,6 @@ export class WatchOutbox {
     await this.#deps.send(response);
     const wasFull = this.isFull;
     this.#bytes -= bytes;
-    if (wasFull && !this.isFull) this.#deps.taken();
+    if (wasFull && !this.isFull) this.#deps.onDrain();
   }
 }

@@ -5,7 +5,7 @@
 import type { KeyWrite } from '../../machine/write.ts';
 import type { EtcdWatch } from './watch.ts';
 
-const nameOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
+const toLatin1 = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
 
 export class SyncedWatches {
   readonly #byKey = new Map<string, Set<EtcdWatch>>();
@@ -26,7 +26,7 @@ export class SyncedWatches {
       this.#ranges.add(watch);
       return;
     }
-    const name = nameOf(keys.key);
+    const name = toLatin1(keys.key);
     const watches = this.#byKey.get(name);
     if (watches === undefined) this.#byKey.set(name, new Set([watch]));
     else watches.add(watch);
@@ -36,26 +36,26 @@ export class SyncedWatches {
     this.#ranges.delete(watch);
     const { keys } = watch.options;
     if (keys.isRange) return;
-    const name = nameOf(keys.key);
+    const name = toLatin1(keys.key);
     const watches = this.#byKey.get(name);
     watches?.delete(watch);
     if (watches?.size === 0) this.#byKey.delete(name);
   }
 
-  wanted(writes: readonly KeyWrite[]): Map<EtcdWatch, KeyWrite[]> {
-    const wanted = new Map<EtcdWatch, KeyWrite[]>();
+  writesByWatch(writes: readonly KeyWrite[]): Map<EtcdWatch, KeyWrite[]> {
+    const byWatch = new Map<EtcdWatch, KeyWrite[]>();
     const offer = (watches: Iterable<EtcdWatch>, write: KeyWrite): void => {
       for (const watch of watches) {
         if (!watch.wants(write)) continue;
-        const events = wanted.get(watch);
-        if (events === undefined) wanted.set(watch, [write]);
+        const events = byWatch.get(watch);
+        if (events === undefined) byWatch.set(watch, [write]);
         else events.push(write);
       }
     };
     for (const write of writes) {
-      offer(this.#byKey.get(nameOf(write.key)) ?? [], write);
+      offer(this.#byKey.get(toLatin1(write.key)) ?? [], write);
       offer(this.#ranges, write);
     }
-    return wanted;
+    return byWatch;
   }
 }

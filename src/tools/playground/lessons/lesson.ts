@@ -37,7 +37,7 @@ export function currentScenes(run: PlaygroundRun): ClusterScenes {
   const sceneOf = (protocol: ProtocolName): ClusterScene =>
     run.clusters
       .find((cluster) => cluster.protocol === protocol)
-      ?.watcher.record.sceneAt(run.nowMs) ?? EMPTY_SCENE;
+      ?.recorder.record.sceneAt(run.nowMs) ?? EMPTY_SCENE;
   return { raft: sceneOf('raft'), tangaroa: sceneOf('tangaroa') };
 }
 
@@ -53,33 +53,33 @@ export class LessonProgress {
     this.#run = run;
   }
 
-  get number(): number {
+  get stepIndex(): number {
     return this.#beganMs.length - 1;
   }
 
   get step(): LessonStep {
-    return this.lesson.steps[this.number] as LessonStep;
+    return this.lesson.steps[this.stepIndex] as LessonStep;
   }
 
-  numberAt(ms: number): number {
+  stepIndexAt(ms: number): number {
     return this.#beganMs.findLastIndex((beganMs) => beganMs <= ms);
   }
 
-  beganMs(number: number): number {
-    return this.#beganMs[number] ?? 0;
+  stepStartMs(index: number): number {
+    return this.#beganMs[index] ?? 0;
   }
 
-  hasSeen(sight: ExpectedEvent): boolean {
-    return this.#seen.has(sight);
+  hasSeen(event: ExpectedEvent): boolean {
+    return this.#seen.has(event);
   }
 
   /** Whether all expected events of the step have occurred. The simulation then pauses until the reader continues. */
   get isDone(): boolean {
-    return this.step.expectedEvents.every((sight) => this.#seen.has(sight));
+    return this.step.expectedEvents.every((event) => this.#seen.has(event));
   }
 
   get isLast(): boolean {
-    return this.number === this.lesson.steps.length - 1;
+    return this.stepIndex === this.lesson.steps.length - 1;
   }
 
   begin(): Promise<void> {
@@ -104,7 +104,7 @@ export class LessonProgress {
   #detectEvents(): boolean {
     const scenes = currentScenes(this.#run);
     const more = this.step.expectedEvents.filter(
-      (sight) => !this.#seen.has(sight) && sight.isSeen(scenes),
+      (event) => !this.#seen.has(event) && event.isSeen(scenes),
     );
     if (more.length > 0) this.#seen = new Set([...this.#seen, ...more]);
     return this.isDone;

@@ -76,7 +76,7 @@ export class PlaygroundApp {
       },
       queue: (job) => {
         this.#isWatching = true;
-        this.#do(job);
+        this.#enqueue(job);
       },
     });
     this.#free = new FreePlayForm({
@@ -86,7 +86,7 @@ export class PlaygroundApp {
       copyLink: () => this.#copyLink(),
     });
     const watch = renderSeedForm((seed, protocol) =>
-      this.#go({ type: 'seed', seed, fixed: { ...NO_PLAN_OVERRIDES, protocol } }),
+      this.#navigate({ type: 'seed', seed, fixed: { ...NO_PLAN_OVERRIDES, protocol } }),
     );
     this.#free.element.append(watch);
     this.#heartbeats.addEventListener('change', changed);
@@ -108,108 +108,108 @@ export class PlaygroundApp {
   open(hash: string): void {
     if (hash === this.#link && hash !== '') return;
     this.#link = hash;
-    const { place, fault } = resolveRoute(hash);
-    this.#do(async () => {
-      await this.#show(place);
+    const { route, fault } = resolveRoute(hash);
+    this.#enqueue(async () => {
+      await this.#show(route);
       if (fault !== null) this.#details.showNotice(fault);
     });
   }
 
-  async #show(place: PageRoute): Promise<void> {
-    if (place.type === 'run' && place.actions.length > 0)
+  async #show(route: PageRoute): Promise<void> {
+    if (route.type === 'run' && route.actions.length > 0)
       this.#guide.replaceChildren(el('p', {}, 'One moment: this run is made again, as it was.'));
-    const stage = await openRoute(place, this.#runtime);
-    this.#route = place;
+    const playback = await openRoute(route, this.#runtime);
+    this.#route = route;
     this.#ended = null;
     this.#guideShown = '';
     this.#chosen.clear();
     this.#details.clear();
-    if (stage.type === 'seed') void stage.seed.outcome.then((ended) => (this.#ended = ended));
-    this.#player.show(stage, place.type === 'run' ? place.atMs : 0);
+    if (playback.type === 'seed') void playback.seed.outcome.then((ended) => (this.#ended = ended));
+    this.#player.show(playback, route.type === 'run' ? route.atMs : 0);
     // A step of a lesson begins only when the reader has read its text.
-    this.#player.isPlaying = stage.type !== 'lesson';
+    this.#player.isPlaying = playback.type !== 'lesson';
     this.#isWatching = this.#player.isPlaying;
   }
 
-  #go(place: PageRoute): void {
-    const link = formatRoute(place);
+  #navigate(route: PageRoute): void {
+    const link = formatRoute(route);
     // The browser fires no `hashchange` event if the URL stays the same.
-    if (link === location.hash) this.#do(() => this.#show(place));
+    if (link === location.hash) this.#enqueue(() => this.#show(route));
     else location.hash = link;
   }
 
   #restart(): void {
-    const place = this.#route;
-    if (place?.type === 'run') this.#go({ ...place, actions: [], atMs: 0 });
-    else if (place?.type === 'lesson') this.#do(() => this.#show(place));
+    const route = this.#route;
+    if (route?.type === 'run') this.#navigate({ ...route, actions: [], atMs: 0 });
+    else if (route?.type === 'lesson') this.#enqueue(() => this.#show(route));
     else this.#player.seek(0);
   }
 
-  #do(job: () => Promise<void> | void): void {
+  #enqueue(job: () => Promise<void> | void): void {
     void this.#work.add(job).then(() => this.#draw());
   }
 
   /** Whether playback of the current step has started. */
   get #hasBegun(): boolean {
-    const { stage, isPlaying, shownMs } = this.#player;
-    if (stage.type !== 'lesson') return isPlaying;
-    return isPlaying || shownMs > stage.tour.beganMs(stage.tour.number);
+    const { playback, isPlaying, shownMs } = this.#player;
+    if (playback.type !== 'lesson') return isPlaying;
+    return isPlaying || shownMs > playback.progress.stepStartMs(playback.progress.stepIndex);
   }
 
   /** The callback that continues the lesson; null until the current step has been played to its end. */
   get #continuation(): (() => void) | null {
-    const { stage, isAtEnd } = this.#player;
-    if (stage.type !== 'lesson' || !isAtEnd || !stage.tour.isDone) return null;
-    return stage.tour.isLast ? () => this.#again() : () => this.#next();
+    const { playback, isAtEnd } = this.#player;
+    if (playback.type !== 'lesson' || !isAtEnd || !playback.progress.isDone) return null;
+    return playback.progress.isLast ? () => this.#replayStep() : () => this.#next();
   }
 
   #next(): void {
-    const { stage, shownMs } = this.#player;
-    if (stage.type !== 'lesson') return;
-    const { tour } = stage;
-    const after = tour.numberAt(shownMs) + 1;
-    if (after <= tour.number) {
+    const { playback, shownMs } = this.#player;
+    if (playback.type !== 'lesson') return;
+    const { progress } = playback;
+    const after = progress.stepIndexAt(shownMs) + 1;
+    if (after <= progress.stepIndex) {
       this.#player.isPlaying = false;
-      this.#player.seek(tour.beganMs(after));
+      this.#player.seek(progress.stepStartMs(after));
       this.#draw();
-      return this.#showText();
+      return this.#scrollToGuide();
     }
-    if (!tour.isDone || tour.isLast) return;
-    this.#do(async () => {
-      this.#player.seek(stage.nowMs());
+    if (!progress.isDone || progress.isLast) return;
+    this.#enqueue(async () => {
+      this.#player.seek(playback.nowMs());
       this.#details.clear();
-      await tour.next();
+      await progress.next();
       this.#player.isPlaying = false;
-      this.#showText();
+      this.#scrollToGuide();
     });
   }
 
-  #showText(): void {
+  #scrollToGuide(): void {
     if (this.#guide.getBoundingClientRect().top < 0) this.#guide.scrollIntoView();
   }
 
-  #skip(): void {
-    const { stage } = this.#player;
-    this.#do(async () => {
-      await stage.advance(stage.nowMs() + SKIP_MS);
-      this.#player.seek(stage.nowMs());
+  #skipToStepEnd(): void {
+    const { playback } = this.#player;
+    this.#enqueue(async () => {
+      await playback.advance(playback.nowMs() + SKIP_MS);
+      this.#player.seek(playback.nowMs());
     });
   }
 
-  #again(): void {
-    const { stage, shownMs } = this.#player;
-    if (stage.type !== 'lesson') return;
-    this.#player.seek(stage.tour.beganMs(stage.tour.numberAt(shownMs)));
+  #replayStep(): void {
+    const { playback, shownMs } = this.#player;
+    if (playback.type !== 'lesson') return;
+    this.#player.seek(playback.progress.stepStartMs(playback.progress.stepIndexAt(shownMs)));
     this.#player.isPlaying = true;
     this.#isWatching = true;
   }
 
   /** Leaves the lesson, but keeps its clusters, so that the reader can experiment with them. */
   #switchToFreePlay(): void {
-    const { stage } = this.#player;
-    if (stage.type !== 'lesson') return;
-    const { setup, actions, nowMs: atMs } = stage.run;
-    this.#go({ type: 'run', setup, actions, atMs });
+    const { playback } = this.#player;
+    if (playback.type !== 'lesson') return;
+    const { setup, actions, nowMs: atMs } = playback.run;
+    this.#navigate({ type: 'run', setup, actions, atMs });
   }
 
   #choose(node: NodeId): void {
@@ -218,32 +218,32 @@ export class PlaygroundApp {
   }
 
   #act(action: PlaygroundAction): void {
-    const { stage } = this.#player;
-    if (stage.type !== 'run') return;
-    this.#do(async () => {
+    const { playback } = this.#player;
+    if (playback.type !== 'run') return;
+    this.#enqueue(async () => {
       // Round up: an action at a past time would force a replay of the whole run.
       const atMs = Math.ceil(this.#player.shownMs);
-      await stage.run.advance(atMs);
-      await stage.run.act(action, atMs);
+      await playback.run.advance(atMs);
+      await playback.run.act(action, atMs);
       this.#player.seek(atMs);
       this.#player.isPlaying = true;
       this.#isWatching = true;
-      this.#keepLink(stage, atMs);
+      this.#updateUrl(playback, atMs);
     });
   }
 
   /** The URL must always reproduce the current run. */
-  #keepLink(stage: PlaybackRun, atMs: number): void {
-    if (stage.type !== 'run') return;
-    const { setup, actions } = stage.run;
+  #updateUrl(playback: PlaybackRun, atMs: number): void {
+    if (playback.type !== 'run') return;
+    const { setup, actions } = playback.run;
     this.#route = { type: 'run', setup, actions, atMs };
     this.#link = formatRoute(this.#route);
     history.replaceState(null, '', this.#link);
   }
 
   #copyLink(): void {
-    const { stage, shownMs } = this.#player;
-    this.#keepLink(stage, Math.round(shownMs));
+    const { playback, shownMs } = this.#player;
+    this.#updateUrl(playback, Math.round(shownMs));
     // Browsers offer no clipboard API to pages served over plain HTTP from another machine.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
@@ -261,12 +261,12 @@ export class PlaygroundApp {
 
   /** Plays a step, and stops where the next one begins, even if the reader watches the step again. */
   async #playStep(elapsedMs: number): Promise<void> {
-    const { stage, shownMs } = this.#player;
+    const { playback, shownMs } = this.#player;
     await this.#play(elapsedMs);
-    if (stage.type !== 'lesson' || stage !== this.#player.stage) return;
-    const after = stage.tour.numberAt(shownMs) + 1;
-    if (stage.tour.numberAt(this.#player.shownMs) < after) return;
-    this.#player.seek(stage.tour.beganMs(after));
+    if (playback.type !== 'lesson' || playback !== this.#player.playback) return;
+    const after = playback.progress.stepIndexAt(shownMs) + 1;
+    if (playback.progress.stepIndexAt(this.#player.shownMs) < after) return;
+    this.#player.seek(playback.progress.stepStartMs(after));
     this.#player.isPlaying = false;
   }
 
@@ -280,8 +280,8 @@ export class PlaygroundApp {
 
   #draw(): void {
     if (this.#route === null) return;
-    const { stage, shownMs, isPlaying } = this.#player;
-    this.#clusters.draw(stage.parts(), {
+    const { playback, shownMs, isPlaying } = this.#player;
+    this.#clusters.draw(playback.parts(), {
       ms: shownMs,
       showsHeartbeats: this.#heartbeats.checked,
       isStill: !isPlaying,
@@ -289,19 +289,19 @@ export class PlaygroundApp {
       chosenFlight: (protocol) => this.#details.chosenOf(protocol),
     });
     this.#clock.draw();
-    this.#details.explainLetters(stage.parts());
-    this.#drawGuide(stage);
-    this.#drawForm(stage);
+    this.#details.updateLegend(playback.parts());
+    this.#drawGuide(playback);
+    this.#drawForm(playback);
     if (this.#isWatching) this.#clusters.reveal(this.#clock.element.getBoundingClientRect().top);
     this.#isWatching = false;
   }
 
-  #drawForm(stage: PlaybackRun): void {
-    if (stage.type !== 'run') return;
+  #drawForm(playback: PlaybackRun): void {
+    if (playback.type !== 'run') return;
     const { shownMs, isAtEnd } = this.#player;
-    const nodes = stage.parts().at(-1)?.watcher.record.sceneAt(shownMs).nodes ?? [];
+    const nodes = playback.parts().at(-1)?.recorder.record.sceneAt(shownMs).nodes ?? [];
     const ids = nodes.map(({ id }) => id);
-    const spare = allNodeNames(stage.run.setup).slice(stage.run.setup.nodes);
+    const spare = allNodeNames(playback.run.setup).slice(playback.run.setup.nodes);
     this.#free.draw(
       ids,
       spare.filter((id) => !ids.includes(id)),
@@ -310,15 +310,15 @@ export class PlaygroundApp {
   }
 
   /** Redraws the guide only if its content has changed, to keep the reader's scroll position and input. */
-  #drawGuide(stage: PlaybackRun): void {
-    const tour = stage.type === 'lesson' ? stage.tour : null;
-    const number = tour?.numberAt(this.#player.shownMs) ?? 0;
+  #drawGuide(playback: PlaybackRun): void {
+    const progress = playback.type === 'lesson' ? playback.progress : null;
+    const number = progress?.stepIndexAt(this.#player.shownMs) ?? 0;
     // When the reader replays a step, all of its expected events count as seen.
-    const seen = tour?.step.expectedEvents.map((sight) => tour.hasSeen(sight)).join();
+    const seen = progress?.step.expectedEvents.map((event) => progress.hasSeen(event)).join();
     const shown = [
-      stage.type,
-      tour?.lesson.name,
-      tour?.number,
+      playback.type,
+      progress?.lesson.name,
+      progress?.stepIndex,
       number,
       seen,
       this.#hasBegun,
@@ -326,36 +326,36 @@ export class PlaygroundApp {
     ].join(' ');
     if (shown === this.#guideShown) return;
     this.#guideShown = shown;
-    this.#links.draw(stage);
-    this.#root.dataset['shown'] = stage.type;
-    const look = tour?.lesson.steps[number]?.preferredCluster;
-    if (look !== undefined) this.#clusters.prefer(look);
+    this.#links.draw(playback);
+    this.#root.dataset['shown'] = playback.type;
+    const preferred = progress?.lesson.steps[number]?.preferredCluster;
+    if (preferred !== undefined) this.#clusters.prefer(preferred);
     // Screen readers should announce new steps, but not changes to forms.
-    this.#guide.setAttribute('aria-live', stage.type === 'run' ? 'off' : 'polite');
-    this.#guide.replaceChildren(...this.#guideOf(stage));
+    this.#guide.setAttribute('aria-live', playback.type === 'run' ? 'off' : 'polite');
+    this.#guide.replaceChildren(...this.#guideOf(playback));
   }
 
-  #guideOf(stage: PlaybackRun): readonly Node[] {
-    switch (stage.type) {
+  #guideOf(playback: PlaybackRun): readonly Node[] {
+    switch (playback.type) {
       case 'run':
         return [this.#free.element];
       case 'seed':
         return renderSeedGuide(
           this.#route?.type === 'seed' ? this.#route.seed : 0,
-          stage.seed,
+          playback.seed,
           this.#ended,
         );
       case 'lesson':
         return renderLessonGuide(
-          stage.tour,
-          stage.tour.numberAt(this.#player.shownMs),
+          playback.progress,
+          playback.progress.stepIndexAt(this.#player.shownMs),
           this.#hasBegun,
           {
             play: () => this.#clock.toggle(),
             next: () => this.#next(),
-            skip: () => this.#skip(),
-            again: () => this.#again(),
-            open: (name) => this.#go({ type: 'lesson', name }),
+            skip: () => this.#skipToStepEnd(),
+            replayStep: () => this.#replayStep(),
+            open: (name) => this.#navigate({ type: 'lesson', name }),
             playOn: () => this.#switchToFreePlay(),
           },
         );

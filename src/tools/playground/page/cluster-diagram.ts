@@ -8,7 +8,7 @@ import {
   clientCoordinates,
   messageCoordinates,
   nodeCoordinates,
-  PICTURE_SIZE,
+  DIAGRAM_SIZE,
 } from './geometry.ts';
 import type { DiagramPoint } from './geometry.ts';
 import { NodeShape } from './node-shape.ts';
@@ -53,7 +53,7 @@ export class ClusterDiagram {
     this.element = svgElement(
       'svg',
       {
-        viewBox: `0 0 ${PICTURE_SIZE.width} ${PICTURE_SIZE.height}`,
+        viewBox: `0 0 ${DIAGRAM_SIZE.width} ${DIAGRAM_SIZE.height}`,
         role: 'group',
         'aria-label': label,
       },
@@ -64,15 +64,15 @@ export class ClusterDiagram {
     );
   }
 
-  draw(watcher: ClusterRecorder, look: DiagramViewState): void {
-    const scene = watcher.record.sceneAt(look.ms);
+  draw(recorder: ClusterRecorder, viewState: DiagramViewState): void {
+    const scene = recorder.record.sceneAt(viewState.ms);
     if (scene !== this.#scene) this.#arrange(scene);
     for (const view of scene.nodes) {
       const shape = this.#shapes.get(view.id);
-      shape?.show(view, this.#pointOf(view.id), look.chosenNodes.has(view.id));
-      shape?.tick(look.ms);
+      shape?.show(view, this.#pointOf(view.id), viewState.chosenNodes.has(view.id));
+      shape?.tick(viewState.ms);
     }
-    this.#drawMessages(watcher, look);
+    this.#drawMessages(recorder, viewState);
   }
 
   #pointOf(name: string): DiagramPoint {
@@ -129,9 +129,9 @@ export class ClusterDiagram {
   #clientShape({ name, requests }: ClientView): SVGElement {
     const { x, y } = this.#pointOf(name);
     const newest = requests.at(-1);
-    const said = newest === undefined ? 'asks nothing' : newest.text;
+    const asked = newest === undefined ? 'asks nothing' : newest.text;
     const waits = newest?.replies.length === 0 ? 'waits' : `${newest?.replies.length} said so`;
-    const told = newest === undefined ? '' : newest.answer === null ? waits : newest.answer;
+    const answer = newest === undefined ? '' : newest.answer === null ? waits : newest.answer;
     const state = newest !== undefined && newest.answer !== null ? 'client answered' : 'client';
     const line = (className: string, dy: number, text: string): SVGElement => {
       const element = svgElement('text', { class: className, y: `${dy}` });
@@ -142,13 +142,13 @@ export class ClusterDiagram {
       'g',
       { class: state, transform: `translate(${x} ${y})` },
       svgElement('rect', { x: '-84', y: '-20', width: '168', height: '40', rx: '10' }),
-      line('name', -4, `${name}: ${said}`),
-      line('told', 12, told === '' ? '' : `→ ${told}`),
+      line('name', -4, `${name}: ${asked}`),
+      line('told', 12, answer === '' ? '' : `→ ${answer}`),
     );
   }
 
-  #drawMessages(watcher: ClusterRecorder, look: DiagramViewState): void {
-    const flights = watcher.record.flightsAt(look.ms);
+  #drawMessages(recorder: ClusterRecorder, viewState: DiagramViewState): void {
+    const flights = recorder.record.flightsAt(viewState.ms);
     const numbers = new Set(flights.map(({ number }) => number));
     for (const [number, { element }] of this.#flying)
       if (!numbers.has(number)) {
@@ -156,18 +156,18 @@ export class ClusterDiagram {
         this.#flying.delete(number);
       }
     for (const flight of flights) {
-      if (!flight.isNews && !look.showsHeartbeats) continue;
+      if (!flight.isNew && !viewState.showsHeartbeats) continue;
       const flying = this.#flying.get(flight.number) ?? this.#addMessage(flight);
       const way = { from: this.#pointOf(flight.from), to: this.#pointOf(flight.to) };
-      const { x, y } = messageCoordinates(flight, { ...way, lane: flying.lane }, look.ms);
+      const { x, y } = messageCoordinates(flight, { ...way, lane: flying.lane }, viewState.ms);
       flying.element.setAttribute('transform', `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
-      flying.element.classList.toggle('chosen', flight.number === look.chosenFlight);
-      flying.element.setAttribute('tabindex', look.isStill ? '0' : '-1');
+      flying.element.classList.toggle('chosen', flight.number === viewState.chosenFlight);
+      flying.element.setAttribute('tabindex', viewState.isStill ? '0' : '-1');
     }
   }
 
   #addMessage(flight: RecordedFrame): DrawnMessage {
-    const { from, to, isNews } = flight;
+    const { from, to, isNew } = flight;
     const { letters, subject, name } = flight.explanation;
     const beside = [...this.#flying.values()].filter(
       (other) => other.flight.from === from && other.flight.to === to,
@@ -179,14 +179,14 @@ export class ClusterDiagram {
     const element = svgElement(
       'g',
       {
-        class: `flight ${subject}${isNews ? '' : ' routine'}`,
+        class: `flight ${subject}${isNew ? '' : ' routine'}`,
         role: 'button',
         tabindex: '-1',
         'aria-label': `${name} from ${from} to ${to}`,
       },
       svgElement('circle', { class: 'target', r: '16' }),
-      svgElement('circle', { class: 'dot', r: isNews ? '10' : '4' }),
-      ...(isNews ? [label] : []),
+      svgElement('circle', { class: 'dot', r: isNew ? '10' : '4' }),
+      ...(isNew ? [label] : []),
     );
     onShapePressed(element, () => this.#deps.chooseFlight(flight));
     this.#flights.append(element);

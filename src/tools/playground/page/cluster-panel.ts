@@ -19,7 +19,7 @@ export class ClusterPanel {
   readonly #ring: ClusterDiagram;
   readonly #logs: LogTable = new LogTable();
   readonly #state: HTMLElement = el('p', { class: 'state' });
-  readonly #broken: HTMLElement = el('ul', { class: 'broken', 'aria-label': 'Broken rules' });
+  readonly #violations: HTMLElement = el('ul', { class: 'broken', 'aria-label': 'Broken rules' });
   #shown = '';
 
   constructor(protocol: ProtocolName, deps: ClusterDiagramDeps) {
@@ -30,27 +30,27 @@ export class ClusterPanel {
       el('header', {}, el('h2', {}, PROTOCOL_TITLES[protocol]), this.#state),
       this.#ring.element,
       this.#logs.element,
-      this.#broken,
+      this.#violations,
     );
   }
 
-  draw({ watcher }: RecordedCluster, look: DiagramViewState): void {
-    const scene = watcher.record.sceneAt(look.ms);
-    this.#ring.draw(watcher, look);
-    this.#logs.draw(scene, watcher.record);
-    this.#drawBroken(watcher.record.violationsAt(look.ms));
-    const { led, news, isSplit } = summarizeCluster(scene);
-    const text = news === null ? led : `${led} · ${news}`;
+  draw({ recorder }: RecordedCluster, viewState: DiagramViewState): void {
+    const scene = recorder.record.sceneAt(viewState.ms);
+    this.#ring.draw(recorder, viewState);
+    this.#logs.draw(scene, recorder.record);
+    this.#drawViolations(recorder.record.violationsAt(viewState.ms));
+    const { leadership, warning, isSplit } = summarizeCluster(scene);
+    const text = warning === null ? leadership : `${leadership} · ${warning}`;
     if (this.#state.textContent === text) return;
     this.#state.textContent = text;
     this.#state.classList.toggle('split', isSplit);
   }
 
-  #drawBroken(broken: readonly RuleViolation[]): void {
-    const texts = broken.map((each) => describeViolation(each));
+  #drawViolations(violations: readonly RuleViolation[]): void {
+    const texts = violations.map((each) => describeViolation(each));
     if (this.#shown === texts.join()) return;
     this.#shown = texts.join();
-    this.#broken.replaceChildren(...texts.map((text) => el('li', {}, text)));
+    this.#violations.replaceChildren(...texts.map((text) => el('li', {}, text)));
   }
 }
 
@@ -59,18 +59,18 @@ export function describeViolation({ node, rule, says }: RuleViolation): string {
 }
 
 export interface ClusterSummary {
-  readonly led: string;
+  readonly leadership: string;
   /** The most important warning for an operator; null if there is none. */
-  readonly news: string | null;
+  readonly warning: string | null;
   readonly isSplit: boolean;
 }
 
 export function summarizeCluster(scene: ClusterScene): ClusterSummary {
   const leader = findLeaderView(scene);
-  const led = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
+  const leadership = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
   const isSplit = findDivergedIndexes(scene).length > 0;
   const honest = scene.nodes.filter(({ isLying }) => !isLying);
   const convicted = [...new Set(honest.flatMap((node) => node.convicted))];
   const proof = convicted.length > 0 ? `proof against ${convicted.join(', ')}` : null;
-  return { led, news: isSplit ? 'the data is split' : proof, isSplit };
+  return { leadership, warning: isSplit ? 'the data is split' : proof, isSplit };
 }

@@ -35,26 +35,26 @@ export class ClusterPanels {
 
   /** Scrolls to the pictures if they do not lie between the top of the window and `bottom`. */
   reveal(bottom: number): void {
-    const places = [...this.element.querySelectorAll('.cluster > svg')]
+    const boxes = [...this.element.querySelectorAll('.cluster > svg')]
       .map((picture) => picture.getBoundingClientRect())
       // On a narrow screen, one cluster is hidden and has no height.
       .filter(({ height }) => height > 0);
-    const top = Math.min(...places.map((place) => place.top));
-    const end = Math.max(...places.map((place) => place.bottom));
+    const top = Math.min(...boxes.map((box) => box.top));
+    const end = Math.max(...boxes.map((box) => box.bottom));
     if (top < 0 || end > bottom) scrollBy(0, top);
   }
 
-  draw(parts: readonly RecordedCluster[], look: ClusterPanelsView): void {
+  draw(parts: readonly RecordedCluster[], viewState: ClusterPanelsView): void {
     for (const [protocol, panel] of this.#panels) {
       if (parts.some((part) => part.protocol === protocol)) continue;
       panel.element.remove();
       this.#panels.delete(protocol);
     }
     this.element.classList.toggle('single', parts.length === 1);
-    this.#tabs.draw(parts, look.ms);
+    this.#tabs.draw(parts, viewState.ms);
     for (const part of parts) {
-      const chosenFlight = look.chosenFlight(part.protocol);
-      this.#panelOf(part.protocol).draw(part, { ...look, chosenFlight });
+      const chosenFlight = viewState.chosenFlight(part.protocol);
+      this.#panelOf(part.protocol).draw(part, { ...viewState, chosenFlight });
     }
   }
 
@@ -83,9 +83,9 @@ class Tabs {
   }
 
   draw(parts: readonly RecordedCluster[], ms: number): void {
-    const states = parts.map(({ protocol, watcher }) => ({
+    const states = parts.map(({ protocol, recorder }) => ({
       protocol,
-      ...summarizeCluster(watcher.record.sceneAt(ms)),
+      ...summarizeCluster(recorder.record.sceneAt(ms)),
     }));
     const text = `${this.#shown} ${JSON.stringify(states)}`;
     if (text === this.#text) return;
@@ -94,13 +94,13 @@ class Tabs {
     // On a narrow screen, the style sheet hides the cluster that this attribute does not name.
     this.element.parentElement?.setAttribute('data-shown', only ?? this.#shown);
     this.element.replaceChildren(
-      ...states.map(({ protocol, led, news, isSplit }) => {
+      ...states.map(({ protocol, leadership, warning, isSplit }) => {
         const isShown = `${protocol === (only ?? this.#shown)}`;
         const tab = el(
           'button',
           { type: 'button', 'aria-pressed': isShown },
           el('b', {}, PROTOCOL_TITLES[protocol]),
-          el('span', { class: isSplit ? 'state split' : 'state' }, news ?? led),
+          el('span', { class: isSplit ? 'state split' : 'state' }, warning ?? leadership),
         );
         tab.addEventListener('click', () => this.show(protocol));
         return tab;

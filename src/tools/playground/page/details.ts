@@ -40,10 +40,10 @@ export class MessageDetailsPanel {
   }
 
   /** The legend lists the abbreviations of all messages shown so far. */
-  explainLetters(parts: readonly RecordedCluster[]): void {
+  updateLegend(parts: readonly RecordedCluster[]): void {
     const all = new Map<string, Set<string>>();
-    for (const { watcher } of parts)
-      for (const [letter, names] of watcher.record.letters)
+    for (const { recorder } of parts)
+      for (const [letter, names] of recorder.record.letters)
         all.set(letter, new Set([...(all.get(letter) ?? []), ...names]));
     const lines = [...all].map(([letter, names]) => `${letter}: ${[...names].join(' or ')}`).sort();
     if (this.#legend.textContent !== lines.join(''))
@@ -52,13 +52,13 @@ export class MessageDetailsPanel {
 
   explain(chosen: SelectedMessage): void {
     this.#chosen = chosen;
-    const { from, to, explanation, broken } = chosen.flight;
+    const { from, to, explanation, violation } = chosen.flight;
     const { name, says, signer, why, rule } = explanation;
     this.#open(
       el('h3', {}, `${name} from ${from} to ${to}`),
       el('p', { class: 'says' }, `“${says}”`),
       el('p', { class: signer === null ? 'unsigned' : 'signed' }, signedBy(signer, from)),
-      broken === null ? '' : el('p', { class: 'fault' }, describeViolation(broken)),
+      violation === null ? '' : el('p', { class: 'fault' }, describeViolation(violation)),
       el('p', {}, why),
       el(
         'p',

@@ -80,10 +80,10 @@ export class FreePlayForm {
 
   constructor(deps: FreePlayFormDeps) {
     this.#deps = deps;
-    this.#actionButtons = NODE_ACTION_BUTTONS.map((deed) => {
-      const button = createButton(deed.text, '', () => this.#act(deed.make(this.#nodes)));
-      button.title = deed.title;
-      return [deed, button];
+    this.#actionButtons = NODE_ACTION_BUTTONS.map((spec) => {
+      const button = createButton(spec.text, '', () => this.#act(spec.make(this.#nodes)));
+      button.title = spec.title;
+      return [spec, button];
     });
     this.#lie = new AttackForm({
       lie: (attacks) => this.#act(this.#nodes.map((node) => ({ type: 'lie', node, attacks }))),
@@ -139,7 +139,7 @@ export class FreePlayForm {
     }
     for (const box of this.#choices.querySelectorAll('input'))
       box.checked = chosen.some((id) => id === box.value);
-    for (const [deed, button] of this.#actionButtons) button.disabled = !deed.fits(chosen);
+    for (const [spec, button] of this.#actionButtons) button.disabled = !spec.fits(chosen);
     this.#lie.enable(chosen.length > 0);
     this.#members.replaceChildren(...this.#memberButtons(chosen, spare[0]));
   }

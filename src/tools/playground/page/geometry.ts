@@ -1,10 +1,10 @@
 /** The coordinates of nodes, clients and messages in the picture of a cluster. */
 import type { RecordedFrame } from '../run/record.ts';
 
-export const PICTURE_SIZE = { width: 360, height: 336 } as const;
+export const DIAGRAM_SIZE = { width: 360, height: 336 } as const;
 export const NODE_RADIUS = 27;
-const CENTRE = { x: PICTURE_SIZE.width / 2, y: 148 } as const;
-const RADIUS = 102;
+const CENTRE = { x: DIAGRAM_SIZE.width / 2, y: 148 } as const;
+const RING_RADIUS = 102;
 const CLIENTS_Y = 314;
 /** Messages are drawn this far to the right of their link, so that the two directions do not overlap. */
 const LANE_OFFSET = 9;
@@ -18,11 +18,14 @@ export interface DiagramPoint {
 export function nodeCoordinates(at: number, of: number): DiagramPoint {
   const turn = of === 4 ? -0.375 : -0.25;
   const angle = 2 * Math.PI * (at / of + turn);
-  return { x: CENTRE.x + RADIUS * Math.cos(angle), y: CENTRE.y + RADIUS * Math.sin(angle) };
+  return {
+    x: CENTRE.x + RING_RADIUS * Math.cos(angle),
+    y: CENTRE.y + RING_RADIUS * Math.sin(angle),
+  };
 }
 
 export function clientCoordinates(at: number, of: number): DiagramPoint {
-  return { x: (PICTURE_SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
+  return { x: (DIAGRAM_SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
 }
 
 export function hasLabelsAbove({ y }: DiagramPoint): boolean {

@@ -7,7 +7,7 @@ export interface LessonGuideDeps {
   readonly play: () => void;
   readonly next: () => void;
   readonly skip: () => void;
-  readonly again: () => void;
+  readonly replayStep: () => void;
   readonly open: (lesson: string) => void;
   readonly playOn: () => void;
 }
@@ -17,37 +17,37 @@ export interface LessonGuideDeps {
  * `number` is the index of the current step, or of an earlier one that is being replayed.
  */
 export function renderLessonGuide(
-  tour: LessonProgress,
+  progress: LessonProgress,
   number: number,
   hasBegun: boolean,
   deps: LessonGuideDeps,
 ): readonly Node[] {
-  const { lesson } = tour;
-  const isPast = number < tour.number;
-  const step = lesson.steps[number] ?? tour.step;
-  const sights = step.expectedEvents.map((sight) => {
-    const isSeen = isPast || tour.hasSeen(sight);
+  const { lesson } = progress;
+  const isPast = number < progress.stepIndex;
+  const step = lesson.steps[number] ?? progress.step;
+  const events = step.expectedEvents.map((event) => {
+    const isSeen = isPast || progress.hasSeen(event);
     const state = el('span', { class: 'unseen' }, isSeen ? ' (seen)' : ' (not yet)');
-    return el('li', { class: isSeen ? 'seen' : 'awaited' }, sight.text, state);
+    return el('li', { class: isSeen ? 'seen' : 'awaited' }, event.text, state);
   });
   return [
     el('p', { class: 'place' }, `${lesson.title} · ${number + 1} of ${lesson.steps.length}`),
     el('h2', {}, step.title),
     el('p', {}, step.text),
-    el('ul', { class: 'sights' }, ...sights),
-    el('div', { class: 'onwards' }, ...navigationButtons(tour, isPast, hasBegun, deps)),
+    el('ul', { class: 'sights' }, ...events),
+    el('div', { class: 'onwards' }, ...navigationButtons(progress, isPast, hasBegun, deps)),
   ];
 }
 
 function navigationButtons(
-  tour: LessonProgress,
+  progress: LessonProgress,
   isPast: boolean,
   hasBegun: boolean,
   deps: LessonGuideDeps,
 ): readonly HTMLElement[] {
-  const { lesson, isDone, isLast } = tour;
+  const { lesson, isDone, isLast } = progress;
   const skip = createButton('Skip to the end of this step', '', deps.skip);
-  const again = createButton('Watch again', '', deps.again);
+  const again = createButton('Watch again', '', deps.replayStep);
   if (!isPast && !hasBegun) return [createButton('Play this step', 'primary', deps.play), skip];
   if (!isPast && !isDone) return [skip];
   if (isPast || !isLast) return [createButton('Next step', 'primary', deps.next), again];

@@ -31,9 +31,11 @@ export class LessonLinks {
     });
   }
 
-  draw(stage: PlaybackRun): void {
+  draw(playback: PlaybackRun): void {
     const shown =
-      stage.type === 'lesson' ? stage.tour.lesson.name : { run: 'play', seed: '' }[stage.type];
+      playback.type === 'lesson'
+        ? playback.progress.lesson.name
+        : { run: 'play', seed: '' }[playback.type];
     for (const each of this.#links.values()) each.removeAttribute('aria-current');
     const current = this.#links.get(shown);
     if (current === undefined) return;
@@ -42,6 +44,6 @@ export class LessonLinks {
   }
 }
 
-function link(title: string, place: PageRoute): HTMLElement {
-  return el('a', { href: formatRoute(place) }, title);
+function link(title: string, route: PageRoute): HTMLElement {
+  return el('a', { href: formatRoute(route) }, title);
 }

@@ -7,7 +7,7 @@ import type { ClusterRecording } from '../run/record.ts';
 import type { LogEntryView, NodeView, ClusterScene } from '../run/scene.ts';
 import { findDivergedIndexes } from '../run/scene.ts';
 
-const COLUMN = 62;
+const COLUMN_WIDTH_PX = 62;
 const COLUMNS_MIN = 4;
 /** Each version of an entry has its own colour up to this number. Further versions share the last colour. */
 const VERSIONS = 3;
@@ -29,7 +29,7 @@ export class LogTable {
     this.#scene = scene;
     this.#width = clientWidth;
     const last = Math.max(1, ...scene.nodes.map(({ log }) => log.at(-1)?.index ?? 0));
-    const columns = Math.max(COLUMNS_MIN, Math.floor((clientWidth - 34) / COLUMN));
+    const columns = Math.max(COLUMNS_MIN, Math.floor((clientWidth - 34) / COLUMN_WIDTH_PX));
     const first = Math.max(1, last - columns + 1);
     const indexes = Array.from({ length: columns }, (_, i) => first + i);
     const splits = findDivergedIndexes(scene);

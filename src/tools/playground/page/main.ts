@@ -7,20 +7,20 @@ app.open(location.hash);
 addEventListener('hashchange', () => app.open(location.hash));
 
 /** Some browsers never deliver an animation frame, for example headless ones. */
-const PICTURE_MS = 100;
+const FRAME_WAIT_MS_MAX = 100;
 
 let lastMs = performance.now();
 async function draw(): Promise<void> {
   const nowMs = performance.now();
   await app.tick(nowMs - lastMs);
   lastMs = nowMs;
-  await nextPicture();
+  await nextFrame();
 }
 
-function nextPicture(): Promise<void> {
+function nextFrame(): Promise<void> {
   return new Promise((resolve) => {
     requestAnimationFrame(() => resolve());
-    if (!document.hidden) setTimeout(resolve, PICTURE_MS);
+    if (!document.hidden) setTimeout(resolve, FRAME_WAIT_MS_MAX);
   });
 }
 

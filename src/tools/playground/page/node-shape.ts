@@ -13,7 +13,7 @@ const TALLY_TEXT: Readonly<Record<QuorumProgress['what'], (of: number) => string
   held: (of) => `hold ${of}`,
 };
 
-const PIP = 11;
+const MARK_SPACING = 11;
 
 export class NodeShape {
   readonly element: SVGElement;
@@ -111,7 +111,7 @@ function tallyOf({ what, of, from, needed }: QuorumProgress, y: number): SVGElem
   const marks = Array.from({ length: needed }, (_, i) =>
     svgElement('circle', {
       class: i < from.length ? 'mark filled' : 'mark',
-      cx: `${(i - (needed - 1) / 2) * PIP}`,
+      cx: `${(i - (needed - 1) / 2) * MARK_SPACING}`,
       cy: '0',
       r: '4',
     }),

@@ -21,7 +21,7 @@ export function createEmptyPlayback(runtime: SimRuntime): PlaybackRun {
 }
 
 export interface ResolvedRoute {
-  readonly place: PageRoute;
+  readonly route: PageRoute;
   /** Why the requested route was replaced by a fallback; null if it was not. */
   readonly fault: string | null;
 }
@@ -29,26 +29,26 @@ export interface ResolvedRoute {
 /** Parses a URL fragment. An empty fragment means the first lesson. */
 export function resolveRoute(hash: string): ResolvedRoute {
   try {
-    const place = parseRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
-    const isKnown = place.type !== 'lesson' || LESSONS.some(({ name }) => name === place.name);
-    if (isKnown) return { place, fault: null };
-    return { place: NEW_RUN_ROUTE, fault: 'There is no such lesson. Choose one above.' };
+    const route = parseRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
+    const isKnown = route.type !== 'lesson' || LESSONS.some(({ name }) => name === route.name);
+    if (isKnown) return { route, fault: null };
+    return { route: NEW_RUN_ROUTE, fault: 'There is no such lesson. Choose one above.' };
   } catch (error) {
     if (!(error instanceof PlaygroundLinkError)) throw error;
     const fault = `This link cannot be read: ${error.message}. Here is a new run.`;
-    return { place: NEW_RUN_ROUTE, fault };
+    return { route: NEW_RUN_ROUTE, fault };
   }
 }
 
 /** Starts the run of a route, and first replays the route's actions. */
-export async function openRoute(place: PageRoute, runtime: SimRuntime): Promise<PlaybackRun> {
-  switch (place.type) {
+export async function openRoute(route: PageRoute, runtime: SimRuntime): Promise<PlaybackRun> {
+  switch (route.type) {
     case 'lesson':
-      return openLesson(place.name, runtime);
+      return openLesson(route.name, runtime);
     case 'seed':
-      return seedPlayback(new RecordedSeedRun(place.seed, place.fixed, runtime));
+      return seedPlayback(new RecordedSeedRun(route.seed, route.fixed, runtime));
     case 'run': {
-      const { setup, actions, atMs } = place;
+      const { setup, actions, atMs } = route;
       const planned = actions.map(({ action }) => action);
       const run = new PlaygroundRun({ setup, protocols: PROTOCOLS, runtime, planned });
       for (const timed of actions) {
@@ -66,7 +66,7 @@ async function openLesson(name: string, runtime: SimRuntime): Promise<PlaybackRu
   if (lesson === undefined) return createEmptyPlayback(runtime);
   const { setup, protocols } = lesson;
   const run = new PlaygroundRun({ setup, protocols, runtime, planned: lessonActions(lesson) });
-  const tour = new LessonProgress(lesson, run);
-  await tour.begin();
-  return lessonPlayback(tour, run);
+  const progress = new LessonProgress(lesson, run);
+  await progress.begin();
+  return lessonPlayback(progress, run);
 }

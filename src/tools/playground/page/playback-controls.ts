@@ -81,7 +81,7 @@ export class PlaybackControls {
 
   draw(): void {
     const { player } = this.#deps;
-    const nowMs = player.stage.nowMs();
+    const nowMs = player.playback.nowMs();
     const scaleMs = Math.max(SCALE_MS_MIN, 500 * Math.ceil((nowMs + 1) / 500));
     const isPlaying = player.isPlaying && this.#deps.goOn() === null;
     const label = isPlaying ? 'Pause' : 'Play';
@@ -90,17 +90,17 @@ export class PlaybackControls {
     put(this.#speed, `${player.speed}×`);
     this.#slider.max = `${scaleMs}`;
     this.#slider.value = `${player.shownMs}`;
-    const parts = player.stage.parts();
+    const parts = player.playback.parts();
     for (const [protocol, { element }] of this.#bars)
       if (!parts.some((part) => part.protocol === protocol)) {
         element.remove();
         this.#bars.delete(protocol);
       }
-    for (const { protocol, watcher } of parts) {
+    for (const { protocol, recorder } of parts) {
       const bar = this.#bars.get(protocol) ?? new TermTimeline(TITLES[protocol]);
       if (!this.#bars.has(protocol)) this.#terms.append(bar.element);
       this.#bars.set(protocol, bar);
-      bar.draw(watcher.record, nowMs, scaleMs);
+      bar.draw(recorder.record, nowMs, scaleMs);
     }
   }
 }

@@ -9,7 +9,7 @@ import type { ClusterRecorder } from '../run/recorder.ts';
 
 export interface RecordedCluster {
   readonly protocol: ProtocolName;
-  readonly watcher: ClusterRecorder;
+  readonly recorder: ClusterRecorder;
 }
 
 interface PlaybackSource {
@@ -22,19 +22,19 @@ interface PlaybackSource {
 
 export type PlaybackRun = PlaybackSource &
   (
-    | { readonly type: 'lesson'; readonly tour: LessonProgress; readonly run: PlaygroundRun }
+    | { readonly type: 'lesson'; readonly progress: LessonProgress; readonly run: PlaygroundRun }
     | { readonly type: 'run'; readonly run: PlaygroundRun }
     | { readonly type: 'seed'; readonly seed: RecordedSeedRun }
   );
 
-export function lessonPlayback(tour: LessonProgress, run: PlaygroundRun): PlaybackRun {
+export function lessonPlayback(progress: LessonProgress, run: PlaygroundRun): PlaybackRun {
   return {
     type: 'lesson',
-    tour,
+    progress,
     run,
     parts: () => run.clusters,
     nowMs: () => run.nowMs,
-    advance: (toMs) => tour.advance(toMs),
+    advance: (toMs) => progress.advance(toMs),
   };
 }
 

@@ -20,23 +20,23 @@ const STEP_MS = 8;
 const STEP_MS_MAX = 5_000;
 
 export class RunPlayer {
-  #stage: PlaybackRun;
+  #playback: PlaybackRun;
   #shownMs = 0;
   /** Counts seeks, so that `goTo` can detect one that happened while it waited. */
   #seeks = 0;
   isPlaying = false;
   speed = 1;
 
-  constructor(stage: PlaybackRun) {
-    this.#stage = stage;
+  constructor(playback: PlaybackRun) {
+    this.#playback = playback;
   }
 
-  get stage(): PlaybackRun {
-    return this.#stage;
+  get playback(): PlaybackRun {
+    return this.#playback;
   }
 
-  show(stage: PlaybackRun, atMs: number): void {
-    this.#stage = stage;
+  show(playback: PlaybackRun, atMs: number): void {
+    this.#playback = playback;
     this.#shownMs = atMs;
   }
 
@@ -46,16 +46,16 @@ export class RunPlayer {
 
   /** Whether the shown time has reached the end of the simulated time. */
   get isAtEnd(): boolean {
-    return this.#shownMs >= this.#stage.nowMs();
+    return this.#shownMs >= this.#playback.nowMs();
   }
 
   get isQuiet(): boolean {
-    return !this.#stage.parts().some((part) => hasNews(part, this.#shownMs));
+    return !this.#playback.parts().some((part) => hasNewMessages(part, this.#shownMs));
   }
 
   seek(ms: number): void {
     this.#seeks++;
-    this.#shownMs = Math.max(0, Math.min(ms, this.#stage.nowMs()));
+    this.#shownMs = Math.max(0, Math.min(ms, this.#playback.nowMs()));
   }
 
   /** Advances playback by `elapsedMs` of real time. */
@@ -66,10 +66,10 @@ export class RunPlayer {
   }
 
   async goTo(ms: number): Promise<void> {
-    const [stage, seeks] = [this.#stage, this.#seeks];
-    if (ms > stage.nowMs()) await stage.advance(ms);
+    const [playback, seeks] = [this.#playback, this.#seeks];
+    if (ms > playback.nowMs()) await playback.advance(ms);
     // In the meantime, the reader may have chosen another moment or another run.
-    if (stage === this.#stage && seeks === this.#seeks) this.seek(ms);
+    if (playback === this.#playback && seeks === this.#seeks) this.seek(ms);
   }
 
   /** Moves to the next moment at which something is visible. */
@@ -92,6 +92,6 @@ export class RunPlayer {
   }
 }
 
-function hasNews({ watcher }: RecordedCluster, ms: number): boolean {
-  return watcher.record.flightsAt(ms).some(({ isNews }) => isNews);
+function hasNewMessages({ recorder }: RecordedCluster, ms: number): boolean {
+  return recorder.record.flightsAt(ms).some(({ isNew }) => isNew);
 }

@@ -42,10 +42,10 @@ export class TermTimeline {
     for (; this.#read < record.moments.length; this.#read++) {
       const moment = record.moments[this.#read];
       if (moment === undefined) break;
-      const reign = currentTermSpan(moment.scene);
+      const span = currentTermSpan(moment.scene);
       const last = this.#spans.at(-1);
-      if (last?.term !== reign.term || last.leader !== reign.leader)
-        this.#spans.push({ ...reign, fromMs: moment.atMs });
+      if (last?.term !== span.term || last.leader !== span.leader)
+        this.#spans.push({ ...span, fromMs: moment.atMs });
     }
     const shown = `${this.#read} ${Math.round((200 * nowMs) / scaleMs)} ${scaleMs}`;
     if (shown === this.#shown) return;

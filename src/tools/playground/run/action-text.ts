@@ -40,9 +40,9 @@ export function parseAction(text: string, names: readonly NodeId[]): PlaygroundA
   switch (type) {
     case 'write':
     case 'read':
-      return readRequest(type, words, names);
+      return parseRequest(type, words, names);
     case 'lie':
-      return readLie(words, names);
+      return parseAttack(words, names);
     case 'heal':
       return words.length === 0 ? { type } : null;
     case 'split':
@@ -66,7 +66,7 @@ export function parseAction(text: string, names: readonly NodeId[]): PlaygroundA
   }
 }
 
-function readRequest(
+function parseRequest(
   type: 'write' | 'read',
   [client, asked, key = '', ...rest]: readonly string[],
   names: readonly NodeId[],
@@ -89,9 +89,9 @@ export function isValidPlaygroundValue(value: string): boolean {
   return value.trim() === value && value !== '' && [...value].length <= TEXT_LIMITS.valueMax;
 }
 
-function readLie(words: readonly string[], names: readonly NodeId[]): PlaygroundAction | null {
-  const [liar, raft = '', tangaroa = ''] = words;
-  const node = names.find((name) => name === liar);
+function parseAttack(words: readonly string[], names: readonly NodeId[]): PlaygroundAction | null {
+  const [nodeName, raft = '', tangaroa = ''] = words;
+  const node = names.find((name) => name === nodeName);
   const isRaft = raft === NOBODY || RAFT_ATTACKS.some(({ name }) => name === raft);
   const isTangaroa = tangaroa === NOBODY || TANGAROA_ATTACKS.some(({ name }) => name === tangaroa);
   if (node === undefined || words.length !== 3 || !isRaft || !isTangaroa) return null;

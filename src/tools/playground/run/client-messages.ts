@@ -21,8 +21,8 @@ export function explainClientFrame(
   if (isNode(from) && isNode(to)) return null;
   const asked = decodeClientMessage(frame, context);
   if (asked.ok && !isNode(from)) return explainFromClient(from, asked.value, isSigned);
-  const told = decodeNodeToClientMessage(frame, context);
-  return told.ok ? explainFromNode({ from, to }, told.value, isSigned) : null;
+  const answered = decodeNodeToClientMessage(frame, context);
+  return answered.ok ? explainFromNode({ from, to }, answered.value, isSigned) : null;
 }
 
 type FromClient = Extract<ReturnType<typeof decodeClientMessage>, { ok: true }>['value'];

@@ -19,15 +19,15 @@ import type { PlaygroundAction, StartAttackAction, PlaygroundSetup } from './set
 import { CLIENT_NAMES } from './setup.ts';
 import { ClusterRecorder } from './recorder.ts';
 
-const SLOW_MS = 150;
+const SLOW_LINK_LAG_MS = 150;
 
 export class PlaygroundCluster {
   readonly protocol: ProtocolName;
-  readonly watcher: ClusterRecorder;
+  readonly recorder: ClusterRecorder;
   readonly #world: SimCluster;
   readonly #random: Random;
   readonly #clients: PlaygroundClient[] = [];
-  readonly #lying = new Set<StartAttackAction>();
+  readonly #activeLies = new Set<StartAttackAction>();
   readonly #lies: readonly StartAttackAction[];
   readonly #cut = new Set<string>();
   readonly #slow = new Set<string>();
@@ -42,7 +42,7 @@ export class PlaygroundCluster {
     this.protocol = protocol;
     this.#lies = lies;
     this.#random = new Random(setup.seed);
-    const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) => this.#lying.has(lie));
+    const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) => this.#activeLies.has(lie));
     this.#world = new SimCluster(plan, this.#random.fork(), runtime, {
       isChecked: false,
       traitorRandom: this.#random.fork(),
@@ -50,17 +50,18 @@ export class PlaygroundCluster {
         const client = new PlaygroundClient(
           id,
           deps,
-          () => findLeaderView(this.watcher.scene())?.id ?? null,
+          () => findLeaderView(this.recorder.scene())?.id ?? null,
         );
         this.#clients.push(client);
         return client;
       },
     });
     this.#world.network.faults = plan.network;
-    this.watcher = new ClusterRecorder(this.#world, {
+    this.recorder = new ClusterRecorder(this.#world, {
       nameOf: (id) => CLIENT_NAMES[this.#clients.findIndex((client) => client.id === id)] ?? id,
       clients: () => this.#clients.map(viewOf),
-      isLying: (node) => [...this.#lying].some((lie) => lie.node === node && this.#isArmed(lie)),
+      isLying: (node) =>
+        [...this.#activeLies].some((lie) => lie.node === node && this.#isArmed(lie)),
       links: () => ({ cut: [...this.#cut].sort(), slow: [...this.#slow].sort() }),
     });
     for (const node of this.#world.nodes) node.start();
@@ -106,10 +107,11 @@ export class PlaygroundCluster {
         this.#node(action.node)?.start();
         break;
       case 'lie':
-        this.#lying.add(action);
+        this.#activeLies.add(action);
         break;
       case 'honest':
-        for (const lie of this.#lying) if (lie.node === action.node) this.#lying.delete(lie);
+        for (const lie of this.#activeLies)
+          if (lie.node === action.node) this.#activeLies.delete(lie);
         break;
       case 'add':
         this.#change(replaceVoters([], [action.node]));
@@ -154,7 +156,9 @@ export class PlaygroundCluster {
         break;
     }
     network.partition(new Set([...this.#cut].flatMap(bothWays)));
-    network.lagMs = new Map([...this.#slow].flatMap(bothWays).map((pair) => [pair, SLOW_MS]));
+    network.lagMs = new Map(
+      [...this.#slow].flatMap(bothWays).map((pair) => [pair, SLOW_LINK_LAG_MS]),
+    );
   }
 
   #client(name: string): PlaygroundClient | undefined {

@@ -31,16 +31,16 @@ const LINK_MS_MAX = 3_600_000;
 const ACTIONS_MAX = 200;
 const SEED_MAX = 2 ** 32 - 1;
 
-export function formatRoute(place: PageRoute): string {
+export function formatRoute(route: PageRoute): string {
   const params = new URLSearchParams();
-  if (place.type === 'lesson') params.set('lesson', place.name);
-  else if (place.type === 'seed') describeSeed(params, place.seed, place.fixed);
+  if (route.type === 'lesson') params.set('lesson', route.name);
+  else if (route.type === 'seed') describeSeed(params, route.seed, route.fixed);
   else {
-    params.set('seed', `${place.setup.seed}`);
-    params.set('nodes', `${place.setup.nodes}`);
-    for (const { atMs, action } of place.actions)
+    params.set('seed', `${route.setup.seed}`);
+    params.set('nodes', `${route.setup.nodes}`);
+    for (const { atMs, action } of route.actions)
       params.append('do', `${atMs} ${formatAction(action)}`);
-    params.set('at', `${place.atMs}`);
+    params.set('at', `${route.atMs}`);
   }
   return `#${params.toString()}`;
 }
@@ -79,21 +79,21 @@ function readTimed(text: string, setup: PlaygroundSetup): TimedAction {
   return { atMs: Number(time), action };
 }
 
-interface Range {
+interface NumberRange {
   readonly min?: number;
   readonly max: number;
   /** The default of a value that the link may omit. */
   readonly otherwise?: number;
 }
 
-function readNumber(params: URLSearchParams, name: string, range: Range): number {
+function readNumber(params: URLSearchParams, name: string, range: NumberRange): number {
   const text = params.get(name);
   if (text === null && range.otherwise !== undefined) return range.otherwise;
   const { min = 0, max } = range;
   const value = Number(text);
   if (text !== null && /^\d+$/u.test(text) && value >= min && value <= max) return value;
-  const said = text === null ? 'is missing' : `is “${sanitize(text, 20)}”`;
-  throw new PlaygroundLinkError(`“${name}” ${said}; it is a number from ${min} to ${max}`);
+  const problem = text === null ? 'is missing' : `is “${sanitize(text, 20)}”`;
+  throw new PlaygroundLinkError(`“${name}” ${problem}; it is a number from ${min} to ${max}`);
 }
 
 const NUMBERS = { nodes: 7, traitors: 6, storm: 40, delay: 2_000 } as const;

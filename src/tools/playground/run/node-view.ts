@@ -17,7 +17,7 @@ import type {
   ElectionTimerView,
 } from './scene.ts';
 
-const BLOCKS = 24;
+const SHOWN_ENTRIES_MAX = 24;
 
 export type CoreView = Pick<
   NodeView,
@@ -45,7 +45,7 @@ export class LogView {
       if (index <= committed.index) return 'committed';
       return index <= prepared.index ? 'prepared' : 'accepted';
     };
-    const from = Math.max(1, accepted.index - BLOCKS + 1);
+    const from = Math.max(1, accepted.index - SHOWN_ENTRIES_MAX + 1);
     for (const index of this.#blocks.keys())
       if (index > accepted.index || index < from) this.#blocks.delete(index);
     for (let index = from; index <= accepted.index; index++) {
@@ -153,7 +153,10 @@ function raftTimer(s: RaftState): ElectionTimerView | null {
 
 function tangaroaTimer(s: TangaroaState): ElectionTimerView | null {
   if (s.role.type === 'leader') return null;
-  const heardMs = s.leader.proven ? s.leader.freshAtMs : 0;
+  const contactMs = s.leader.proven ? s.leader.freshAtMs : 0;
   const { electionTimeoutMs } = s.configuration.parameters;
-  return { sinceMs: Math.max(heardMs, s.enteredAtMs), lastsMs: withBackoff(s, electionTimeoutMs) };
+  return {
+    sinceMs: Math.max(contactMs, s.enteredAtMs),
+    lastsMs: withBackoff(s, electionTimeoutMs),
+  };
 }

@@ -128,8 +128,8 @@ export class PlaygroundClient implements HonestClient {
   #view(): readonly RequestView[] {
     const { repliesNeeded: needed } = this.#deps.cluster;
     return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
-      const said = [...replies].map(([node, reply]): ReplyView => ({ node, text: textOf(reply) }));
-      return { text, askedMs, replies: said, needed, answer };
+      const views = [...replies].map(([node, reply]): ReplyView => ({ node, text: textOf(reply) }));
+      return { text, askedMs, replies: views, needed, answer };
     });
   }
 }

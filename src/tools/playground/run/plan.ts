@@ -27,7 +27,7 @@ export function buildPlaygroundPlan(
   const names = allNodeNames(setup);
   // In plain Raft, no nodes can be added later.
   const members = protocol === 'raft' ? names.slice(0, setup.nodes) : names;
-  const liars = members.filter((id) => lies.some(({ node }) => node === id));
+  const traitors = members.filter((id) => lies.some(({ node }) => node === id));
   return {
     protocol,
     nodes: setup.nodes,
@@ -55,11 +55,11 @@ export function buildPlaygroundPlan(
     diskFailures: false,
     crashInside: false,
     resigns: false,
-    traitors: liars.map((liar) => ({
-      node: names.indexOf(liar),
+    traitors: traitors.map((traitor) => ({
+      node: names.indexOf(traitor),
       attacks: lies.flatMap((lie) => {
         const name = lie.attacks[protocol];
-        if (lie.node !== liar || name === null) return [];
+        if (lie.node !== traitor || name === null) return [];
         return [{ name, trigger: { type: 'switch', isOn: () => isLying(lie) } }];
       }),
       twin: false,

@@ -10,9 +10,9 @@ export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
   /**
    * Whether the content differs from that of the previous frame of this kind on the same link. False for heartbeats.
    */
-  readonly isNews: boolean;
+  readonly isNew: boolean;
   /** The rule that a faulty node violates with this frame. */
-  readonly broken: RuleViolation | null;
+  readonly violation: RuleViolation | null;
 }
 
 interface Moment {
@@ -24,7 +24,7 @@ export class ClusterRecording {
   readonly #moments: Moment[] = [];
   readonly #flights: RecordedFrame[] = [];
   /** The first frame with which each node violated each rule, by node and rule. */
-  readonly #broken = new Map<string, RecordedFrame>();
+  readonly #firstViolations = new Map<string, RecordedFrame>();
   /** The content of the last frame, by link and kind of message. */
   readonly #lastContent = new Map<string, string>();
   readonly #letters = new Map<string, Set<string>>();
@@ -46,10 +46,10 @@ export class ClusterRecording {
   addFlight(
     { from, to, sentMs, arrivesMs }: Omit<FrameInFlight, 'frame'>,
     explanation: MessageExplanation,
-    broken: RuleViolation | null,
+    violation: RuleViolation | null,
   ): void {
     const key = `${from}>${to} ${explanation.name}`;
-    const isNews =
+    const isNew =
       explanation.isHeartbeat !== true && this.#lastContent.get(key) !== explanation.says;
     this.#lastContent.set(key, explanation.says);
     this.#letters.set(
@@ -64,19 +64,20 @@ export class ClusterRecording {
       arrivesMs,
       number,
       explanation,
-      isNews,
-      broken,
+      isNew,
+      violation,
     };
     this.#flights.push(flight);
-    const name = `${broken?.node} ${broken?.rule}`;
-    if (broken !== null && !this.#broken.has(name)) this.#broken.set(name, flight);
+    const name = `${violation?.node} ${violation?.rule}`;
+    if (violation !== null && !this.#firstViolations.has(name))
+      this.#firstViolations.set(name, flight);
     this.#longestMs = Math.max(this.#longestMs, arrivesMs - sentMs);
   }
 
   /** The rules that nodes have violated up to this time, each listed once. */
   violationsAt(ms: number): readonly RuleViolation[] {
-    return [...this.#broken.values()].flatMap(({ sentMs, broken }) =>
-      broken !== null && sentMs <= ms ? [broken] : [],
+    return [...this.#firstViolations.values()].flatMap(({ sentMs, violation }) =>
+      violation !== null && sentMs <= ms ? [violation] : [],
     );
   }
 

@@ -39,23 +39,23 @@ const STOPPED = { role: 'follower', tally: null, timer: null } as const;
 export class ClusterRecorder {
   readonly record: ClusterRecording = new ClusterRecording();
   readonly #world: SimCluster;
-  readonly #surroundings: ClusterRecorderDeps;
+  readonly #deps: ClusterRecorderDeps;
   /** The descriptions of entries by their hashes. */
   readonly #texts = new Map<string, string>();
   readonly #seen = new Map<NodeId, CachedNodeView>();
   #scene: ClusterScene | null = null;
 
-  constructor(world: SimCluster, surroundings: ClusterRecorderDeps) {
+  constructor(world: SimCluster, deps: ClusterRecorderDeps) {
     this.#world = world;
-    this.#surroundings = surroundings;
-    const { nameOf } = surroundings;
+    this.#deps = deps;
+    const { nameOf } = deps;
     const { protocol } = world.plan;
-    const referee =
-      protocol === 'tangaroa' ? new RuleViolationDetector(world, surroundings.isLying) : null;
+    const detector =
+      protocol === 'tangaroa' ? new RuleViolationDetector(world, deps.isLying) : null;
     world.network.watch = ({ from, to, ...flight }) => {
       const named = { ...flight, from: nameOf(from), to: nameOf(to) };
-      const broken = referee?.check(flight) ?? null;
-      this.record.addFlight(named, explainFrame(named, protocol, world.context), broken);
+      const violation = detector?.check(flight) ?? null;
+      this.record.addFlight(named, explainFrame(named, protocol, world.context), violation);
     };
     world.watch = () => this.capture();
     this.capture();
@@ -75,15 +75,15 @@ export class ClusterRecorder {
     const nodes = this.#world.candidates.filter(({ id, up }) => up || voters.includes(id));
     return {
       nodes: nodes.map((node) => this.#view(node, voters.includes(node.id))),
-      clients: this.#surroundings.clients(),
-      ...this.#surroundings.links(),
+      clients: this.#deps.clients(),
+      ...this.#deps.links(),
     };
   }
 
   /** Returns the cached view of a node, unless the node took a step or an action affected it. */
   #view(node: SimNode, votes: boolean): NodeView {
     const { id, up: isUp, steps, core } = node;
-    const isLying = this.#surroundings.isLying(id);
+    const isLying = this.#deps.isLying(id);
     const seen = this.#seen.get(id);
     const now = { isUp, votes, isLying };
     if (seen?.steps === steps && seen.core === core && areEqual(seen.view, now)) return seen.view;

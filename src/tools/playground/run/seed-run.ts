@@ -16,27 +16,27 @@ export class RecordedSeedRun {
   readonly protocol: ProtocolName;
   /** The command that reproduces this run. */
   readonly replay: string;
-  readonly watcher: ClusterRecorder;
+  readonly recorder: ClusterRecorder;
   readonly #world: SimCluster;
   readonly outcome: Promise<SimRunResult | SimFailure>;
   isOver = false;
 
   /** The run starts at once, and continues in the background. */
-  constructor(seed: number, wanted: SimPlanOverrides, runtime: SimRuntime) {
-    const hasEtcd = drawSimPlan(seed, wanted).etcd !== null;
-    const fixed = hasEtcd ? { ...wanted, without: [...wanted.without, 'etcd'] } : wanted;
+  constructor(seed: number, overrides: SimPlanOverrides, runtime: SimRuntime) {
+    const hasEtcd = drawSimPlan(seed, overrides).etcd !== null;
+    const fixed = hasEtcd ? { ...overrides, without: [...overrides.without, 'etcd'] } : overrides;
     this.replay = formatReplayCommand(seed, fixed);
-    const begun: { world?: SimCluster; watcher?: ClusterRecorder } = {};
+    const begun: { world?: SimCluster; recorder?: ClusterRecorder } = {};
     this.outcome = runSeed(seed, runtime, fixed, (world) => {
       begun.world = world;
-      begun.watcher = watch(world);
+      begun.recorder = watch(world);
     }).catch((error: unknown) => {
       if (error instanceof SimFailure) return error;
       throw error;
     });
     this.protocol = fixed.protocol;
     this.#world = begun.world as SimCluster;
-    this.watcher = begun.watcher as ClusterRecorder;
+    this.recorder = begun.recorder as ClusterRecorder;
     this.outcome.then(
       () => (this.isOver = true),
       () => (this.isOver = true),
@@ -50,11 +50,11 @@ export class RecordedSeedRun {
 }
 
 function watch(world: SimCluster): ClusterRecorder {
-  const liars = new Set(world.plan.traitors.map(({ node }) => world.nodeIds[node]));
+  const traitors = new Set(world.plan.traitors.map(({ node }) => world.nodeIds[node]));
   return new ClusterRecorder(world, {
     nameOf: (id) => world.history.client(id as ClientId)?.name ?? nodeIdOfAddress(id),
     clients: () => [],
-    isLying: (node) => liars.has(node),
+    isLying: (node) => traitors.has(node),
     links: () => ({ cut: [], slow: [] }),
   });
 }

@@ -19,7 +19,7 @@ export interface RuleViolation {
 export class RuleViolationDetector {
   readonly #world: SimCluster;
   readonly #isLying: (node: NodeId) => boolean;
-  readonly #follower: SpecConformanceTracker;
+  readonly #tracker: SpecConformanceTracker;
   /** The last checked frame. A broadcast is a single frame, so it is checked only once. */
   #last: { readonly frame: Uint8Array; readonly broken: RuleViolation | null } | null = null;
 
@@ -27,7 +27,7 @@ export class RuleViolationDetector {
     const { history } = world;
     this.#world = world;
     this.#isLying = isLying;
-    this.#follower = new SpecConformanceTracker({
+    this.#tracker = new SpecConformanceTracker({
       isHonest: (node) => world.isHonest(node),
       votersOf: (epoch) =>
         epoch > history.configuration.epoch ? [] : candidateOrder(history.configurationOf(epoch)),
@@ -43,10 +43,10 @@ export class RuleViolationDetector {
   #findViolation(frame: Uint8Array): RuleViolation | null {
     const decoded = decodePeerMessage(frame, this.#world.context);
     if (!decoded.ok) return null;
-    const breaches = this.#follower.sent(decoded.value);
-    const breach = breaches.find(({ node }) => this.#isLying(node));
-    if (breach === undefined) return null;
-    const { node, rule } = breach;
+    const violations = this.#tracker.sent(decoded.value);
+    const violation = violations.find(({ node }) => this.#isLying(node));
+    if (violation === undefined) return null;
+    const { node, rule } = violation;
     return { node, rule: rule.rule, says: rule.says };
   }
 }

@@ -26,14 +26,14 @@ export class TangaroaAdversary implements SimAdversary {
   readonly #overhearsReplies: boolean;
 
   /** `signerBy`: returns a signer with a key that the node has or had; null stands for the present key. */
-  constructor(grounds: SimContext, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
-    const { plan, genesis, context, scheduler, traitorRandom: random, trace } = grounds;
+  constructor(sim: SimContext, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
+    const { plan, genesis, context, scheduler, traitorRandom: random, trace } = sim;
     const { traitors: newcomers = [], attacks: onEpochs = [] } = plan.changes ?? {};
     const { attacks: onSnapshots = [] } = plan.snapshots ?? {};
     const { attacks: onAnswers = [] } = plan.etcd ?? {};
     const onWatches = plan.watches ?? [];
     const plans = [...plan.traitors, ...newcomers].map(
-      (each) => [grounds.nodeIds[each.node] as NodeId, each] as const,
+      (each) => [sim.nodeIds[each.node] as NodeId, each] as const,
     );
     const ids = plans.map(([id]) => id);
     this.#overhearsReplies = (plan.etcd !== null || plan.watches !== null) && ids.length > 0;
@@ -61,15 +61,15 @@ export class TangaroaAdversary implements SimAdversary {
       plans.map(([id, { attacks }]) => {
         const all = [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
         const armed = all.map(({ name, trigger }) => ({
-          kind: grounds.scripts?.get(name)?.tangaroa ?? getAttackByName(name),
+          kind: sim.scripts?.get(name)?.tangaroa ?? getAttackByName(name),
           trigger,
         }));
-        const say = (what: string): void => trace.add(scheduler.nowMs, id, what);
+        const traceAction = (what: string): void => trace.add(scheduler.nowMs, id, what);
         const deps = {
           coordinator: this.#coordinator,
           scheduler,
           random: random.fork(),
-          trace: say,
+          trace: traceAction,
         };
         return [id, new Traitor(id, armed, deps)];
       }),
@@ -100,9 +100,9 @@ export class TangaroaAdversary implements SimAdversary {
   }
 
   /** The wrapper that applies a traitor's attacks. Null for honest nodes, and for the second process of a twin. */
-  wrapperFor(place: ProcessAddress): ByzantineWrapper<PeerMessage> | null {
-    return place === nodeIdOfAddress(place)
-      ? (this.#traitors.get(nodeIdOfAddress(place)) ?? null)
+  wrapperFor(address: ProcessAddress): ByzantineWrapper<PeerMessage> | null {
+    return address === nodeIdOfAddress(address)
+      ? (this.#traitors.get(nodeIdOfAddress(address)) ?? null)
       : null;
   }
 
@@ -110,7 +110,7 @@ export class TangaroaAdversary implements SimAdversary {
     const sums = new Map<string, number>();
     for (const traitor of this.#traitors.values())
       for (const [name, count] of traitor.exercised) sums.set(name, (sums.get(name) ?? 0) + count);
-    if (this.#twins.kept > 0) sums.set('twins', this.#twins.kept);
+    if (this.#twins.withheldFrames > 0) sums.set('twins', this.#twins.withheldFrames);
     return sums;
   }
 }

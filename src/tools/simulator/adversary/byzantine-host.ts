@@ -26,7 +26,7 @@ import type {
 export interface ByzantineWrapper<M> {
   wrapCore(honest: Core<M>): Core<M>;
   wrapLinks(links: Links): Links;
-  wrapSharing(links: Links): Pick<Links, 'sendToPeer'>;
+  wrapSnapshotLinks(links: Links): Pick<Links, 'sendToPeer'>;
   /** Called when the process ends. */
   ended(): void;
 }
@@ -220,12 +220,12 @@ export abstract class ByzantineHost<
       closePeer: (peer, reason) => links.closePeer(peer, reason),
       closeClient: (client, reason) => links.closeClient(client, reason),
       peers: () => links.peers(),
-      sendToPeer: (peer, frame) => this.#sends(links, peer, frame),
-      sendToClient: (client, frame) => this.#answers(links, client, frame),
+      sendToPeer: (peer, frame) => this.#sendToPeer(links, peer, frame),
+      sendToClient: (client, frame) => this.#sendToClient(links, client, frame),
     };
   }
 
-  wrapSharing(links: Links): Pick<Links, 'sendToPeer'> {
+  wrapSnapshotLinks(links: Links): Pick<Links, 'sendToPeer'> {
     return {
       sendToPeer: (peer, frame) => {
         const decoded = decodeSnapshotFrame(frame, this.#deps.context);
@@ -244,7 +244,7 @@ export abstract class ByzantineHost<
     this.#links = null;
   }
 
-  #sends(links: Links, peer: NodeId, frame: Uint8Array): boolean {
+  #sendToPeer(links: Links, peer: NodeId, frame: Uint8Array): boolean {
     const honest = this.#deps.read(frame);
     if (honest === null) return links.sendToPeer(peer, frame);
     let messages: readonly M[] = [honest];
@@ -255,7 +255,7 @@ export abstract class ByzantineHost<
     return true;
   }
 
-  #answers(links: Links, client: ClientId, frame: Uint8Array): number {
+  #sendToClient(links: Links, client: ClientId, frame: Uint8Array): number {
     const decoded = decodeNodeToClientMessage(frame, this.#deps.context);
     if (!decoded.ok) throw new Error(`an invalid answer: ${decoded.reason}`);
     let messages: readonly NodeToClientMessage[] = [decoded.value];

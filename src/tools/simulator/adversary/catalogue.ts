@@ -1,7 +1,7 @@
 /** All attacks on Tangaroa, by name. */
 import { assert } from '../../../base/assert.ts';
 import type { AttackKind } from './attack.ts';
-import { READ_REPLY_ATTACKS } from './attacks/answers.ts';
+import { READ_REPLY_ATTACKS } from './attacks/read-replies.ts';
 import { VALID_CERTIFICATE_ATTACKS } from './attacks/certificates.ts';
 import { FALSE_CERTIFICATE_ATTACKS } from './attacks/certificates-false.ts';
 import { ELECTION_BASE_ATTACKS } from './attacks/election-bases.ts';
@@ -20,8 +20,8 @@ import { SUSPICION_ATTACKS } from './attacks/suspicion.ts';
 import { FALSE_EVIDENCE_ATTACKS } from './attacks/suspicion-evidence.ts';
 import { REPLAY_ATTACKS } from './attacks/replay.ts';
 import { FORGED_REQUEST_ATTACKS } from './attacks/replay-requests.ts';
-import { FALSE_REPLY_ATTACKS } from './attacks/voter-lies.ts';
-import { WATCH_NOTIFICATION_ATTACKS } from './attacks/wake-ups.ts';
+import { FALSE_REPLY_ATTACKS } from './attacks/false-replies.ts';
+import { WATCH_NOTIFICATION_ATTACKS } from './attacks/watch-notifications.ts';
 import { FETCH_ATTACKS } from './attacks/fetch.ts';
 import { VOTE_BUNDLE_ATTACKS } from './attacks/certificates-bundles.ts';
 import { VOTER_ATTACKS } from './attacks/voter.ts';

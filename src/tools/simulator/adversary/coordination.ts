@@ -50,7 +50,7 @@ export class TraitorCoordinator {
   readonly random: Random;
   readonly overheard: OverheardTraffic;
   /** The first entry of the newest epoch that any traitor has entered. */
-  #began: Entry;
+  #firstEntry: Entry;
   readonly #configurations = new Map<Epoch, Configuration>();
   readonly #signers: ReadonlyMap<NodeId, NodeSigner>;
   readonly #signerBy: TraitorCoordinatorOptions['signerBy'];
@@ -63,7 +63,7 @@ export class TraitorCoordinator {
 
   constructor({ genesis, context, random, signers, signerBy }: TraitorCoordinatorOptions) {
     this.#signerBy = signerBy;
-    this.#began = genesis.entry;
+    this.#firstEntry = genesis.entry;
     this.#configurations.set(genesis.configuration.epoch, genesis.configuration);
     this.context = context;
     this.random = random;
@@ -75,7 +75,7 @@ export class TraitorCoordinator {
   /** Called when a traitor enters an epoch, or starts in one. */
   enter(entry: Entry): void {
     if (configurationIn(entry).epoch <= this.epoch) return;
-    this.#began = entry;
+    this.#firstEntry = entry;
     this.#voters = votersIn(entry, this.#signers);
     this.#configurations.set(this.epoch, this.configuration);
   }
@@ -86,11 +86,11 @@ export class TraitorCoordinator {
   }
 
   get genesis(): { readonly entry: Entry; readonly configuration: Configuration } {
-    return { entry: this.#began, configuration: this.configuration };
+    return { entry: this.#firstEntry, configuration: this.configuration };
   }
 
   get configuration(): Configuration {
-    return configurationIn(this.#began);
+    return configurationIn(this.#firstEntry);
   }
 
   get epoch(): Epoch {
@@ -153,7 +153,7 @@ export class TraitorCoordinator {
   /** E1: the candidate of a term. */
   candidateOf(term: number): NodeId {
     const { length } = this.order;
-    const turn = term - this.#began.header.term - 1;
+    const turn = term - this.#firstEntry.header.term - 1;
     return this.order[((turn % length) + length) % length] as NodeId;
   }
 

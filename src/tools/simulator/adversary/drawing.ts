@@ -39,17 +39,17 @@ export function listAllAttacks({
 
 export function drawTraitorPlans(
   random: Random,
-  wanted: {
+  fixed: {
     readonly nodes: number;
     readonly traitors: number;
     readonly attacks: readonly string[] | null;
   },
   catalogue: AttackCatalogue,
 ): readonly TraitorPlan[] {
-  const nodes = Array.from({ length: wanted.nodes }, (_, i) => i);
+  const nodes = Array.from({ length: fixed.nodes }, (_, i) => i);
   // The node with the lowest name leads first. In half of all seeds it is a traitor.
-  const chosen = wanted.traitors > 0 && random.chance(1, 2) ? nodes.splice(0, 1) : [];
-  while (chosen.length < wanted.traitors)
+  const chosen = fixed.traitors > 0 && random.chance(1, 2) ? nodes.splice(0, 1) : [];
+  while (chosen.length < fixed.traitors)
     chosen.push(nodes.splice(random.below(nodes.length), 1)[0] as number);
   // All traitors get the same group, because they coordinate.
   const group = random.chance(1, 2) ? random.pick(catalogue.groups) : [];
@@ -57,12 +57,12 @@ export function drawTraitorPlans(
     .sort((a, b) => a - b)
     .map((node) => ({
       node,
-      attacks: (wanted.attacks ?? drawNames(random, group, catalogue)).map((name) => ({
+      attacks: (fixed.attacks ?? drawNames(random, group, catalogue)).map((name) => ({
         name,
-        trigger: wanted.attacks === null ? drawAttackTrigger(random) : { type: 'always' },
+        trigger: fixed.attacks === null ? drawAttackTrigger(random) : { type: 'always' },
       })),
-      twin: wanted.attacks === null && random.chance(1, 4) && catalogue.hasTwins,
-      rollsBack: wanted.attacks === null && random.chance(1, 4),
+      twin: fixed.attacks === null && random.chance(1, 4) && catalogue.hasTwins,
+      rollsBack: fixed.attacks === null && random.chance(1, 4),
     }));
 }
 

@@ -83,13 +83,16 @@ export class MessageForger {
     );
   }
 
-  #in(term: number): { readonly epoch: Epoch; readonly term: Term } {
+  #epochAndTerm(term: number): { readonly epoch: Epoch; readonly term: Term } {
     return { epoch: this.#coordinator.epoch, term: term as Term };
   }
 
   /** The fields that requests for votes, votes and refusals share. */
-  #for(term: number, { rank: baseRank, position: base }: RankedBase): Omit<VoteStatement, 'kind'> {
-    return { ...this.#in(term), baseRank, base };
+  #voteFields(
+    term: number,
+    { rank: baseRank, position: base }: RankedBase,
+  ): Omit<VoteStatement, 'kind'> {
+    return { ...this.#epochAndTerm(term), baseRank, base };
   }
 
   append(
@@ -106,7 +109,7 @@ export class MessageForger {
     const { term, previous, head } = fields;
     const sequence = fields.sequence as AppendSequence;
     const kind = 'append-entries';
-    const statement = { kind, ...this.#in(term), previous, head, sequence } as const;
+    const statement = { kind, ...this.#epochAndTerm(term), previous, head, sequence } as const;
     return { kind, signed: this.#coordinator.signer(leader).sign(statement), entries, commit };
   }
 
@@ -117,7 +120,7 @@ export class MessageForger {
     prepared: Position = NO_POSITION,
   ): AppendEntriesResponse {
     const kind = 'append-entries-response';
-    const statement = { kind, ...this.#in(term), accepted, prepared } as const;
+    const statement = { kind, ...this.#epochAndTerm(term), accepted, prepared } as const;
     return { kind, signed: this.#coordinator.signer(voter).sign(statement) };
   }
 
@@ -127,7 +130,7 @@ export class MessageForger {
     reason: SuspectReason,
     certificate: Certificate | null = null,
   ): SuspectMessage {
-    const { epoch, term } = this.#in(wanted);
+    const { epoch, term } = this.#epochAndTerm(wanted);
     const statement = { kind: 'suspect', epoch, wanted: term, reason } as const;
     const signed = this.#coordinator.signer(voter).sign(statement);
     return { kind: 'suspect', signed, certificate };
@@ -141,14 +144,16 @@ export class MessageForger {
   ): RequestVote {
     const signed = this.#coordinator
       .signer(candidate)
-      .sign({ kind: 'request-vote', ...this.#for(term, base) });
+      .sign({ kind: 'request-vote', ...this.#voteFields(term, base) });
     return { kind: 'request-vote', signed, certificate: base.certificate, suspicion };
   }
 
   vote(voter: NodeId, term: number, base: RankedBase): Vote {
     return {
       kind: 'vote',
-      signed: this.#coordinator.signer(voter).sign({ kind: 'vote', ...this.#for(term, base) }),
+      signed: this.#coordinator
+        .signer(voter)
+        .sign({ kind: 'vote', ...this.#voteFields(term, base) }),
     };
   }
 
@@ -156,13 +161,13 @@ export class MessageForger {
     if (base.certificate === null) return null;
     const signed = this.#coordinator
       .signer(voter)
-      .sign({ kind: 'vote-refusal', ...this.#for(term, base) });
+      .sign({ kind: 'vote-refusal', ...this.#voteFields(term, base) });
     return { kind: 'vote-refusal', signed, certificate: base.certificate };
   }
 
   resignation(leader: NodeId, term: number, wanted: number): TransferLeadership {
     const kind = 'transfer-leadership';
-    const statement = { kind, ...this.#in(term), wanted: wanted as Term } as const;
+    const statement = { kind, ...this.#epochAndTerm(term), wanted: wanted as Term } as const;
     return { kind, signed: this.#coordinator.signer(leader).sign(statement) };
   }
 

@@ -2,7 +2,7 @@
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
 import type { Entry, VoteBundle } from '../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../consensus/model/header.ts';
-import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
+import { rankOf } from '../../../consensus/model/certificate.ts';
 import type { ConfigurationChange } from '../../../consensus/model/change.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage, ReadReply } from '../../../consensus/model/message.ts';

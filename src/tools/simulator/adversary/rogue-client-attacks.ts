@@ -32,7 +32,7 @@ function commandsOf(rogue: RogueClient, most = 3): readonly Uint8Array[] {
   return Array.from({ length: rogue.random.between(1, most) }, () => commandOf(rogue));
 }
 
-function sendSomewhere(rogue: RogueClient, request: ClientRequest): void {
+function sendToOneOrAll(rogue: RogueClient, request: ClientRequest): void {
   if (rogue.random.chance(1, 2)) rogue.send(rogue.random.pick(rogue.nodes), request);
   else rogue.sendToAll(request);
 }
@@ -82,7 +82,7 @@ function anyNumbers(rogue: RogueClient): void {
   });
   for (const request of shuffled([...requests, ...requests], random)) {
     const delayMs = random.pick([0, 0, random.below(900)]);
-    rogue.later(delayMs, () => sendSomewhere(rogue, request));
+    rogue.later(delayMs, () => sendToOneOrAll(rogue, request));
   }
   // The client continues above these numbers, or acknowledges all of its requests.
   const last = lastSequenceNumber((requests[0] as ClientRequest).statement);
@@ -105,15 +105,15 @@ function malformed(rogue: RogueClient): void {
   const { random, nodes } = rogue;
   const request = rogue.request(commandsOf(rogue));
   const frame = encodeClientMessage({ kind: 'client-request', request });
-  const bent = Uint8Array.from(frame);
-  const at = random.below(bent.length);
-  bent[at] = (bent[at] as number) ^ (1 << random.below(8));
+  const flipped = Uint8Array.from(frame);
+  const at = random.below(flipped.length);
+  flipped[at] = (flipped[at] as number) ^ (1 << random.below(8));
   const made = [
-    bent,
+    flipped,
     noise(random, 64),
     frame.subarray(0, at),
     Uint8Array.from([...frame, 0]),
-    bent,
+    flipped,
   ];
   const huge = random.chance(1, 10) ? [new Uint8Array(limits.requestBytesMax + 3)] : made;
   rogue.sendFrame(random.pick(nodes), random.pick(huge));
@@ -125,20 +125,20 @@ function forged(rogue: RogueClient): void {
   const commands = commandsOf(rogue);
   const foreign = rogue.request(commands, { client, first: BigInt(random.between(1, 300)) });
   const unsigned = makeRequest(rogue.statement(commands), foreign.signature, commands, context);
-  sendSomewhere(rogue, random.pick([foreign, unsigned]));
+  sendToOneOrAll(rogue, random.pick([foreign, unsigned]));
 }
 
 /** Sends invalid commands, a command that fails beside valid ones, or a value that is as large as allowed or larger. */
 function noCommands(rogue: RogueClient): void {
   const { random } = rogue;
   const command = commandOf(rogue);
-  const cut = command.subarray(0, random.below(command.length));
+  const truncated = command.subarray(0, random.below(command.length));
   const large = random.chance(1, 10) ? random.pick([limits.valueBytesMax, 300_000]) : 0;
   const key = utf8(`rogue ${rogue.id.slice(0, 8)} huge`);
   const put = encodeCommand({ type: 'put', key, value: new Uint8Array(large) });
-  sendSomewhere(
+  sendToOneOrAll(
     rogue,
-    rogue.request([commandOf(rogue), random.pick([noise(random, 20), cut, put])]),
+    rogue.request([commandOf(rogue), random.pick([noise(random, 20), truncated, put])]),
   );
 }
 
@@ -158,7 +158,7 @@ function otherSession(rogue: RogueClient): void {
   const fresh = random.u32().toString(16).padStart(16, '0');
   rogue.session = random.pick([fresh, fresh, random.pick([fresh, ...known]), undefined]);
   if (random.chance(1, 2)) rogue.next += BigInt(random.below(1_000));
-  sendSomewhere(rogue, rogue.request(commandsOf(rogue)));
+  sendToOneOrAll(rogue, rogue.request(commandsOf(rogue)));
 }
 
 /** Opens more sessions than nodes remember, and then repeats requests of the first ones. */
@@ -173,7 +173,7 @@ function manySessions(rogue: RogueClient): void {
   const node = random.pick(rogue.nodes);
   for (const request of requests) rogue.send(node, request);
   rogue.later(random.between(300, 2_000), () => {
-    for (const request of requests.slice(0, 10)) sendSomewhere(rogue, request);
+    for (const request of requests.slice(0, 10)) sendToOneOrAll(rogue, request);
   });
 }
 

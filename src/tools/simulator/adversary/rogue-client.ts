@@ -11,7 +11,7 @@ import { encodeClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../wire/request.ts';
 import type { LinearizabilityChecker } from '../checkers/requests.ts';
-import type { ClientEpochTracker } from '../clients/known-epochs.ts';
+import type { ClientEpochTracker } from '../clients/epoch-tracker.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { RogueClientAttack } from './rogue-client-attacks.ts';
 import { ROGUE_CLIENT_ATTACKS } from './rogue-client-attacks.ts';
@@ -32,7 +32,7 @@ export interface RogueClientDeps {
 
 export type RequestOverrides = Partial<RequestStatement>;
 
-const PAUSE_MS = 600;
+const PAUSE_MS_MAX = 600;
 
 export class RogueClient {
   readonly id: ClientId;
@@ -64,7 +64,7 @@ export class RogueClient {
   }
 
   #scheduleNext(): void {
-    this.#deps.scheduler.after(this.random.below(PAUSE_MS), () => {
+    this.#deps.scheduler.after(this.random.below(PAUSE_MS_MAX), () => {
       const { name, play } = this.random.pick(this.#attacks);
       this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
       this.#deps.trace(name);

@@ -23,7 +23,7 @@ export class TwinRouter {
   /** By peer and kind of message: the twin to which the peer talks. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
-  kept = 0;
+  withheldFrames = 0;
 
   constructor(deps: TwinRouterDeps) {
     this.#deps = deps;
@@ -43,7 +43,7 @@ export class TwinRouter {
       coordinator.readAny(frame)?.kind ?? 'nonsense',
     );
     const apart = side !== 'both' && (side === 'first') === twin.includes('~');
-    if (apart) this.kept++;
+    if (apart) this.withheldFrames++;
     return apart;
   }
 

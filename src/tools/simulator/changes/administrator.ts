@@ -12,7 +12,7 @@ import { configurationDigest } from '../../../wire/change.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { checkConfiguration } from '../../../wire/configuration-check.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
-import type { ClientEpochTracker } from '../clients/known-epochs.ts';
+import type { ClientEpochTracker } from '../clients/epoch-tracker.ts';
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
 import { drawConfigurationChange } from './next-change.ts';
 import { nodesSafeToWipe } from './next-node-change.ts';
@@ -106,9 +106,9 @@ export class SimAdministrator {
   #submit(choose: ConfigurationChanger): void {
     const { random, trace } = this.#deps;
     const present = this.#configuration;
-    const wanted = choose(present, this.#deps);
-    if (wanted === null) return;
-    const next = { ...present, ...wanted, epoch: (present.epoch + 1) as Epoch };
+    const fields = choose(present, this.#deps);
+    if (fields === null) return;
+    const next = { ...present, ...fields, epoch: (present.epoch + 1) as Epoch };
     // Real clients refuse invalid configurations, too. A draw can be invalid because a key may return under another
     // name.
     if (checkConfiguration(next) !== null) return;

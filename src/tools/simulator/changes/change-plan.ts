@@ -41,14 +41,14 @@ export function drawReconfigurationPlan(
   const pauseMsMax = random.pick([100, 1_000, 3_000]);
   const newcomers = random.chance(1, 5) ? [] : NEWCOMERS;
   const traitors = newcomers.length > 0 && fixed.traitors !== 0 ? random.below(2) : 0;
-  const wanted = { nodes: newcomers.length, traitors, attacks: fixed.attacks };
+  const options = { nodes: newcomers.length, traitors, attacks: fixed.attacks };
   const known = fixed.attacks === null ? catalogue.onEpochs.map(({ name }) => name) : [];
   const attacks = known.filter((name) => name !== FORMER_KEY_ATTACK && random.chance(1, 4));
   const plan = {
     pauseMsMax,
     newcomers,
     losesDisks: random.chance(1, 2),
-    traitors: drawTraitorPlans(random.fork(), wanted, catalogue).map((traitor) => ({
+    traitors: drawTraitorPlans(random.fork(), options, catalogue).map((traitor) => ({
       ...traitor,
       node: nodes + traitor.node,
       twin: false,

@@ -18,7 +18,7 @@ export interface FinalChangeProgress {
   readonly last: ConfigurationChanger | null;
 }
 
-const leadAnother: ConfigurationChanger = ({ voters }, { random }) => ({
+const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
   first: random.pick(voters),
 });
 
@@ -30,13 +30,13 @@ export function nextFinalChange(
 ): ConfigurationChanger | 'wait' | 'done' {
   if (present.target !== null) {
     // Only an honest node with the key that will vote can become ready.
-    const isHopeful = joiningMembers(present).every((id) => {
+    const canBecomeReady = joiningMembers(present).every((id) => {
       const joins = candidates.find((candidate) => candidate.id === id);
       const key = keyAfterChange(memberOf(present, id) as Member);
       return joins?.isHonest === true && joins.keys.pairOf(key) !== null;
     });
-    if (!isHopeful) return cancelVoterChange;
-    return sinceMs < READY_MS_MAX ? 'wait' : leadAnother;
+    if (!canBecomeReady) return cancelVoterChange;
+    return sinceMs < READY_MS_MAX ? 'wait' : changeFirstLeader;
   }
   if (candidates.some((candidate) => hasLostDisk(present, candidate)))
     return readmitNodesWithLostDisks;

@@ -46,8 +46,8 @@ function withMembers(
   const ids = [...new Set([...voters, ...(target ?? []), ...standbys, ...suspended])].sort();
   const members = ids.map((id): Member => {
     const known = present.members.find((member) => member.id === id);
-    const isAimed = target?.includes(id) === true;
-    const kept = known && { ...known, nextKey: isAimed ? known.nextKey : null };
+    const isInTarget = target?.includes(id) === true;
+    const kept = known && { ...known, nextKey: isInTarget ? known.nextKey : null };
     return { ...(kept as Member), ...fresh.get(id) };
   });
   return { ...change, members };

@@ -13,12 +13,12 @@ import { InvariantViolation } from './checker.ts';
 
 export class CertificateChecker implements InvariantChecker {
   readonly name = 'certificates';
-  readonly #outsiderOf: (epoch: Epoch) => ProofVerifier;
+  readonly #verifierOf: (epoch: Epoch) => ProofVerifier;
   checked = 0;
 
   /** `verifier` has only public keys. Pass one, or a function that returns the verifier of each epoch. */
-  constructor(outsider: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
-    this.#outsiderOf = typeof outsider === 'function' ? outsider : () => outsider;
+  constructor(verifier: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
+    this.#verifierOf = typeof verifier === 'function' ? verifier : () => verifier;
   }
 
   get tallies(): Readonly<Record<string, number>> {
@@ -43,7 +43,7 @@ export class CertificateChecker implements InvariantChecker {
         return this.#assertVerified(
           node,
           'evidence',
-          this.#outsiderOf(epoch).evidence(record.body),
+          this.#verifierOf(epoch).evidence(record.body),
         );
       }
       case 'term':
@@ -62,12 +62,12 @@ export class CertificateChecker implements InvariantChecker {
   }
 
   #certificate(node: NodeId, certificate: Certificate): void {
-    const outsider = this.#outsiderOf(rankOf(certificate).epoch);
-    this.#assertVerified(node, certificate.phase, outsider.certificate(certificate));
+    const verifier = this.#verifierOf(rankOf(certificate).epoch);
+    this.#assertVerified(node, certificate.phase, verifier.certificate(certificate));
   }
 
   #bundle(node: NodeId, bundle: VoteBundle, epoch: Epoch): void {
-    this.#assertVerified(node, 'bundle', this.#outsiderOf(epoch).bundle(bundle));
+    this.#assertVerified(node, 'bundle', this.#verifierOf(epoch).bundle(bundle));
   }
 
   /** M4: the proof of the node's term, and E3's certificate for it. */
@@ -75,10 +75,10 @@ export class CertificateChecker implements InvariantChecker {
     node: NodeId,
     { epoch, term, proof, lock }: Extract<StoreRecord, { type: 'term' }>['record'],
   ): void {
-    const outsider = this.#outsiderOf(epoch);
-    this.#assertVerified(node, 'lock', outsider.base(lock));
+    const verifier = this.#verifierOf(epoch);
+    this.#assertVerified(node, 'lock', verifier.base(lock));
     if (proof.type === 'suspicion')
-      this.#assertVerified(node, 'suspicion', outsider.suspicion(proof.certificate, term));
+      this.#assertVerified(node, 'suspicion', verifier.suspicion(proof.certificate, term));
     else if (proof.type === 'bundle') this.#bundle(node, proof.bundle, epoch);
     else if (proof.type !== 'genesis') this.#certificate(node, proof.certificate);
   }
@@ -86,10 +86,10 @@ export class CertificateChecker implements InvariantChecker {
   #assertVerified(node: NodeId, what: string, verdict: { readonly type: string }): void {
     this.checked++;
     if (verdict.type !== 'verified') {
-      const said = 'reason' in verdict ? String(verdict.reason) : verdict.type;
+      const reason = 'reason' in verdict ? String(verdict.reason) : verdict.type;
       throw new InvariantViolation(
         this.name,
-        `${node} stored a ${what} that does not verify: ${said}`,
+        `${node} stored a ${what} that does not verify: ${reason}`,
       );
     }
   }

@@ -33,14 +33,14 @@ type CandidateOf = (epoch: Epoch, term: Term) => NodeId | null;
 interface TermRecord {
   readonly epoch: number;
   readonly term: number;
-  readonly said: Map<string, Map<LogIndex, Hash>>;
+  readonly hashes: Map<string, Map<LogIndex, Hash>>;
 }
 
 export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   readonly name = 'equivocation';
   readonly #candidateOf: CandidateOf;
   readonly #records = new Map<NodeId, TermRecord>();
-  found = 0;
+  contradictions = 0;
 
   constructor(options: { readonly candidateOf: CandidateOf }) {
     this.#candidateOf = options.candidateOf;
@@ -59,14 +59,14 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
     const isSameTerm = known?.epoch === status.epoch && known.term === status.term;
     const record: TermRecord = isSameTerm
       ? known
-      : { epoch: status.epoch, term: status.term, said: new Map() };
+      : { epoch: status.epoch, term: status.term, hashes: new Map() };
     this.#records.set(node, record);
     const statement = extractStatement(message, isSameTerm);
     if (statement === null || !this.#counts(node, statement.signed, record)) return;
     const index = contradicted(record, statement);
     if (index === null) return remember(record, statement);
     const { signer } = statement.signed;
-    this.found++;
+    this.contradictions++;
     if (status.evidence.some(({ culprit }) => culprit === signer)) return;
     throw new InvariantViolation(
       this.name,
@@ -125,24 +125,24 @@ function contradicted(
   record: TermRecord,
   { signed, positions }: ReceivedStatement,
 ): LogIndex | null {
-  const said = record.said.get(keyOf(signed));
+  const hashes = record.hashes.get(keyOf(signed));
   for (const { index, hash } of positions) {
-    const before = said?.get(index);
+    const before = hashes?.get(index);
     if (before !== undefined && before !== hash) return index;
   }
   return null;
 }
 
 function remember(record: TermRecord, { signed, positions }: ReceivedStatement): void {
-  const said = record.said.get(keyOf(signed)) ?? new Map<LogIndex, Hash>();
-  record.said.set(keyOf(signed), said);
+  const hashes = record.hashes.get(keyOf(signed)) ?? new Map<LogIndex, Hash>();
+  record.hashes.set(keyOf(signed), hashes);
   for (const { index, hash } of positions) {
-    said.delete(index);
-    said.set(index, hash);
+    hashes.delete(index);
+    hashes.set(index, hash);
   }
-  while (said.size > REMEMBERED) {
-    const [oldest] = said.keys();
+  while (hashes.size > REMEMBERED) {
+    const [oldest] = hashes.keys();
     if (oldest === undefined) return;
-    said.delete(oldest);
+    hashes.delete(oldest);
   }
 }

@@ -16,7 +16,7 @@ export interface ObservedEtcdServer {
   readonly name: string;
   /** W13: whether the server reads a single node's state, which that node may later replace. */
   readonly mayReplaceState: boolean;
-  told: number;
+  highestRevision: number;
 }
 
 export interface ObservedEtcdCall {
@@ -60,7 +60,7 @@ export class EtcdResponseChecker {
 
   recordRevision(at: ObservedEtcdServer, revision: number): void {
     this.highestRevision = Math.max(this.highestRevision, revision);
-    at.told = Math.max(at.told, revision);
+    at.highestRevision = Math.max(at.highestRevision, revision);
   }
 
   /** Called when a client starts a call. */
@@ -68,7 +68,7 @@ export class EtcdResponseChecker {
     const { who, at, step, isSerializable = false, revision } = call;
     const { name, nowMs } = this.history;
     const known = this.highestRevision;
-    const floor = isSerializable ? at.told : known;
+    const floor = isSerializable ? at.highestRevision : known;
     const begunMs = nowMs();
     const what = (): string => {
       const named = revision === undefined ? '' : ` at revision ${revision}`;
@@ -106,12 +106,12 @@ export class EtcdResponseChecker {
   ): void {
     const { name, model } = this.history;
     const { states, events } = model;
-    const told = toComparableJson(shown);
+    const actual = toComparableJson(shown);
     // Either the call created this revision, or it wrote nothing.
     const made = runModelOperation(step, states[header - 1] ?? new Map(), header);
     const hasWritten =
       made.events.length > 0 && toComparableJson(made.events) === toComparableJson(events[header]);
-    if (hasWritten && revision === undefined && toComparableJson(made.shown) === told) {
+    if (hasWritten && revision === undefined && toComparableJson(made.shown) === actual) {
       const other = this.#claimed.get(header);
       if (other !== undefined)
         throw new InvariantViolation(name, `${is}, as was said before: ${other}`);
@@ -119,10 +119,10 @@ export class EtcdResponseChecker {
       return;
     }
     const right = runModelOperation(step, states[revision ?? header] ?? new Map(), header + 1);
-    if (right.events.length > 0 || toComparableJson(right.shown) !== told)
+    if (right.events.length > 0 || toComparableJson(right.shown) !== actual)
       throw new InvariantViolation(
         name,
-        `${is}, and the answer is ${told}, not ${toComparableJson(right.shown)}`,
+        `${is}, and the answer is ${actual}, not ${toComparableJson(right.shown)}`,
       );
   }
 }

@@ -89,7 +89,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
         this.name,
         `${node} ${isRefused ? 'refuses' : 'executes'} ${toComparableJson(command)}`,
       );
-    if (this.model.revision > revision) this.reached(this.model.revision);
+    if (this.model.revision > revision) this.onRevision(this.model.revision);
   }
 
   /** Executes the command. Returns false if the service has to refuse it. */
@@ -105,7 +105,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
     return true;
   }
 
-  reached(revision: number): void {
+  onRevision(revision: number): void {
     for (const { key, value } of this.model.events[revision] ?? []) {
       if (value === null) continue;
       const before = this.#written.get(value);

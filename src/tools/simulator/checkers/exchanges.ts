@@ -40,9 +40,9 @@ export class VoterReplacementChecker implements InvariantChecker {
     this.#begun.add(after.epoch);
     const before = configurationOf(header.epoch);
     const exchange = { convicted, isTraitor: !isHonest(convicted), before, after };
-    const broken = VOTER_REPLACEMENT_RULES.find(({ allows }) => !allows(exchange));
-    if (broken === undefined) return;
+    const violated = VOTER_REPLACEMENT_RULES.find(({ allows }) => !allows(exchange));
+    if (violated === undefined) return;
     const text = `But epoch ${after.epoch} replaces ${convicted}: ${after.voters.join(' ')} vote`;
-    throw new InvariantViolation(this.name, `${broken.rule}: ${broken.says} ${text}`);
+    throw new InvariantViolation(this.name, `${violated.rule}: ${violated.says} ${text}`);
   }
 }

@@ -11,12 +11,12 @@ export interface PendingLocalRead {
   readonly node: NodeId;
   readonly life: number;
   /** The highest index in the node's earlier answers, since its process started. */
-  readonly told: number;
+  readonly highest: number;
 }
 
 export class LocalReadChecker implements InvariantChecker {
   readonly name = 'local reads';
-  readonly #lives = new Map<NodeId, { life: number; told: number }>();
+  readonly #lives = new Map<NodeId, { life: number; highest: number }>();
   readonly #states = new Map<number, AppliedEntry>();
   checked = 0;
 
@@ -26,7 +26,7 @@ export class LocalReadChecker implements InvariantChecker {
 
   /** After a restart the node's state may be older than its last answers. */
   ended(node: NodeId): void {
-    this.#lives.set(node, { life: this.#lifeOf(node).life + 1, told: 0 });
+    this.#lives.set(node, { life: this.#lifeOf(node).life + 1, highest: 0 });
   }
 
   asked(node: NodeId): PendingLocalRead {
@@ -34,19 +34,19 @@ export class LocalReadChecker implements InvariantChecker {
   }
 
   answered(
-    { node, life, told }: PendingLocalRead,
+    { node, life, highest }: PendingLocalRead,
     applied: number,
     result: KeyValueOrHostResult,
   ): void {
     this.checked++;
     const now = this.#lifeOf(node);
     if (now.life === life) {
-      if (applied < told)
+      if (applied < highest)
         throw new InvariantViolation(
           this.name,
-          `${node} had applied ${told}, and now says ${applied}`,
+          `${node} had applied ${highest}, and now says ${applied}`,
         );
-      now.told = Math.max(now.told, applied);
+      now.highest = Math.max(now.highest, applied);
     }
     if (result.type === 'state') this.#checkState(node, applied, result);
     else if (result.type === 'get' && (result.found?.revision.index ?? 0) > applied)
@@ -67,8 +67,8 @@ export class LocalReadChecker implements InvariantChecker {
       );
   }
 
-  #lifeOf(node: NodeId): { life: number; told: number } {
-    const known = this.#lives.get(node) ?? { life: 0, told: 0 };
+  #lifeOf(node: NodeId): { life: number; highest: number } {
+    const known = this.#lives.get(node) ?? { life: 0, highest: 0 };
     this.#lives.set(node, known);
     return known;
   }

@@ -31,7 +31,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     readies: voters,
     'dueCheckpoint.checkpoints': voters,
     silent: voters,
-    heard: voters,
+    activity: voters,
     'silent[]': voters,
     // Effects only wait between a start and the first input: a term, or a resignation.
     effects: 4,
@@ -46,9 +46,9 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     // answer's further headers, and those of an epoch's proof (G5).
     'committable[].headers': limits.fetchEntriesMax + 2 * limits.fetchHeadersMax,
     lastActionMs: 5 * voters,
-    'memory.named': 64,
-    'memory.heard': voters,
-    'memory.metMs': voters,
+    'history.named': 64,
+    'history.highestBySigner': voters,
+    'history.linkedAtMs': voters,
     'fetching.asked': voters,
     'fetching.starts': (2 * voters + 1) * voters,
     'acceptance.accepted': held,
@@ -56,7 +56,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     // E3: a candidate asks with at most |order| + 1 bases.
     'role.votes': voters + 1,
     'role.votes[]': voters,
-    'role.heeded': voters,
+    'role.refusals': voters,
     'role.termAppend.entries': 1,
     'role.lastAppend.entries': 1,
     votes: voters + 1,
@@ -70,8 +70,8 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     // When a voter changes chains, its two Responses that were matched to entries become unmatched again.
     'tally.responses': limits.unplacedPerVoterMax + 2,
     // Each voter's Responses, and the leader's AppendEntries.
-    'witness.signers': voters + 1,
-    'witness.indexes': limits.witnessedIndexesMax,
+    'detector.signers': voters + 1,
+    'detector.indexes': limits.witnessedIndexesMax,
     'batches.recent': 4,
     'batches.clients': clients,
     'pool.requests': capacityBytes / REQUEST_BYTES_MIN,

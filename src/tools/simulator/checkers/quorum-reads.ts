@@ -52,17 +52,20 @@ export class QuorumReadChecker implements InvariantChecker {
     const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;
     const { voters } = cluster.history.configurationOf(epoch);
     const read = { since, heard, counted, voters: voters.length };
-    const told = (): string => JSON.stringify(read);
+    const describeRead = (): string => JSON.stringify(read);
     for (const { rule, says, allows } of QUORUM_READ_RULES)
       if (!allows(read))
-        throw new InvariantViolation(this.name, `${rule}: ${says} But a client got ${told()}`);
+        throw new InvariantViolation(
+          this.name,
+          `${rule}: ${says} But a client got ${describeRead()}`,
+        );
     for (const answer of counted) {
       const [next] = cluster.history.proofsAfter(answer.epoch as Epoch);
       const end = next?.entry.header.index ?? Infinity;
       if (cluster.isHonest(answer.voter as NodeId) && !READ_REPLY_RULE.allows(answer, end))
         throw new InvariantViolation(
           this.name,
-          `${READ_REPLY_RULE.rule}: ${READ_REPLY_RULE.says} But epoch ${answer.epoch} ended with ${end}, and a client got ${told()}`,
+          `${READ_REPLY_RULE.rule}: ${READ_REPLY_RULE.says} But epoch ${answer.epoch} ended with ${end}, and a client got ${describeRead()}`,
         );
     }
   }

@@ -79,13 +79,13 @@ export class LinearizabilityChecker implements InvariantChecker {
           `${node} executes ${name} in entry ${at}, and not in ${right.index}`,
         );
       // The model only knows the key-value service.
-      const isForeign = (place: number): boolean =>
-        isFramedCommand(entry.requests[i]?.commands[place] ?? new Uint8Array());
+      const isForeign = (position: number): boolean =>
+        isFramedCommand(entry.requests[i]?.commands[position] ?? new Uint8Array());
       const made = {
         index,
         results: right.results.map(
-          (result, place) =>
-            (right.index > 0 && isForeign(place) ? results?.[place] : undefined) ??
+          (result, position) =>
+            (right.index > 0 && isForeign(position) ? results?.[position] : undefined) ??
             encodeResult(result),
         ),
       };
@@ -138,8 +138,11 @@ export class LinearizabilityChecker implements InvariantChecker {
       const ahead = answer.index - this.#highest;
       if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
       if (made !== undefined && isSame(made, answer)) continue;
-      const told = `${name} was answered with entry ${answer.index}, and was executed in ${made?.index}`;
-      throw new InvariantViolation(this.name, `${told}: ${textOf(answer.results, made?.results)}`);
+      const problem = `${name} was answered with entry ${answer.index}, and was executed in ${made?.index}`;
+      throw new InvariantViolation(
+        this.name,
+        `${problem}: ${textOf(answer.results, made?.results)}`,
+      );
     }
   }
 }
@@ -153,8 +156,8 @@ function isSame(a: RequestResult, b: RequestResult): boolean {
 }
 
 function textOf(results: readonly Uint8Array[], right: readonly Uint8Array[] = []): string {
-  const [is, wanted] = [results, right].map((all) => all.map(textOfResult).join(', '));
-  return `${is}, not ${wanted || 'anything'}`;
+  const [is, expected] = [results, right].map((all) => all.map(textOfResult).join(', '));
+  return `${is}, not ${expected || 'anything'}`;
 }
 
 function textOfResult(bytes: Uint8Array): string {

@@ -128,16 +128,16 @@ export class SpecificationChecker implements InvariantChecker {
    */
   sent(node: NodeId, message: PeerMessage, isWatched = true): void {
     const { signer, statement } = message.signed;
-    const breaches = this.#tracker.sent(message);
+    const violations = this.#tracker.sent(message);
     if (!isWatched) return;
     if (signer === node) this.#assertDurable(node, statement);
     if (statement.kind === 'vote' && !this.#tracker.knows(statement.base.hash))
       this.#fail('E2', 'A base is proven.', `${node} votes for one that no honest node holds`);
-    this.#assertNoViolation(breaches);
+    this.#assertNoViolation(violations);
   }
 
-  #assertNoViolation(breaches: readonly SpecViolation[]): void {
-    for (const { node, rule, text } of breaches)
+  #assertNoViolation(violations: readonly SpecViolation[]): void {
+    for (const { node, rule, text } of violations)
       if (this.#options.isHonest(node)) this.#fail(rule.rule, rule.says, text);
   }
 

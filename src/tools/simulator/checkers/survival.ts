@@ -25,7 +25,7 @@ export interface DurabilityCheckerOptions {
 export class DurabilityChecker implements InvariantChecker {
   readonly name = 'survival';
   readonly #optionsOf: (epoch: Epoch) => DurabilityCheckerOptions;
-  readonly #holders = new Map<Hash, Set<NodeId>>();
+  readonly #durableHolders = new Map<Hash, Set<NodeId>>();
   /** The entries that honest nodes have reported as committed, by index. */
   readonly #committed = new Map<number, { readonly hash: Hash; readonly epoch: Epoch }>();
   /** The newest epoch in which an entry was committed. */
@@ -42,7 +42,7 @@ export class DurabilityChecker implements InvariantChecker {
   }
 
   diskReplaced(node: NodeId): void {
-    for (const holders of this.#holders.values()) holders.delete(node);
+    for (const holders of this.#durableHolders.values()) holders.delete(node);
     this.#erased.add(node);
   }
 
@@ -113,8 +113,8 @@ export class DurabilityChecker implements InvariantChecker {
   }
 
   #holdersOf(hash: Hash): Set<NodeId> {
-    const holders = this.#holders.get(hash) ?? new Set<NodeId>();
-    this.#holders.set(hash, holders);
+    const holders = this.#durableHolders.get(hash) ?? new Set<NodeId>();
+    this.#durableHolders.set(hash, holders);
     return holders;
   }
 

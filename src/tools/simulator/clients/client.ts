@@ -25,7 +25,7 @@ import { encodeReplyModeQuery, decodeEarlyReply, sessionNonce } from '../../../w
 import { InvariantViolation } from '../checkers/checker.ts';
 import type { CommonCheckerSet } from '../checkers/checkers.ts';
 import type { PendingLocalRead } from '../checkers/local-reads.ts';
-import type { ClientEpochTracker } from './known-epochs.ts';
+import type { ClientEpochTracker } from './epoch-tracker.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import { RequestNumberAllocator } from './numbering.ts';
 import type { SimRequestNumbers } from './numbering.ts';
@@ -36,7 +36,7 @@ export interface SimClientDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
   readonly thinkMsMax: number;
-  readonly habits: WorkloadProfile;
+  readonly profile: WorkloadProfile;
   /**
    * C2: whether the client uses the session of a process. A key may have several of these. Otherwise the client uses
    * the session of the key.
@@ -75,7 +75,7 @@ export interface HonestClient {
 }
 
 const RETRY_MS = 400;
-const LATE_MS = 2_000;
+const REPEAT_DELAY_MS_MAX = 2_000;
 
 interface InFlightRequest {
   readonly request: ClientRequest;
@@ -101,7 +101,7 @@ export class SimClient implements HonestClient {
     this.#deps = deps;
     this.#leader = deps.random.pick(deps.cluster.nodes);
     this.#numbering = this.#begin();
-    this.#workload = new KeyValueWorkload(this.#name, deps.habits, deps.random.fork());
+    this.#workload = new KeyValueWorkload(this.#name, deps.profile, deps.random.fork());
   }
 
   #begin(): RequestNumberAllocator {
@@ -130,13 +130,13 @@ export class SimClient implements HonestClient {
   resume(): void {
     this.#paused = false;
     this.#askForEarlyReplies();
-    for (let i = 0; i < this.#deps.habits.inFlightMax; i++) this.#scheduleNext();
+    for (let i = 0; i < this.#deps.profile.inFlightMax; i++) this.#scheduleNext();
   }
 
   #scheduleNext(): void {
-    const { random, habits, scheduler, thinkMsMax } = this.#deps;
+    const { random, profile, scheduler, thinkMsMax } = this.#deps;
     // The pause grows with the number of requests in flight, so that the load stays about the same.
-    scheduler.after(random.below(2 * thinkMsMax * habits.inFlightMax), () => {
+    scheduler.after(random.below(2 * thinkMsMax * profile.inFlightMax), () => {
       if (this.#paused) return;
       if (random.chance(1, 5)) this.#read();
       if (this.#deps.isProcess && random.chance(1, 60)) this.#restart();
@@ -177,7 +177,7 @@ export class SimClient implements HonestClient {
   /** Sends a request. Returns false if the window is full (C2). */
   #issue(): boolean {
     if (!this.#numbering.hasCapacity(this.#oldest)) return false;
-    const calls = this.#workload.request();
+    const calls = this.#workload.drawRequest();
     const request = this.#sign(calls);
     if (request === null) return false;
     this.#launch(request, calls);
@@ -191,8 +191,8 @@ export class SimClient implements HonestClient {
   }
 
   #sign(calls: readonly KeyedCommand[]): ClientRequest | null {
-    const { random, habits, makeRequest } = this.#deps;
-    const leaps = random.chance(habits.leapsOfHundred, 100);
+    const { random, profile, makeRequest } = this.#deps;
+    const leaps = random.chance(profile.leapsOfHundred, 100);
     const numbers = this.#numbering.take(calls.length, this.#oldest, leaps);
     const commands = calls.map(({ command }) => encodeCommand(command));
     return numbers && makeRequest(numbers, commands);
@@ -297,9 +297,9 @@ export class SimClient implements HonestClient {
 
   #onSharedReply(from: NodeId, reply: SharedReply): void {
     const flight = this.#inFlight.get(reply.requestDigest);
-    const told = { index: reply.signed.statement.index, results: reply.results };
+    const outcome = { index: reply.signed.statement.index, results: reply.results };
     if (flight !== undefined)
-      this.#replied(from, toCountedReply(flight.request, told, reply, this.#deps.digest));
+      this.#replied(from, toCountedReply(flight.request, outcome, reply, this.#deps.digest));
   }
 
   #replied(from: NodeId, message: CountedReply): void {
@@ -312,8 +312,8 @@ export class SimClient implements HonestClient {
     if (flight === undefined) return;
     // C2: this client never reuses or abandons a sequence number. So only another process with the same key can make
     // its requests void.
-    const isOutdone = this.#deps.isProcess && isSuperseded(message);
-    if (isHonest && statement.index === 0 && !isOutdone)
+    const wasSuperseded = this.#deps.isProcess && isSuperseded(message);
+    if (isHonest && statement.index === 0 && !wasSuperseded)
       throw new InvariantViolation(
         'answers',
         `${from} calls ${this.#nameOf(flight.request)} void, though its client reused no number and gave none up`,
@@ -347,7 +347,9 @@ export class SimClient implements HonestClient {
     this.answered++;
     // C2: a repeated request gets the first reply again, or is too old.
     if (random.chance(1, 6))
-      scheduler.after(random.below(LATE_MS), () => send(random.pick(cluster.nodes), frame));
+      scheduler.after(random.below(REPEAT_DELAY_MS_MAX), () =>
+        send(random.pick(cluster.nodes), frame),
+      );
     this.#scheduleNext();
   }
 }

@@ -11,7 +11,7 @@ import { SimAdministrator } from '../changes/administrator.ts';
 import { RogueClient } from '../adversary/rogue-client.ts';
 import type { SimClientKind } from './client-keys.ts';
 import type { HonestClient } from './client.ts';
-import { ClientEpochTracker } from './known-epochs.ts';
+import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './program.ts';
 import { drawWorkloadProfile } from './workload.ts';
 import type { SimCluster } from '../world.ts';
@@ -114,7 +114,7 @@ export class SimClients {
       scheduler: world.scheduler,
       random,
       thinkMsMax: world.plan.thinkMsMax,
-      habits: drawWorkloadProfile(random.fork(), world.plan.expiry),
+      profile: drawWorkloadProfile(random.fork(), world.plan.expiry),
       isProcess,
       repliesEarly: world.plan.repliesEarly,
       cluster,

@@ -12,7 +12,7 @@ const TTLS_MS = [50, 400, 3_000];
 export class WatchWorkload {
   readonly #world: SimCluster;
   readonly #shown: ReadValueChecker;
-  readonly #last = new Map<string, GetAnswer>();
+  readonly #lastAnswers = new Map<string, GetAnswer>();
   #values = 0;
 
   constructor(world: SimCluster) {
@@ -23,7 +23,7 @@ export class WatchWorkload {
   /** Whether each watch has received the newest change. */
   get isUpToDate(): boolean {
     return WATCHED_KEYS.every((key) => {
-      const answer = this.#last.get(key);
+      const answer = this.#lastAnswers.get(key);
       return answer !== undefined && this.#shown.isNewest(key, answer, this.#world.wallMs());
     });
   }
@@ -38,12 +38,13 @@ export class WatchWorkload {
       let check = this.#shown.reads(key);
       for await (const answer of library.watch(key)) {
         check(answer);
-        this.#last.set(key, answer);
+        this.#lastAnswers.set(key, answer);
         check = this.#shown.reads(key);
       }
     } catch (error) {
       // Only the first read of a watch may fail, in a long outage.
-      const isOutage = error instanceof TangaroaError && error.retryable && !this.#last.has(key);
+      const isOutage =
+        error instanceof TangaroaError && error.retryable && !this.#lastAnswers.has(key);
       scheduler.after(0, () => {
         if (!isOutage) throw error;
         void this.#watch(library, key);

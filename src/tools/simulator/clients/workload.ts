@@ -59,7 +59,7 @@ export class KeyValueWorkload {
     this.#random = random;
   }
 
-  request(): readonly KeyedCommand[] {
+  drawRequest(): readonly KeyedCommand[] {
     const { countersOfEight, commandsMax } = this.#profile;
     const count = this.#random.between(1, commandsMax);
     return Array.from({ length: count }, () =>

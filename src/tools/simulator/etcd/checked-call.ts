@@ -18,7 +18,7 @@ export interface SimEtcdClientDeps {
 interface CheckedCall extends ObservedEtcdCall {
   readonly at: SimEtcdServer;
   /** Resolves when the client stops waiting for the answer. */
-  readonly patience?: Promise<void>;
+  readonly deadline?: Promise<void>;
 }
 
 interface Answer {
@@ -35,14 +35,14 @@ export async function callEtcdAndCheck(
   call: CheckedCall,
   answers: EtcdResponseChecker,
 ): Promise<Answer> {
-  const judge = answers.begin(call);
+  const checker = answers.begin(call);
   try {
     const { header, ...response } = await send(call);
     const answer = { header, shown: toModelResponse(response) };
-    judge.answered(answer.header, answer.shown);
+    checker.answered(answer.header, answer.shown);
     return answer;
   } catch (error) {
-    if (error instanceof EtcdError) judge.failed(error);
+    if (error instanceof EtcdError) checker.failed(error);
     throw error;
   }
 }
@@ -54,25 +54,25 @@ async function send({
   step,
   isSerializable = false,
   revision = 0,
-  patience,
+  deadline,
 }: CheckedCall): Promise<Response> {
   const { request_range, request_put, request_delete_range, request_txn } = toEtcdRequestOp(
     step,
     isSerializable,
   );
   if (request_range) {
-    const range = await at.call('KV.range', { ...request_range, revision }, patience);
+    const range = await at.call('KV.range', { ...request_range, revision }, deadline);
     return { header: headerRevision(range), response_range: range };
   }
   if (request_put) {
-    const put = await at.call('KV.put', request_put, patience);
+    const put = await at.call('KV.put', request_put, deadline);
     return { header: headerRevision(put), response_put: put };
   }
   if (request_delete_range) {
-    const deletion = await at.call('KV.deleteRange', request_delete_range, patience);
+    const deletion = await at.call('KV.deleteRange', request_delete_range, deadline);
     return { header: headerRevision(deletion), response_delete_range: deletion };
   }
-  const txn = await at.call('KV.txn', request_txn ?? {}, patience);
+  const txn = await at.call('KV.txn', request_txn ?? {}, deadline);
   return { header: headerRevision(txn), response_txn: txn };
 }
 

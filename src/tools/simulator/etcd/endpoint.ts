@@ -70,7 +70,7 @@ export class SimEtcdServer implements ObservedEtcdServer {
   readonly name: string;
   readonly #deps: SimEtcdServerDeps;
   readonly mayReplaceState: boolean;
-  told = 1;
+  highestRevision = 1;
   readonly #gone: Promise<never>;
   #leave: (reason: ServerGoneError) => void = () => undefined;
   isOpen = true;

@@ -18,7 +18,7 @@ export const ALL_WORKLOAD_KEYS: KeySelector = keysWithPrefix(WORKLOAD_KEY_PREFIX
 /** Three values of this size do not fit into one page of a response. */
 const LARGE_BYTES = 400_000;
 const LARGE_KEYS = 3;
-const SOON_MS = 100;
+const EARLY_CANCEL_MS_MAX = 100;
 /** The pause before a retry, as in real client libraries. */
 export const ETCD_RETRY_MS = 200;
 
@@ -37,7 +37,7 @@ export class EtcdWorkloadClient {
   readonly #profile: EtcdWorkloadProfile;
   readonly #deps: SimEtcdClientDeps;
   /** The last value that the program saw of each key, so that its comparisons may hold. */
-  readonly #saw = new Map<string, string>();
+  readonly #lastSeen = new Map<string, string>();
   #values = 0;
   #isPaused = false;
   answered = 0;
@@ -68,7 +68,7 @@ export class EtcdWorkloadClient {
       const server = this.#deps.servers().find((each) => each.name === name);
       const list = { type: 'range', keys: ALL_WORKLOAD_KEYS, limit: 0 } as const;
       // The server of a node that was removed has ended.
-      if (server === undefined || (await tryEtcdCall(this.#ask(server, list)))) return;
+      if (server === undefined || (await tryEtcdCall(this.#call(server, list)))) return;
       await this.#deps.sleep(ETCD_RETRY_MS);
     }
   }
@@ -78,39 +78,41 @@ export class EtcdWorkloadClient {
     const isSerializable = random.chance(1, 3);
     const dice = random.below(41);
     if (dice === 0) return this.#compact(server);
-    if (dice < 13) return this.#ask(server, this.#put());
-    if (dice < 16) return this.#ask(server, this.#deletion());
-    if (dice < 19) return this.#ask(server, this.#range(), { isSerializable });
+    if (dice < 13) return this.#call(server, this.#put());
+    if (dice < 16) return this.#call(server, this.#deletion());
+    if (dice < 19) return this.#call(server, this.#range(), { isSerializable });
     // The header must have the newest revision, even when the call reads an older one.
-    if (dice < 21) return this.#ask(server, this.#range(), { revision: this.#recent() });
+    if (dice < 21) return this.#call(server, this.#range(), { revision: this.#recent() });
     // The client may have learned this revision from another server.
     if (dice < 25)
-      return this.#ask(server, this.#range(), {
+      return this.#call(server, this.#range(), {
         isSerializable: true,
         revision: answers.highestRevision,
       });
     if (dice < 29) return this.#list(server, isSerializable);
     if (dice < 35)
-      return this.#ask(
+      return this.#call(
         server,
         this.#transaction(() => this.#range()),
         { isSerializable },
       );
-    return this.#ask(
+    return this.#call(
       server,
       this.#transaction(() => this.#any()),
     );
   }
 
-  async #ask(
+  async #call(
     at: SimEtcdServer,
     step: EtcdModelOperation,
     options: { readonly isSerializable?: boolean; readonly revision?: number } = {},
   ): Promise<{ readonly header: number; readonly shown: EtcdModelResponse }> {
     const { random, answers, sleep } = this.#deps;
-    const patience = random.chance(1, 20) ? { patience: sleep(random.below(SOON_MS)) } : {};
+    const timeout = random.chance(1, 20)
+      ? { deadline: sleep(random.below(EARLY_CANCEL_MS_MAX)) }
+      : {};
     const answer = await callEtcdAndCheck(
-      { who: this.name, at, step, ...options, ...patience },
+      { who: this.name, at, step, ...options, ...timeout },
       answers,
     );
     this.#remember(answer.shown);
@@ -120,7 +122,7 @@ export class EtcdWorkloadClient {
   #remember(shown: EtcdModelResponse): void {
     if (shown.type === 'transaction') for (const each of shown.shown) this.#remember(each);
     if (shown.type !== 'range') return;
-    for (const { key, value } of shown.items) if (value !== null) this.#saw.set(key, value);
+    for (const { key, value } of shown.items) if (value !== null) this.#lastSeen.set(key, value);
   }
 
   /** Lists all keys in pages, which are all read at the revision of the first page. */
@@ -134,7 +136,7 @@ export class EtcdWorkloadClient {
         keys: keysWithPrefix(WORKLOAD_KEY_PREFIX, from),
         limit: 2,
       } as const;
-      const { header, shown } = await this.#ask(server, range, { isSerializable, ...named });
+      const { header, shown } = await this.#call(server, range, { isSerializable, ...named });
       if (shown.type !== 'range' || shown.count <= shown.items.length) return;
       named = { revision: named.revision ?? header };
       from = `${shown.items.at(-1)?.key}\0`;
@@ -190,7 +192,7 @@ export class EtcdWorkloadClient {
   #transaction(operation: () => EtcdModelOperation): EtcdModelTxn {
     const { random } = this.#deps;
     const key = this.#key();
-    const value = utf8(this.#saw.get(key) ?? '');
+    const value = utf8(this.#lastSeen.get(key) ?? '');
     const relation = random.pick(['equal', 'not-equal'] as const);
     const compares: readonly EtcdCompare[] = [
       { target: 'value', keys: singleEtcdKey(key), relation, value },

@@ -5,7 +5,7 @@ import { HEALED_DELAY_MS } from '../features.ts';
 import type { EtcdWorkload } from '../runtime.ts';
 import type { SimCluster } from '../world.ts';
 import type { SimEtcdServer } from './endpoint.ts';
-import { EtcdLeaseHolder } from './holder.ts';
+import { EtcdLeaseHolder } from './lease-holder.ts';
 import type { SimEtcdClientDeps } from './checked-call.ts';
 import { EtcdWorkloadClient } from './program.ts';
 import { commandUnsealer, simulatedSealer } from './sealing.ts';

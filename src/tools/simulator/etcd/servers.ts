@@ -7,12 +7,12 @@ import type { Sealer } from '../../../client/sealing/sealer.ts';
 import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
 import type { ClusterClient, EtcdBackend } from '../../../etcd/api/ports.ts';
 import { openEtcdServices, type RunningEtcdServices } from '../../../etcd/api/services.ts';
-import type { ServerClock } from '../../../etcd/api/state/times.ts';
+import type { ServerClock } from '../../../etcd/api/state/clock.ts';
 import { StateReader } from '../../../machine/state-reader.ts';
 import { NodeProxy } from '../../../server/etcd/node-proxy.ts';
 import { SharedProgress, shareProgress } from '../../../server/etcd/shared-progress.ts';
 import { ClusterStatusCache } from '../../../etcd/gateway/cluster-status.ts';
-import { GatewayNode } from '../../../etcd/gateway/gateway-node.ts';
+import { GatewayBackend } from '../../../etcd/gateway/backend.ts';
 import type { NodeProgressFeed } from '../../../server/progress.ts';
 import { openClientInSimulator } from '../clients/library.ts';
 import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
@@ -68,7 +68,7 @@ function openNodeServer(
     {
       state: new StateReader(world.node(id).directory.state.reader(), { id, role: 'reader' }),
       edition: SIM_ETCD_FORMAT_VERSION,
-      askStatus: () => undefined,
+      requestStatus: () => undefined,
     },
   );
   // Deliver asynchronously, like a message between threads.
@@ -118,7 +118,7 @@ export function openSimGateway(
   const client = libraryOf(name, world);
   const time = simulatedServerClock(world);
   const status = new ClusterStatusCache(client, time);
-  const node = new GatewayNode({
+  const node = new GatewayBackend({
     client,
     time,
     status: () => status.now(),

@@ -1,5 +1,5 @@
 /** The simulated clock and seeded randomness of an etcd server. */
-import type { ServerClock } from '../../../etcd/api/state/times.ts';
+import type { ServerClock } from '../../../etcd/api/state/clock.ts';
 import type { SimCluster } from '../world.ts';
 
 const PARTS = 2 ** 32;

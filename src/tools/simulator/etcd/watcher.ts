@@ -16,7 +16,7 @@ import { ALL_WORKLOAD_KEYS, ETCD_RETRY_MS } from './program.ts';
 
 /** The longest time that the client sometimes takes to consume a response. */
 const SLOW_MS = 1_000;
-const PROGRESS_MS = 1_000;
+const PROGRESS_INTERVAL_MS_MAX = 1_000;
 
 export class EtcdWatchClient {
   readonly name: string;
@@ -82,7 +82,7 @@ export class EtcdWatchClient {
   async *#progressRequests(): AsyncGenerator<OutboundProto<'WatchRequest'>, never> {
     const { random, sleep } = this.#deps;
     for (;;) {
-      await sleep(random.below(PROGRESS_MS));
+      await sleep(random.below(PROGRESS_INTERVAL_MS_MAX));
       yield { progress_request: {} };
     }
   }

@@ -6,7 +6,7 @@ import type { LogWriteCounter } from '../../../storage/write-counter.ts';
 import { entryKey, positionOfKey } from '../../../storage/log-records.ts';
 import type { DiskImage, SimDiskOptions } from './disk.ts';
 import { SimDisk } from './disk.ts';
-import { SimSnapshotDisk } from './part-disk.ts';
+import { SimSnapshotDisk } from './snapshot-disk.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 
 interface Backup {
@@ -28,7 +28,7 @@ export class SimDataDirectory {
     },
   };
   #backup: Backup | null = null;
-  #isOld = false;
+  #willRollBack = false;
 
   constructor(
     scheduler: VirtualTimeScheduler,
@@ -91,15 +91,15 @@ export class SimDataDirectory {
 
   /** Makes the next start use the last backup, if there is one. */
   rollBack(): void {
-    this.#isOld = this.#backup !== null;
+    this.#willRollBack = this.#backup !== null;
   }
 
-  get isOld(): boolean {
-    return this.#isOld;
+  get willRollBack(): boolean {
+    return this.#willRollBack;
   }
 
   async restore(): Promise<void> {
-    this.#isOld = false;
+    this.#willRollBack = false;
     if (this.#backup === null) return;
     this.mark.writes = this.#backup.writes;
     await this.log.load(this.#backup.log);

@@ -7,7 +7,7 @@ import type { SimContext, SimProtocol } from '../protocol.ts';
 
 export interface SimPeer {
   readonly id: NodeId;
-  readonly place: ProcessAddress;
+  readonly address: ProcessAddress;
   readonly up: boolean;
   /** Called when the link to a peer works again. */
   connected(peer: NodeId): void;
@@ -27,7 +27,7 @@ export interface SimNodeEnvironment extends SimContext {
   /** Whether checkers observe the honest nodes. */
   readonly isChecked: boolean;
   /** With more faulty nodes than it tolerates, the protocol guarantees nothing. */
-  readonly isBetrayed: boolean;
+  readonly hasTooManyTraitors: boolean;
   isHonest(node: NodeId): boolean;
   isHonestClient(client: ClientId): boolean;
   sendToClient(from: NodeId, client: ClientId, frame: Uint8Array): void;

@@ -23,12 +23,12 @@ export class SimNodeKeys {
   #present: KeyPair;
   /** Created on first use, because most runs change no key, and finding a valid one takes a while. */
   #next: KeyPair | null = null;
-  readonly #known: KeyPair[];
+  readonly #history: KeyPair[];
 
   /** `first`: the key in the genesis; null for a node that joins later. */
   constructor(node: number, first: Uint8Array | null) {
     this.#node = node;
-    this.#known = [];
+    this.#history = [];
     this.#present = first === null ? this.#make() : this.#keep(pairOf(first));
   }
 
@@ -39,7 +39,7 @@ export class SimNodeKeys {
   }
 
   #keep(pair: KeyPair): KeyPair {
-    this.#known.push(pair);
+    this.#history.push(pair);
     return pair;
   }
 
@@ -63,7 +63,7 @@ export class SimNodeKeys {
 
   /** Finds any key pair that this node ever had, as an attacker with its old disks could. */
   stolen(publicKey: PublicKey): KeyPair | null {
-    return this.#known.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
+    return this.#history.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;
   }
 
   /** G8: called with the key that the configuration lists. If that is the next key, it becomes the current one. */

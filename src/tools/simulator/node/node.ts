@@ -29,7 +29,7 @@ const REDIAL_MS = 200;
 const REPAIR_MS = 2_000;
 
 export interface SimNodeOptions {
-  readonly place: ProcessAddress;
+  readonly address: ProcessAddress;
   readonly keys: SimNodeKeys;
   /** Whether the genesis lists the node. */
   readonly isFounder: boolean;
@@ -37,7 +37,7 @@ export interface SimNodeOptions {
 
 export class SimNode {
   readonly id: NodeId;
-  readonly place: ProcessAddress;
+  readonly address: ProcessAddress;
   readonly isHonest: boolean;
   readonly keys: SimNodeKeys;
   /**
@@ -66,8 +66,8 @@ export class SimNode {
   syncMsMax: number;
 
   constructor(options: SimNodeOptions, world: SimNodeEnvironment) {
-    this.place = options.place;
-    this.id = nodeIdOfAddress(options.place);
+    this.address = options.address;
+    this.id = nodeIdOfAddress(options.address);
     this.isHonest = world.isHonest(this.id);
     this.keys = options.keys;
     this.#proofs = options.isFounder ? [] : null;
@@ -178,7 +178,7 @@ export class SimNode {
   start(): void {
     if (this.up || this.#isHalted || this.#proofs === null) return;
     const process = new SimProcess({
-      place: this.place,
+      address: this.address,
       keys: this.keys,
       proofs: this.#proofs,
       world: this.#world,
@@ -291,7 +291,7 @@ export class SimNode {
     // If too many nodes are faulty, an honest node is right to halt. The other nodes then show the consequences.
     const isHalt = error instanceof HostFailure && error.code === 'halted';
     if (isHalt && error.cause === 'restored-copy' && this.#isOldCopy) return this.loseDisk();
-    this.#isHalted = isHalt && this.#world.isBetrayed;
+    this.#isHalted = isHalt && this.#world.hasTooManyTraitors;
     if (this.#isHalted) return;
     const { hasFailed } = this.#directory.log;
     const violation = this.isHonest ? classifyStopError(this.id, error, hasFailed) : null;
@@ -343,7 +343,7 @@ export class SimNode {
       this.#failure ??= new InvariantViolation('links', text);
     }
     for (const other of this.#world.nodes)
-      if (other.id === peer) this.#world.network.close(this.place, other.place, REDIAL_MS);
+      if (other.id === peer) this.#world.network.close(this.address, other.address, REDIAL_MS);
   }
 
   #closesClient(client: ClientId, reason: string): void {
@@ -361,6 +361,6 @@ export class SimNode {
   }
 
   trace(what: string): void {
-    this.#world.trace.add(this.#world.scheduler.nowMs, this.place, what);
+    this.#world.trace.add(this.#world.scheduler.nowMs, this.address, what);
   }
 }

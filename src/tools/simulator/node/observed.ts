@@ -10,7 +10,7 @@ import type { CompactableLogStore } from '../../../replica/ports.ts';
 import type { EntryExecutor } from '../../../machine/executor.ts';
 import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
 import type { CheckerSet, CommonCheckerSet } from '../checkers/checkers.ts';
-import type { SimSnapshotDisk } from './part-disk.ts';
+import type { SimSnapshotDisk } from './snapshot-disk.ts';
 
 export interface NodeObserverDeps {
   readonly id: NodeId;

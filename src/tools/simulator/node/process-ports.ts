@@ -8,7 +8,7 @@ import type { SimNodeEnvironment } from './environment.ts';
 import type { NodeObserverDeps } from './observed.ts';
 
 export interface SimProcessIoDeps {
-  readonly place: ProcessAddress;
+  readonly address: ProcessAddress;
   readonly world: SimNodeEnvironment;
   readonly watch: NodeObserverDeps;
   /** This node's wall clock minus the true time, in milliseconds. */
@@ -49,14 +49,14 @@ export function simulatedProcessClock(
 
 /** `known` holds the epochs that the links have proven. */
 export function simulatedProcessLinks(
-  { place, world, watch, closesPeer, closesClient }: SimProcessIoDeps,
+  { address, world, watch, closesPeer, closesClient }: SimProcessIoDeps,
   known: EpochHistory,
   process: Process,
 ): Links {
   return {
     sendToPeer: (peer, frame) => {
       watch.touch();
-      return process.isAlive && world.network.send(place, peer, frame);
+      return process.isAlive && world.network.send(address, peer, frame);
     },
     sendToClient: (client, frame) => {
       if (process.isAlive) world.sendToClient(watch.id, client, frame);
@@ -70,6 +70,6 @@ export function simulatedProcessLinks(
       if (!world.isChecked && world.isHonest(watch.id)) world.history.note(proof);
       if (configurationIn(proof.entry).epoch > known.configuration.epoch) known.add(proof);
     },
-    peers: () => world.network.peersOf(place),
+    peers: () => world.network.peersOf(address),
   };
 }

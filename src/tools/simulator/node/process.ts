@@ -99,11 +99,11 @@ export class SimProcess {
 
   /** Reads the disk and starts. Throws the errors of the log. */
   async boot(): Promise<void> {
-    const { place, keys, world, directory, watch, died, retired } = this.#deps;
+    const { address, keys, world, directory, watch, died, retired } = this.#deps;
     const { plan, context, protocol, genesis } = world;
     const { checkers } = protocol;
     const { id: self } = watch;
-    if (directory.isOld) {
+    if (directory.willRollBack) {
       watch.trace('comes back with an old disk');
       await directory.restore();
     }
@@ -112,7 +112,7 @@ export class SimProcess {
     const state = directory.state.open();
     await state.open();
     await dropIncompleteState(state);
-    const lastCut = new SnapshotLayout();
+    const layout = new SnapshotLayout();
     const service = world.makeMachine();
     const clock = simulatedProcessClock(this.#deps, this);
     const executor = await openExecutor({
@@ -120,7 +120,7 @@ export class SimProcess {
       digest: context.digest,
       machine: service,
       wallMs: () => clock.now().wallMs,
-      onWrite: (key) => lastCut.written(key),
+      onWrite: (key) => layout.written(key),
     });
     // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
     // process is not checked, because it may still read what remains of its disk.
@@ -149,7 +149,7 @@ export class SimProcess {
     this.#known = known;
     this.learn(this.#deps.proofs);
     const links = simulatedProcessLinks(this.#deps, known, this);
-    const surroundings = {
+    const shared = {
       ...ports,
       watch,
       store,
@@ -157,11 +157,11 @@ export class SimProcess {
       links,
       linkKeys: (role: LinkRole, id: string) => known.keysOf(role, id),
       mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
-      onState: (entry: Entry, isOrdered: boolean) => {
+      onState: (entry: Entry, isForBackup: boolean) => {
         snapshots?.applied(
           entry,
           machine.stateDigest as Hash,
-          isOrdered ||
+          isForBackup ||
             (plan.snapshots?.makesBackups === true &&
               entry.header.index % BACKUP_INTERVAL_ENTRIES === 0),
         );
@@ -177,24 +177,24 @@ export class SimProcess {
       const options = { self, configuration: configurationIn(recovered.genesis) };
       if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
       this.#running?.ended();
-      this.#running = protocol.run({ ...surroundings, place, options, recovered, onSettled });
+      this.#running = protocol.run({ ...shared, address, options, recovered, onSettled });
       return this.#running.replica;
     };
     const onEmptied = (): void => progress.stateEmptied();
     const { host, snapshots }: Awaited<ReturnType<typeof makeHost>> = await makeHost({
-      ...surroundings,
+      ...shared,
       data,
       loaded: { ...loaded, store },
       newest: known,
       signer: this.#signer(),
       makeReplica,
-      snapshotLinks: { ...links, ...protocol.snapshotLinks(place, links) },
+      snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
       kept:
         plan.snapshots === null
           ? null
           : await NodeSnapshots.open(
               { self, keys, state, openParts },
-              { ...ports, lastCut, sizes: plan.snapshots.sizes, onSigned, onEmptied },
+              { ...ports, layout, sizes: plan.snapshots.sizes, onSigned, onEmptied },
             ),
       whyRemoved: this.#whyRemoved,
       onInstalled: () => progress.stateInstalled(),
@@ -265,8 +265,8 @@ export class SimProcess {
   }
 
   #listen(host: Host): void {
-    const { place, world, watch } = this.#deps;
-    world.network.listen(place, (from, frame) => {
+    const { address, world, watch } = this.#deps;
+    world.network.listen(address, (from, frame) => {
       watch.touch();
       if (this.#isAlive) host.peerFrame(from, frame);
     });
@@ -278,12 +278,12 @@ export class SimProcess {
   }
 
   #connectToPeers(): void {
-    const { place, world, watch, connected } = this.#deps;
+    const { address, world, watch, connected } = this.#deps;
     const { network, scheduler } = world;
     for (const peer of world.nodes) {
       if (peer.id === watch.id || !peer.up) continue;
       scheduler.after(network.delayMs(), () => {
-        if (!network.isUp(place, peer.place) || !network.isUp(peer.place, place)) return;
+        if (!network.isUp(address, peer.address) || !network.isUp(peer.address, address)) return;
         connected(peer.id);
         peer.connected(watch.id);
       });
@@ -292,11 +292,11 @@ export class SimProcess {
 
   /** Kills the process at once. */
   end(): void {
-    const { place, world, watch } = this.#deps;
+    const { address, world, watch } = this.#deps;
     this.#isAlive = false;
     this.#running?.ended();
     if (watch.isWatched) world.protocol.checkers.notify('ended', watch.id);
-    world.network.listen(place, null);
+    world.network.listen(address, null);
   }
 
   /** Returns the node's status, and passes the core's state to the checkers. Null unless the process is running. */

@@ -37,18 +37,18 @@ import { RaftPersistenceChecker } from './checkers/promises.ts';
 import { RaftCoverageCounter } from './checkers/sometimes.ts';
 
 export class SimRaft implements SimProtocol {
-  readonly conspiracy: RaftAdversary;
+  readonly adversary: RaftAdversary;
   readonly checkers: CheckerSet<RaftMessage, RaftState>;
   readonly #sim: SimContext;
 
   constructor(sim: SimContext) {
     this.#sim = sim;
-    this.conspiracy = new RaftAdversary(sim);
-    const isBetrayed = this.conspiracy.ids.size > 0;
+    this.adversary = new RaftAdversary(sim);
+    const hasTraitors = this.adversary.ids.size > 0;
     this.checkers = new CheckerSet([
       new StateMachineSafetyChecker(),
       new RaftCoverageCounter(),
-      ...(isBetrayed ? [] : this.#ofHonestClusters()),
+      ...(hasTraitors ? [] : this.#ofHonestClusters()),
     ]);
   }
 
@@ -87,7 +87,7 @@ export class SimRaft implements SimProtocol {
     return allHear && traitors.length === 0 ? 'all' : 'leader';
   }
 
-  run({ options, place, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
+  run({ options, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
     const { context, clock } = deps;
     const { self } = options;
     const { naming } = context;
@@ -105,7 +105,7 @@ export class SimRaft implements SimProtocol {
     );
     const checkers = watch.isWatched ? this.checkers : null;
     const honest = observeCore(core, watch, checkers);
-    const wrapper = this.conspiracy.wrapperFor(place);
+    const wrapper = this.adversary.wrapperFor(address);
     const replica = new Replica<RaftMessage>(options, {
       ...deps,
       core: wrapper?.wrapCore(honest) ?? honest,
@@ -127,7 +127,7 @@ export class SimRaft implements SimProtocol {
   }
 
   /** Plain Raft has no snapshots. */
-  snapshotLinks(_place: ProcessAddress, links: Links): Links {
+  snapshotLinks(_address: ProcessAddress, links: Links): Links {
     return links;
   }
 

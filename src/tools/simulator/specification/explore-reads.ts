@@ -72,11 +72,11 @@ export function modelCheckReads(
   let states = 0;
   for (const voters of statesOf(n, replaced)) {
     states++;
-    const said = (isLie: boolean): readonly SpecReadReply[] =>
+    const replies = (isLie: boolean): readonly SpecReadReply[] =>
       voters
         .filter(({ isTraitor }) => isTraitor === isLie)
         .flatMap((voter) => answersOf(voter).filter((answer) => isShown(answer, voter)));
-    const stale = readsWithout(WRITE, said(false), said(true), n).find((read) =>
+    const stale = readsWithout(WRITE, replies(false), replies(true), n).find((read) =>
       rules.every(({ allows }) => allows(read)),
     );
     if (stale !== undefined) return { states, stale };
@@ -86,8 +86,8 @@ export function modelCheckReads(
 
 /** All replies that a voter may give from now on. */
 function answersOf({ name: voter, votes, isTraitor, stage }: Voter): readonly SpecReadReply[] {
-  const said = isTraitor ? LIES : STAGES.slice(stage);
-  return said.filter(({ epoch }) => votes[epoch]).map((one) => ({ ...one, voter }));
+  const replies = isTraitor ? LIES : STAGES.slice(stage);
+  return replies.filter(({ epoch }) => votes[epoch]).map((one) => ({ ...one, voter }));
 }
 
 /** All states in which quorums have prepared the end of epoch 0 and the write, with up to f traitors in each epoch. */

@@ -126,7 +126,7 @@ class Explorer {
   #isFirstOfItsKind({ does, entry }: SpecStep, voters: readonly SpecVoter[]): boolean {
     if (does !== 'accept') return true;
     const isSeen = (one: SpecEntry): boolean =>
-      voters.some(({ signed }) => signed.some((said) => logContainsEntry(said.entry, one)));
+      voters.some(({ signed }) => signed.some((earlier) => logContainsEntry(earlier.entry, one)));
     for (let at: SpecEntry | null = entry; at !== null; at = at.below) {
       const twin = this.#entries[this.#entries.indexOf(at) - 1];
       if (twin !== undefined && areSymmetric(twin, at) && !isSeen(twin)) return false;

@@ -15,7 +15,7 @@ import {
   withSignedStep,
 } from './rules.ts';
 
-const REPORTED_SIGNATURES = 6;
+const REPORTED_SIGNATURES_MAX = 6;
 
 const KINDS = { configuration: 'end', term: 'term', batch: 'batch' } as const;
 
@@ -127,9 +127,9 @@ export class SpecConformanceTracker {
     const voter = voters.get(node) as SpecVoter;
     // M3, B6: old signatures are sent again, also by other nodes.
     if (voter.signed.some((one) => isStepImpliedBy(step, one))) return [];
-    const breaches = this.#check(node, step, voter, this.#worldOf(epoch));
+    const violations = this.#check(node, step, voter, this.#worldOf(epoch));
     voters.set(node, withSignedStep(voter, step));
-    return breaches;
+    return violations;
   }
 
   #check(
@@ -142,7 +142,7 @@ export class SpecConformanceTracker {
     const rule = findViolatedRule(step, voter, world);
     if (rule === null) return [];
     const before =
-      voter.signed.slice(-REPORTED_SIGNATURES).map(describeStep).join(', ') || 'nothing';
+      voter.signed.slice(-REPORTED_SIGNATURES_MAX).map(describeStep).join(', ') || 'nothing';
     const text = `${node} was not allowed to ${describeStep(step)}. It had signed: ${before}`;
     return [{ node, rule, text }];
   }

@@ -225,7 +225,7 @@ export const SIGNING_RULES: readonly SigningRule[] = [
 export const COMMITTED_REPLY_RULE: Pick<SigningRule, 'rule' | 'says'> & {
   /** `committed`: the last entry that the voter has committed. */
   readonly allows: (
-    told: Pick<SpecEntry, 'index' | 'term'>,
+    reply: Pick<SpecEntry, 'index' | 'term'>,
     committed: SpecEntry | null,
   ) => boolean;
 } = {
@@ -308,10 +308,10 @@ export function findViolatedRule(
   world: SpecState,
   rules: readonly SigningRule[] = SIGNING_RULES,
 ): SigningRule | null {
-  const broken = rules.find(
+  const violated = rules.find(
     ({ binds, allows }) => binds.includes(step.does) && !allows(step, voter, world),
   );
-  return broken ?? null;
+  return violated ?? null;
 }
 
 /**

@@ -73,7 +73,7 @@ test('the checker demands evidence against the signer, and only within a term an
   take(p.append(1, 1, [a]), statusOf(1))();
   expect(take(p.append(1, 1, [b]), statusOf(1, idOf(1)))).not.toThrow();
   expect(take(p.append(1, 1, [b]), statusOf(1, idOf(4)))).toThrow(InvariantViolation);
-  expect(checker.found).toBe(2);
+  expect(checker.contradictions).toBe(2);
   checker.ended(idOf(2));
   expect(take(p.append(1, 1, [b]), statusOf(1))).not.toThrow();
   take(p.response(4, 2, a), statusOf(2))();
@@ -104,5 +104,5 @@ test('the core satisfies the checker for any messages', () => {
     p.tell(Number(message.signed.signer.slice(1)), message);
     checker.received(id, message.signed.signer, message, core.status());
   }
-  expect(checker.found).toBeGreaterThan(5);
+  expect(checker.contradictions).toBeGreaterThan(5);
 });

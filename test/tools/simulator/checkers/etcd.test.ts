@@ -29,7 +29,7 @@ class Run {
   nowMs = 0;
   readonly history = new EtcdHistoryChecker(() => this.nowMs);
   readonly answers = new EtcdResponseChecker(this.history);
-  readonly server = { name: 's', mayReplaceState: false, told: 1 };
+  readonly server = { name: 's', mayReplaceState: false, highestRevision: 1 };
   #index = 0;
 
   /** An entry with this command. */
@@ -72,7 +72,7 @@ test('an answer is not older than any answer that a client received before the c
   run.asks().answered(3, showing(item('2', 3, 2)));
   early.answered(2, showing(item('1', 2, 1)));
   expect(() => run.asks().answered(2, showing(item('1', 2, 1)))).toThrow('and 3 was known before');
-  const other = { ...run.server, told: 2 };
+  const other = { ...run.server, highestRevision: 2 };
   const old = run.answers.begin({ who: 'p', at: other, step: GET, isSerializable: true });
   old.answered(2, showing(item('1', 2, 1)));
 });

@@ -8,7 +8,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'old heartbeats do not keep a dead leader in office',
     edits: [
       ['if (sequence > s.leader.sequence) {', 'if (sequence > 0) {'],
-      ['const isNews = sequence > s.leader.sequence ||', 'const isNews = sequence > 0 ||'],
+      ['const isNew = sequence > s.leader.sequence ||', 'const isNew = sequence > 0 ||'],
     ],
   },
   {
@@ -83,14 +83,14 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     rule: 'G10',
     why: 'a convicted node does not vote again when another one is silent',
     edits: [
-      ["const isDead = exchange.type === 'dead';", "const isDead = first !== ('' as NodeId);"],
+      ["const isDead = change.type === 'dead';", "const isDead = first !== ('' as NodeId);"],
       [
         'if (ready === undefined || !isRecentlyReceived(s, ready) || isConvicted(s, id)) continue;',
         'if (ready === undefined || !isRecentlyReceived(s, ready)) continue;',
       ],
       [
-        'return isExchange && isConvicted(s, reason.ready.signer);',
-        'return isExchange && s.term < 0;',
+        'return isReplacement && isConvicted(s, reason.ready.signer);',
+        'return isReplacement && s.term < 0;',
       ],
     ],
   },
@@ -166,7 +166,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     name: 'no-rotation',
     rule: 'E1',
     why: 'no node can lead a term whose candidate is another node',
-    edits: [['return term >= s.term && OF_CANDIDATE', 'return term < 0 && OF_CANDIDATE']],
+    edits: [['return term >= s.term && CANDIDATE_ONLY', 'return term < 0 && CANDIDATE_ONLY']],
   },
   {
     name: 'base-prefix-not-held',
@@ -239,8 +239,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'a candidate that knows too little fetches the rest, and is elected',
     edits: [
       [
-        'if (compareRank(base.rank, role.base.rank) > 0) role.heeded.set',
-        'if (base.rank.term > s.term) role.heeded.set',
+        'if (compareRank(base.rank, role.base.rank) > 0) role.refusals.set',
+        'if (base.rank.term > s.term) role.refusals.set',
       ],
     ],
   },
@@ -265,9 +265,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     name: 'needs-do-not-take-turns',
     rule: 'E3',
     why: 'certificates of traitors for entries that no node serves delay nothing else',
-    edits: [
-      ['const fetchTarget = open[f.questions % open.length];', 'const fetchTarget = open[0];'],
-    ],
+    edits: [['const fetchTarget = open[f.count % open.length];', 'const fetchTarget = open[0];']],
   },
   {
     name: 'needs-wait-for-answers',
@@ -275,7 +273,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'a log that arrives one entry at a time delays nothing else',
     edits: [
       [
-        'const fetchTarget = open[f.questions % open.length];',
+        'const fetchTarget = open[f.count % open.length];',
         'const fetchTarget = open[f.turn % open.length];',
       ],
     ],

@@ -52,7 +52,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     name: 'evidence-unchecked',
     rule: 'G10',
     why: 'a lying leader cannot give away the vote of an honest node',
-    edits: [[': checkConviction(exchange.evidence, signatures)', ': null']],
+    edits: [[': checkConviction(change.evidence, signatures)', ': null']],
     seeds: 10,
     fixed: { ...LIAR, changes: true, attacks: ['false-conviction'] },
   },

@@ -107,14 +107,14 @@ export function assemblePrepareCertificate(
   return reached === null ? null : certify(me, reached.chain, { ...reached, term });
 }
 
-const TERMS_BACK = 4;
+const TERMS_SEARCHED = 4;
 
 /** All overheard and assembled certificates of terms below `belowTerm`, lowest rank first. */
 export function availableCertificates(me: Traitor, belowTerm: number): readonly Certificate[] {
   const all: Certificate[] = me.coordinator.overheard.certificates.filter(
     (certificate) => rankOf(certificate).term < belowTerm,
   );
-  for (let term = Math.max(1, belowTerm - TERMS_BACK); term < belowTerm; term++) {
+  for (let term = Math.max(1, belowTerm - TERMS_SEARCHED); term < belowTerm; term++) {
     const one = assemblePrepareCertificate(me, term);
     if (one !== null) all.push(one);
   }

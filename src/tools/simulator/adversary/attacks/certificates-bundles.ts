@@ -13,10 +13,10 @@ const otherBundle: AttackKind = {
     'proves its leadership with the bundle of a base that it does not build on (E4, E5: two bundles in a term)',
   make: (me) => {
     const shown = new Set<string>();
-    const aside = me.random.chance(1, 2);
+    const withholdsVotes = me.random.chance(1, 2);
     return {
       // The traitor may withhold its own votes, and use them only in these bundles.
-      onSend: (message) => (aside && message.kind === 'vote' ? [] : [message]),
+      onSend: (message) => (withholdsVotes && message.kind === 'vote' ? [] : [message]),
       onOverhear: (_, __, message) => {
         if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;
         const { term, baseRank, base } = message.signed.statement;

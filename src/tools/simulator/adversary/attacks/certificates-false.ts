@@ -126,14 +126,14 @@ const relabel: AttackKind = {
     'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
   make: (me) => {
     /** The entries that the traitor made up. A node that accepts the false proof fetches them. */
-    const baits = new Map<Hash, Entry>();
+    const madeUp = new Map<Hash, Entry>();
     let nextMs = 0;
     const show = (to: NodeId, make: (entry: Entry) => PeerMessage | null): boolean => {
       const entry = me.nowMs < nextMs ? null : makeUpEntry(me);
       const message = entry === null ? null : make(entry);
       if (entry === null || message === null) return false;
       nextMs = me.nowMs + SHOW_EVERY_MS;
-      baits.set(entry.hash, entry);
+      madeUp.set(entry.hash, entry);
       me.log(`shows ${to} a false proof about ${entry.header.index} in a ${message.kind}`);
       me.send(to, message);
       return true;
@@ -151,7 +151,7 @@ const relabel: AttackKind = {
       },
       onReceive: (message, from) => {
         if (message.kind !== 'fetch-entries') return [message];
-        const entry = baits.get(message.body.head.hash);
+        const entry = madeUp.get(message.body.head.hash);
         if (entry === undefined) return [message];
         // Include the preceding entries, because the receiver may be a little behind.
         const entries = [entry];
@@ -175,8 +175,8 @@ const relabel: AttackKind = {
       },
       onTick: () => {
         const term = me.status.term + me.random.pick([1, 2, 1_000]);
-        const exhibit = me.random.pick(FALSE_PROOF_MESSAGES);
-        show(me.random.pick(me.coordinator.honest), (entry) => exhibit(me, entry, term));
+        const makeMessage = me.random.pick(FALSE_PROOF_MESSAGES);
+        show(me.random.pick(me.coordinator.honest), (entry) => makeMessage(me, entry, term));
       },
     };
   },

@@ -39,7 +39,7 @@ function onVoteRequests(onRequest: (request: RequestVote) => void, me: Traitor):
 function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => void): Attack {
   const partsOf = new Map<number, ReadonlySet<NodeId>>();
   const sprung = new Set<number>();
-  const dupes = (term: number): ReadonlySet<NodeId> => {
+  const recipients = (term: number): ReadonlySet<NodeId> => {
     const known = partsOf.get(term);
     if (known !== undefined) return known;
     const left = [...me.coordinator.honest];
@@ -53,7 +53,7 @@ function makeTrap(me: Traitor, onSprung: (term: number, proof: Certificate) => v
       if (message.kind === 'append-entries-response') return [];
       if (message.kind !== 'append-entries') return [message];
       const { term } = message.signed.statement;
-      return sprung.has(term) || !dupes(term).has(to) ? [] : [message];
+      return sprung.has(term) || !recipients(term).has(to) ? [] : [message];
     },
     onOverhear: (_, __, message) => {
       if (message.kind !== 'append-entries-response') return;
@@ -101,7 +101,10 @@ const withheld: AttackKind = {
       const who = me.random.chance(1, 2) ? 'all' : me.coordinator.candidateOf(term + 1);
       me.send(who, me.forge.suspect(me.id, term + 1, 'resigned', proof));
     });
-    const speak = (message: PeerMessage, { position }: RankedBase): readonly PeerMessage[] => {
+    const filterRevealing = (
+      message: PeerMessage,
+      { position }: RankedBase,
+    ): readonly PeerMessage[] => {
       if (message.kind === 'entries') return serves ? [message] : [];
       if (message.kind === 'request-vote' && show === 'request') {
         me.log(`shows what it kept back, in term ${message.signed.statement.term}`);
@@ -126,7 +129,7 @@ const withheld: AttackKind = {
         const kept = hidden;
         if (kept === null) return left;
         return left.flatMap((one) =>
-          revealsEntry(one, kept.position.hash) ? speak(one, kept) : [one],
+          revealsEntry(one, kept.position.hash) ? filterRevealing(one, kept) : [one],
         );
       },
       onOverhear: (from, to, message) => {
@@ -137,7 +140,7 @@ const withheld: AttackKind = {
   },
 };
 
-const TERMS_BACK = 3;
+const TERMS_SEARCHED = 3;
 
 /**
  * Attempts the execution that N5 prevents: it ends terms after an entry is accepted but before it is prepared, and then
@@ -150,7 +153,7 @@ const belowBase: AttackKind = {
     const refused = new Set<string>();
     const trap = makeTrap(me, () => undefined);
     const offer = (term: number, rank: CertificateRank): RankedBase | null => {
-      for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_BACK); earlier--) {
+      for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_SEARCHED); earlier--) {
         const base = forgeCertificateBelowBase(me, earlier);
         if (base !== null && compareRank(base.rank, rank) > 0) return base;
       }

@@ -62,7 +62,7 @@ function baseIn({ signed, certificate }: RequestVote): RankedBase {
 interface Candidacy {
   readonly term: number;
   readonly others: readonly RankedBase[];
-  reign: FalseLeader | null;
+  leader: FalseLeader | null;
   sides: ReadonlySet<NodeId>;
   redrawAtMs: number;
 }
@@ -105,9 +105,9 @@ class OtherBases implements Attack {
       ...bases.slice(0, 2),
       ...(bases.length > 2 ? [me.random.pick(bases.slice(2))] : []),
     ];
-    this.#now = { term, others, reign: null, sides: new Set(), redrawAtMs: 0 };
-    const told = others.map(({ rank }) => `${rank.term}.${rank.index}`).join(', ');
-    if (others.length > 0) me.log(`asks for votes in term ${term} with other bases: ${told}`);
+    this.#now = { term, others, leader: null, sides: new Set(), redrawAtMs: 0 };
+    const ranks = others.map(({ rank }) => `${rank.term}.${rank.index}`).join(', ');
+    if (others.length > 0) me.log(`asks for votes in term ${term} with other bases: ${ranks}`);
     return this.#now;
   }
 
@@ -122,7 +122,7 @@ class OtherBases implements Attack {
       });
       return this.#variant.asksHonestly ? [message, ...asked] : asked;
     }
-    return this.#now?.reign !== null && this.#getsOtherChain(to) && isReplicationMessage(message)
+    return this.#now?.leader !== null && this.#getsOtherChain(to) && isReplicationMessage(message)
       ? []
       : [message];
   }
@@ -135,13 +135,13 @@ class OtherBases implements Attack {
     const now = this.#now;
     const me = this.#me;
     if (now === null || me.status.term !== now.term) return;
-    now.reign ??= this.#begin(now);
-    if (now.reign === null) return;
+    now.leader ??= this.#begin(now);
+    if (now.leader === null) return;
     if (me.nowMs >= now.redrawAtMs) {
       now.redrawAtMs = me.nowMs + this.#redrawMs;
       now.sides = new Set(me.coordinator.honest.filter(() => me.random.chance(1, 2)));
     }
-    now.reign.tick(me.coordinator.honest.filter((peer) => this.#getsOtherChain(peer)));
+    now.leader.tick(me.coordinator.honest.filter((peer) => this.#getsOtherChain(peer)));
   }
 
   #begin({ term, others }: Candidacy): FalseLeader | null {
@@ -160,7 +160,7 @@ class OtherBases implements Attack {
   }
 
   onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
-    return interceptFetches(this.#me, this.#now?.reign ?? null, message, from);
+    return interceptFetches(this.#me, this.#now?.leader ?? null, message, from);
   }
 }
 
@@ -191,7 +191,7 @@ const VARIANTS: readonly BaseAttackVariant[] = [
 /** Wins the election with one base, and begins the term on another one with the same bundle. */
 class OffBase implements Attack {
   readonly #me: Traitor;
-  #reign: FalseLeader | null = null;
+  #leader: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -200,11 +200,11 @@ class OffBase implements Attack {
   onSend(message: PeerMessage): readonly PeerMessage[] {
     if (message.signed.signer !== this.#me.id || !isReplicationMessage(message)) return [message];
     const { term } = message.signed.statement as { readonly term: number };
-    if (this.#reign?.term === term) return [];
+    if (this.#leader?.term === term) return [];
     const content = message.kind === 'append-entries' ? message.entries[0]?.content : undefined;
     if (content?.kind !== 'term') return [message];
-    this.#reign = this.#begin(term, content.bundle);
-    return this.#reign === null ? [message] : [];
+    this.#leader = this.#begin(term, content.bundle);
+    return this.#leader === null ? [message] : [];
   }
 
   #begin(term: number, bundle: VoteBundle): FalseLeader | null {
@@ -230,11 +230,11 @@ class OffBase implements Attack {
   }
 
   onTick(): void {
-    if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
+    if (this.#leader?.term === this.#me.status.term) this.#leader.tick(this.#me.coordinator.honest);
   }
 
   onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
-    return interceptFetches(this.#me, this.#reign, message, from);
+    return interceptFetches(this.#me, this.#leader, message, from);
   }
 }
 

@@ -33,7 +33,7 @@ class RushIn implements Attack {
   readonly #me: Traitor;
   readonly #asked = new Map<number, RankedBase>();
   #nextMs = 0;
-  #reign: FalseLeader | null = null;
+  #leader: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -57,8 +57,8 @@ class RushIn implements Attack {
 
   #lead(): void {
     const me = this.#me;
-    if (this.#reign !== null && !this.#reign.isOver) {
-      this.#reign.tick(me.coordinator.honest);
+    if (this.#leader !== null && !this.#leader.isOver) {
+      this.#leader.tick(me.coordinator.honest);
       return;
     }
     for (const [term, base] of this.#asked) {
@@ -68,7 +68,7 @@ class RushIn implements Attack {
       me.log(`leads term ${term} after rushing in`);
       this.#asked.delete(term);
       const from = { term, base: headerOfBase(me, base), bundle, sequence: 0 };
-      this.#reign = new FalseLeader(me, { ...from, ordersNothing: true });
+      this.#leader = new FalseLeader(me, { ...from, ordersNothing: true });
       return;
     }
   }
@@ -76,11 +76,11 @@ class RushIn implements Attack {
   onSend(message: PeerMessage): readonly PeerMessage[] {
     if (!isReplicationMessage(message) || message.signed.signer !== this.#me.id) return [message];
     const { term } = message.signed.statement as { readonly term: number };
-    return this.#reign?.term === term && !this.#reign.isOver ? [] : [message];
+    return this.#leader?.term === term && !this.#leader.isOver ? [] : [message];
   }
 
   onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
-    return interceptFetches(this.#me, this.#reign, message, from);
+    return interceptFetches(this.#me, this.#leader, message, from);
   }
 }
 
@@ -95,7 +95,7 @@ const rushIn: AttackKind = {
 class Unelected implements Attack {
   readonly #me: Traitor;
   #nextMs = 0;
-  #reign: FalseLeader | null = null;
+  #leader: FalseLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -105,7 +105,7 @@ class Unelected implements Attack {
     const me = this.#me;
     if (me.status.role === 'leader') return;
     if (me.nowMs >= this.#nextMs) this.#begin();
-    this.#reign?.tick(me.coordinator.honest);
+    this.#leader?.tick(me.coordinator.honest);
   }
 
   #begin(): void {
@@ -118,14 +118,14 @@ class Unelected implements Attack {
     const made = forgeVoteBundle(me, term, base);
     const bundle = me.random.pick([null, old, made, made]);
     const requests = me.coordinator.overheard.requests.slice(-1);
-    this.#reign = new FalseLeader(me, { term, base: headerOfBase(me, base), bundle, sequence: 0 });
+    this.#leader = new FalseLeader(me, { term, base: headerOfBase(me, base), bundle, sequence: 0 });
     me.log(`leads term ${term} from ${base.position.index}, and was not elected`);
     if (bundle === null && requests.length > 0)
-      this.#reign.propose([{ kind: 'batch', requests }], me.coordinator.honest);
+      this.#leader.propose([{ kind: 'batch', requests }], me.coordinator.honest);
   }
 
   onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
-    return interceptFetches(this.#me, this.#reign, message, from);
+    return interceptFetches(this.#me, this.#leader, message, from);
   }
 }
 

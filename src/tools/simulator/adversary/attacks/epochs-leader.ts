@@ -49,8 +49,8 @@ function fromStaleStatements(me: Traitor): readonly ConfigurationContent[] {
   if (fresh === undefined || silent.length === 0) return steps;
   const node = me.random.pick(silent).statement.node;
   const about = silent.filter(({ statement }) => statement.node === node);
-  const said = [...new Map(about.map((one) => [one.signer, one])).values()].sort(bySigner);
-  const reason = { type: 'dead', silent: said, ready: fresh } as const;
+  const statements = [...new Map(about.map((one) => [one.signer, one])).values()].sort(bySigner);
+  const reason = { type: 'dead', silent: statements, ready: fresh } as const;
   const configuration = applyReplacement(present, reason, me.id);
   return [...steps, { kind: 'configuration', configuration, reason }];
 }
@@ -87,8 +87,8 @@ function replaceWithEpochEnd(
 function twoEnds(rewrite: EntryRewrite): AttackKind['make'] {
   return (one) =>
     new EquivocationAttack(one, (me) => {
-      const told = me.coordinator.honest.filter(() => me.random.chance(1, 2));
-      return singleForkPlan(me, told, { what: 'another end of the epoch', common: 1, rewrite });
+      const victims = me.coordinator.honest.filter(() => me.random.chance(1, 2));
+      return singleForkPlan(me, victims, { what: 'another end of the epoch', common: 1, rewrite });
     });
 }
 
@@ -124,14 +124,14 @@ const beyondEnd: AttackKind = {
   name: 'beyond-end',
   tries: 'orders requests, or another configuration, above the end of its epoch (G2)',
   make: (me) => {
-    let reign: FalseLeader | null = null;
+    let leader: FalseLeader | null = null;
     const goOn = (end: Entry, sequence: number): void => {
       const { term } = end.header;
-      reign = new FalseLeader(me, { term, base: end, bundle: null, sequence });
+      leader = new FalseLeader(me, { term, base: end, bundle: null, sequence });
       const requests = me.coordinator.overheard.requests.slice(-2);
       const contents = requests.length === 0 ? [] : [{ kind: 'batch', requests } as const];
       const above = me.random.chance(1, 2) ? signed(me).slice(-1) : contents;
-      if (above.length > 0) reign.propose(above, me.coordinator.honest);
+      if (above.length > 0) leader.propose(above, me.coordinator.honest);
       me.log(`goes on above the end of epoch ${me.coordinator.epoch}`);
     };
     return {
@@ -139,7 +139,7 @@ const beyondEnd: AttackKind = {
         if (message.kind !== 'append-entries' || message.signed.signer !== me.id) return [message];
         const { term, sequence } = message.signed.statement;
         const end = message.entries.find(endsEpoch);
-        if (end !== undefined && reign?.term !== term) me.delay(0, () => goOn(end, sequence));
+        if (end !== undefined && leader?.term !== term) me.delay(0, () => goOn(end, sequence));
         return [message];
       },
     };

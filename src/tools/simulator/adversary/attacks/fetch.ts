@@ -15,7 +15,7 @@ import { throttle } from '../pace.ts';
 
 type Answer = Pick<EntriesBody, 'entries' | 'headers'> & Partial<EntriesBody>;
 
-const MADE_UP = 5;
+const MADE_UP_ENTRIES = 5;
 
 function junk(me: Traitor, what: string): Hash {
   return me.coordinator.context.digest(utf8(`${me.nowMs} ${what}`));
@@ -30,7 +30,7 @@ function madeUp(me: Traitor, from: number, parent: OverheardHeader | null): read
     hash: parent === null ? junk(me, 'nowhere') : hash,
   };
   const entries: Entry[] = [];
-  for (let i = 0; i < MADE_UP; i++) {
+  for (let i = 0; i < MADE_UP_ENTRIES; i++) {
     const content = {
       kind: 'batch',
       requests: requests.length === 0 ? [] : [me.random.pick(requests)],
@@ -87,7 +87,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
   'one entry': (me, asked) => honestAnswer(me, asked, 1),
   'no entry': (me, asked) => honestAnswer(me, asked, 0),
   'headers that link nothing': (me, asked) => {
-    const right = honestAnswer(me, asked, MADE_UP);
+    const right = honestAnswer(me, asked, MADE_UP_ENTRIES);
     const last = right?.entries.at(-1);
     return right === null || last === undefined
       ? null
@@ -104,7 +104,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
     const newest = commits(me).at(-1);
     if (newest === undefined) return null;
     const asked = { from: 2 as LogIndex, head: certifiedPosition(newest) };
-    const right = honestAnswer(me, asked, MADE_UP);
+    const right = honestAnswer(me, asked, MADE_UP_ENTRIES);
     return right === null ? null : { ...right, commit: newest };
   },
 };

@@ -2,7 +2,10 @@
 import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
-import type { EvidenceBody, ConflictingStatement } from '../../../../consensus/model/testimony.ts';
+import type {
+  EvidenceBody,
+  ConflictingStatement,
+} from '../../../../consensus/model/equivocation.ts';
 import type { NodeSigner } from '../../../../crypto/sign.ts';
 import type { AttackKind } from '../attack.ts';
 import { throttle } from '../pace.ts';

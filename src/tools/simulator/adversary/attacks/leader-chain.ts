@@ -77,16 +77,21 @@ export class ForkedChain {
    * fork point on.
    */
   appendFromForkPoint(message: AppendEntries, which: 'first' | 'other'): AppendEntries {
-    const told = which === 'first' ? message : this.append(message);
-    const { head, term, sequence } = told.signed.statement;
+    const translated = which === 'first' ? message : this.append(message);
+    const { head, term, sequence } = translated.signed.statement;
     const entries = this.#pairs.map((pair) => pair[which]);
     const end = entries.findIndex(({ hash }) => hash === head.hash);
     const lowest = entries[0];
-    if (end < 0 || end >= WHOLE_MAX || lowest === undefined) return told;
+    if (end < 0 || end >= WHOLE_MAX || lowest === undefined) return translated;
     const { parent, index } = lowest.header;
     const previous = { index: (index - 1) as LogIndex, hash: parent };
     const fields = { term, previous, head, sequence };
-    const all = this.#me.forge.append(this.#me.id, fields, entries.slice(0, end + 1), told.commit);
+    const all = this.#me.forge.append(
+      this.#me.id,
+      fields,
+      entries.slice(0, end + 1),
+      translated.commit,
+    );
     this.#statements.set(head.hash, all.signed);
     return all;
   }

@@ -51,7 +51,7 @@ export interface EquivocationStyle {
   readonly flavour: RewriteKind;
   /** How many entries of a term are common to all chains. */
   readonly common: number;
-  readonly company: ChainAssignment;
+  readonly assignment: ChainAssignment;
   /** After this time, the voters' chains are drawn again; 0 means never within a term. */
   readonly redrawMs: number;
   /**
@@ -83,10 +83,10 @@ function planIn(style: EquivocationStyle, me: Traitor): EquivocationPlan {
 /** Returns a plan that keeps the given voters on one fork for the whole term. */
 export function singleForkPlan(
   { coordinator }: Traitor,
-  told: readonly NodeId[],
+  victims: readonly NodeId[],
   { what, common, rewrite }: { what: string; common: number; rewrite: EntryRewrite },
 ): EquivocationPlan {
-  const sides = new Map(coordinator.honest.map((id) => [id, told.includes(id) ? 1 : 0]));
+  const sides = new Map(coordinator.honest.map((id) => [id, victims.includes(id) ? 1 : 0]));
   return { what, common, rewrites: [rewrite], draw: () => sides, redrawMs: 0, prepares: 'all' };
 }
 
@@ -95,7 +95,7 @@ function drawStyle({ random }: Traitor): EquivocationStyle {
     chains: random.pick([1, 1, 2]),
     flavour: random.pick<RewriteKind>(['time', 'order', 'others']),
     common: random.pick([0, 0, 1, 2, 5, 20]),
-    company: random.chance(1, 3) ? 'alone' : 'drawn',
+    assignment: random.chance(1, 3) ? 'alone' : 'drawn',
     redrawMs: random.pick([0, 0, 100, 500, 2_000]),
     prepares: random.pick(['all', 'one']),
   };
@@ -132,10 +132,10 @@ export class EquivocationAttack implements Attack {
     this.#sides = this.#plan.draw(this.#draws++);
     this.#preparedRecipients = drawPreparedRecipients(me, this.#sides);
     if ([...this.#sides.values()].every((side) => side === 0)) return;
-    const told = [...this.#sides].map(([peer, side]) => `${peer} ${side + 1}`).join(', ');
+    const victims = [...this.#sides].map(([peer, side]) => `${peer} ${side + 1}`).join(', ');
     const { what } = this.#plan;
     const how = what === undefined ? '' : `, ${what}`;
-    me.log(`term ${term}${how}: who is on which chain: ${told}`);
+    me.log(`term ${term}${how}: who is on which chain: ${victims}`);
   }
 
   #begin(term: number): void {
@@ -226,8 +226,8 @@ function sidesFor(
   style: EquivocationStyle,
   draws: number,
 ): ReadonlyMap<NodeId, number> {
-  const { company, chains } = style;
-  return company === 'together'
+  const { assignment, chains } = style;
+  return assignment === 'together'
     ? new Map(me.coordinator.honest.map((peer) => [peer, draws % (chains + 1)]))
     : drawSides(me, style);
 }
@@ -235,13 +235,13 @@ function sidesFor(
 /** Assigns voters to chains so that at least two honest voters, if there are two, get different ones. */
 function drawSides(
   me: Traitor,
-  { chains, company }: EquivocationStyle,
+  { chains, assignment }: EquivocationStyle,
 ): ReadonlyMap<NodeId, number> {
   const { random, coordinator } = me;
   const one = random.pick(coordinator.honest);
   const side = random.between(1, chains);
   const others = coordinator.honest.filter((peer) => peer !== one);
-  const sides = others.map(() => (company === 'alone' ? 0 : random.below(chains + 1)));
+  const sides = others.map(() => (assignment === 'alone' ? 0 : random.below(chains + 1)));
   if (sides.every((other) => other === side)) sides[random.below(sides.length)] = 0;
   return new Map([[one, side], ...others.map((peer, i) => [peer, sides[i] ?? 0] as const)]);
 }
@@ -277,7 +277,7 @@ const rewrite: AttackKind = {
     chains: 1,
     flavour: 'others',
     common: 1,
-    company: 'together',
+    assignment: 'together',
     redrawMs: REWRITE_MS,
     prepares: 'all',
   }),

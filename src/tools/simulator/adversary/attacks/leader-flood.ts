@@ -16,7 +16,7 @@ const ENTRY_BYTES = 1_024;
 /** Endless entries, far beyond N1's window, in valid messages. */
 class Flood implements Attack {
   readonly #me: Traitor;
-  #reign: FalseLeader | null = null;
+  #leader: FalseLeader | null = null;
   /** The sequence of the last message that the core may send in this term. */
   #after = 0;
   /** How many of the core's messages with requests pass before the next flood. */
@@ -30,12 +30,12 @@ class Flood implements Attack {
     if (message.kind !== 'append-entries' || message.signed.signer !== this.#me.id)
       return [message];
     const { term, sequence } = message.signed.statement;
-    if (this.#reign?.term === term) return sequence > this.#after ? [] : [message];
+    if (this.#leader?.term === term) return sequence > this.#after ? [] : [message];
     const last = message.entries.at(-1);
     if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [message];
     this.#waits = this.#me.random.below(40);
-    const reign = new FalseLeader(this.#me, { term, base: last, bundle: null, sequence });
-    this.#reign = reign;
+    const leader = new FalseLeader(this.#me, { term, base: last, bundle: null, sequence });
+    this.#leader = leader;
     this.#after = sequence;
     const fitting = Math.floor(limits.frameBytesMax / (last.payload.length + ENTRY_BYTES));
     const each = Math.min(FLOOD_EACH, fitting);
@@ -45,17 +45,18 @@ class Flood implements Attack {
     );
     this.#me.delay(1, () => {
       this.#me.log(`proposes ${FLOOD_MESSAGES * each} entries above ${last.header.index}`);
-      for (let i = 0; i < FLOOD_MESSAGES; i++) reign.propose(contents, this.#me.coordinator.honest);
+      for (let i = 0; i < FLOOD_MESSAGES; i++)
+        leader.propose(contents, this.#me.coordinator.honest);
     });
     return [message];
   }
 
   onTick(): void {
-    if (this.#reign?.term === this.#me.status.term) this.#reign.tick(this.#me.coordinator.honest);
+    if (this.#leader?.term === this.#me.status.term) this.#leader.tick(this.#me.coordinator.honest);
   }
 
   onReceive(message: IncomingMessage, from: SenderId): readonly IncomingMessage[] {
-    return interceptFetches(this.#me, this.#reign, message, from);
+    return interceptFetches(this.#me, this.#leader, message, from);
   }
 }
 

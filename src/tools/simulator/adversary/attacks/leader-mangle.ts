@@ -18,11 +18,11 @@ import {
 function planOf(
   me: Traitor,
   what: string,
-  told: readonly NodeId[],
+  victims: readonly NodeId[],
   common: number,
 ): EquivocationPlan {
   const rewrite = rewriteSomeEntries(INVALID_ENTRY_REWRITES.get(what) as EntryRewrite);
-  return singleForkPlan(me, told, { what: `an entry with ${what}`, common, rewrite });
+  return singleForkPlan(me, victims, { what: `an entry with ${what}`, common, rewrite });
 }
 
 function drawMangle(me: Traitor): EquivocationPlan {
@@ -31,10 +31,10 @@ function drawMangle(me: Traitor): EquivocationPlan {
   const what = random.pick(first ? FIRST_ENTRY_DEFECTS : LATER_ENTRY_DEFECTS);
   const everybody = random.chance(1, 2);
   const one = random.pick(coordinator.honest);
-  const told = coordinator.honest.filter(
+  const victims = coordinator.honest.filter(
     (peer) => everybody || peer === one || random.chance(1, 2),
   );
-  return planOf(me, what, told, first ? 0 : random.pick([1, 1, 2, 4, 10]));
+  return planOf(me, what, victims, first ? 0 : random.pick([1, 1, 2, 4, 10]));
 }
 
 /** Like the attack `mangle`, but sends all voters the same invalid entry, as early as possible. */

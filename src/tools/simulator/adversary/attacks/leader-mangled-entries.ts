@@ -106,12 +106,12 @@ export const INVALID_ENTRY_REWRITES: ReadonlyMap<string, EntryRewrite> = new Map
   [
     'foreign request',
     withRequests((requests, me) => {
-      const stranger = me.coordinator.context.digest(
+      const unknownId = me.coordinator.context.digest(
         utf8('a client of no configuration'),
       ) as string;
       return [
         ...requests,
-        forged(requests[0] as ClientRequest, me, { client: stranger as ClientId }),
+        forged(requests[0] as ClientRequest, me, { client: unknownId as ClientId }),
       ];
     }),
   ],

@@ -24,15 +24,15 @@ class MessageSample {
     this.#me = me;
   }
 
-  record(taped: RecordedMessage): void {
-    const { kind } = taped.message;
+  record(recorded: RecordedMessage): void {
+    const { kind } = recorded.message;
     const kept = this.#byKind.get(kind) ?? [];
     this.#byKind.set(kind, kept);
     const seen = (this.#seen.get(kind) ?? 0) + 1;
     this.#seen.set(kind, seen);
-    if (kept.length < KEPT_PER_KIND) kept.push(taped);
+    if (kept.length < KEPT_PER_KIND) kept.push(recorded);
     else if (this.#me.random.chance(KEPT_PER_KIND, seen))
-      kept[this.#me.random.below(KEPT_PER_KIND)] = taped;
+      kept[this.#me.random.below(KEPT_PER_KIND)] = recorded;
   }
 
   /** An old message; every kind is equally likely. */
@@ -50,13 +50,13 @@ const replay: AttackKind = {
   tries:
     'sends frames of this and older terms again, to anybody and to their own signers (M2, M4, M5)',
   make: (me) => {
-    const tape = new MessageSample(me);
+    const sample = new MessageSample(me);
     return {
-      onOverhear: (from, to, message) => tape.record({ from, to: nodeIdOfAddress(to), message }),
+      onOverhear: (from, to, message) => sample.record({ from, to: nodeIdOfAddress(to), message }),
       onTick: throttle(REPLAY_EVERY_MS, () => {
-        const taped = tape.draw();
-        if (taped === null) return;
-        const { from, to, message } = taped;
+        const recorded = sample.draw();
+        if (recorded === null) return;
+        const { from, to, message } = recorded;
         const who = me.random.pick([to, from, me.random.pick(me.coordinator.honest)]);
         if (who === me.id) return;
         me.log(`sends ${who} again the ${message.kind} of ${message.signed.signer}`);

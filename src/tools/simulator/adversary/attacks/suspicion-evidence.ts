@@ -1,7 +1,10 @@
 /** Attacks that accuse honest nodes: with invalid evidence, or by attaching invalid data to their signed statements. */
 import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../../consensus/model/message.ts';
-import type { EvidenceBody, ConflictingStatement } from '../../../../consensus/model/testimony.ts';
+import type {
+  EvidenceBody,
+  ConflictingStatement,
+} from '../../../../consensus/model/equivocation.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type {
   AppendEntriesStatement,
@@ -33,9 +36,9 @@ function positionsIn({ statement }: LogStatement): readonly [Position, Position]
 export function buildFalseEvidence(me: Traitor): EvidenceBody | null {
   const { overheard, genesis } = me.coordinator;
   const all = me.random.pick<readonly LogStatement[]>([overheard.appends, overheard.responses]);
-  const said = all.filter(({ signer }) => !me.coordinator.isTraitor(signer));
-  if (said.length === 0) return null;
-  const first = me.random.pick(said);
+  const ofHonest = all.filter(({ signer }) => !me.coordinator.isTraitor(signer));
+  if (ofHonest.length === 0) return null;
+  const first = me.random.pick(ofHonest);
   const { signer, statement } = first;
   const { index } = me.random.pick(positionsIn(first));
   if (me.random.chance(1, 6)) {
@@ -43,7 +46,7 @@ export function buildFalseEvidence(me: Traitor): EvidenceBody | null {
     const second = { ...other.signed, signer: me.random.pick([me.id, signer]) };
     return against(index, first, { signed: second, headers: [] });
   }
-  const signed = me.random.pick(said.filter((other) => other.signer === signer));
+  const signed = me.random.pick(ofHonest.filter((other) => other.signer === signer));
   const chain = overheard.chainTo(positionsIn(signed)[0].hash, index) ?? [];
   const headers = chain.map(({ header }) => header);
   const altered = headers.map((header) => ({ ...header, timestamp: header.timestamp + 1 }));

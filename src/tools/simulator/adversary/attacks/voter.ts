@@ -32,18 +32,18 @@ const echo: AttackKind = {
     'claims to have accepted and prepared whatever any node names (N4: quorums share f+1 voters)',
   make: (me) => {
     const audience = me.random.pick<Audience>(['all', 'chain', 'chain', 'one']);
-    const told = new Set<string>();
+    const claimed = new Set<string>();
     let term = 0;
     let favourite: NodeId | null = null;
-    const listeners = (from: NodeId, to: NodeId): NodeId | 'all' => {
+    const recipient = (from: NodeId, to: NodeId): NodeId | 'all' => {
       if (audience === 'all') return 'all';
       if (audience === 'one') return favourite ?? 'all';
       return me.coordinator.isTraitor(from) ? to : from;
     };
     const claim = (position: Position, who: NodeId | 'all'): void => {
       const key = `${who} ${position.hash}`;
-      if (told.has(key)) return;
-      told.add(key);
+      if (claimed.has(key)) return;
+      claimed.add(key);
       me.log(`claims ${position.index} ${position.hash.slice(0, 8)} to ${who}`);
       me.send(who, me.forge.response(me.id, term, position, position));
     };
@@ -57,10 +57,10 @@ const echo: AttackKind = {
         if (statement.term < term) return;
         if (statement.term > term) {
           term = statement.term;
-          told.clear();
+          claimed.clear();
           favourite = me.random.pick(me.coordinator.honest);
         }
-        const who = listeners(from, to as NodeId);
+        const who = recipient(from, to as NodeId);
         for (const position of named) {
           claim(position, who);
           // A peer that gets a chain from the leader is also on it.

@@ -54,8 +54,8 @@ export class RaftAdversary implements SimAdversary {
       traitor.overhear(nodeIdOfAddress(from), to, message);
   }
 
-  wrapperFor(place: ProcessAddress): ByzantineWrapper<RaftMessage> | null {
-    return this.#traitors.get(nodeIdOfAddress(place)) ?? null;
+  wrapperFor(address: ProcessAddress): ByzantineWrapper<RaftMessage> | null {
+    return this.#traitors.get(nodeIdOfAddress(address)) ?? null;
   }
 
   get exercised(): ReadonlyMap<string, number> {

@@ -15,7 +15,7 @@ export class OverheardRaftTraffic {
   /** The latest timestamp of an entry. */
   timestamp: number;
   /** The last known leader's log, as far as it was sent. */
-  readonly #marks = new Map<LogIndex, RaftEntryId>();
+  readonly #entryIds = new Map<LogIndex, RaftEntryId>();
   /** The highest leaderCommit that was sent to each node. */
   readonly #commitSent = new Map<NodeId, LogIndex>();
   /** The highest number that each client has used. */
@@ -51,9 +51,9 @@ export class OverheardRaftTraffic {
     const { term, previous, previousTerm, entries, committed } = message;
     this.#inTerm(term);
     if (this.leader === null || term >= this.leader.term) this.leader = { node, term };
-    this.#marks.set(previous.index, { ...previous, term: previousTerm });
+    this.#entryIds.set(previous.index, { ...previous, term: previousTerm });
     for (const entry of entries) {
-      this.#marks.set(entry.header.index, entryIdOf(entry));
+      this.#entryIds.set(entry.header.index, entryIdOf(entry));
       this.timestamp = Math.max(this.timestamp, entry.header.timestamp);
       if (entry.content.kind === 'batch') this.#requests(entry.content.requests);
     }
@@ -67,8 +67,8 @@ export class OverheardRaftTraffic {
     }
   }
 
-  markAt(index: LogIndex): RaftEntryId | null {
-    return index === this.#genesis.index ? this.#genesis : (this.#marks.get(index) ?? null);
+  entryIdAt(index: LogIndex): RaftEntryId | null {
+    return index === this.#genesis.index ? this.#genesis : (this.#entryIds.get(index) ?? null);
   }
 
   /** An upper bound for the commit index that a node knows. */

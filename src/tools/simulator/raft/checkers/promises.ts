@@ -115,7 +115,7 @@ export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, Raf
       this.#fail(node, `it ${what}`, `its disk has its vote for ${vote ?? 'nobody'} there`);
   }
 
-  #fail(node: NodeId, said: string, but: string): never {
-    throw new InvariantViolation(this.name, `${node} says: ${said}; but ${but}`);
+  #fail(node: NodeId, claim: string, but: string): never {
+    throw new InvariantViolation(this.name, `${node} says: ${claim}; but ${but}`);
   }
 }

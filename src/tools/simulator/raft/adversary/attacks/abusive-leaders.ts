@@ -11,7 +11,7 @@ import { encodeCommands, makeRequest } from '../../../../../wire/request.ts';
 import { encodeResults } from '../../../../../wire/client.ts';
 import { encodeEntryContent } from '../../../../../wire/payload.ts';
 import type { IncomingMessage } from '../../../adversary/attack.ts';
-import { falsifyResult } from '../../../adversary/attacks/voter-lies.ts';
+import { falsifyResult } from '../../../adversary/attacks/false-replies.ts';
 import { RatePacer } from '../../../adversary/pace.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 import { raftFalseReplyAttack, forgeRaftReply } from './clients.ts';

@@ -4,7 +4,7 @@ import type { ClientReply } from '../../../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../../../consensus/model/request.ts';
 import { EMPTY_SIGNATURE } from '../../../../../crypto/sign.ts';
 import { encodeResults } from '../../../../../wire/client.ts';
-import { falseReplyStatement, inventResults } from '../../../adversary/attacks/voter-lies.ts';
+import { falseReplyStatement, inventResults } from '../../../adversary/attacks/false-replies.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
 /** Counters that the clients increment as well. */

@@ -23,18 +23,20 @@ interface FalseLeader {
  * Wins fraudulent elections repeatedly. After each, `lead` sends entries that begin `below` entries under the last
  * known commit index.
  */
-function repeatedTakeovers(below: number, lead: (dictator: FalseLeader) => void): Make {
+function repeatedTakeovers(below: number, lead: (leader: FalseLeader) => void): Make {
   return runAsFollower((me) => {
     const pace = new RatePacer(TAKEOVERS_PER_SECOND);
-    const coup = new RaftFraudulentElection(me, (term) => {
-      const previous = me.overheard.markAt((me.overheard.commitSentTo(me.id) - below) as LogIndex);
+    const election = new RaftFraudulentElection(me, (term) => {
+      const previous = me.overheard.entryIdAt(
+        (me.overheard.commitSentTo(me.id) - below) as LogIndex,
+      );
       if (previous !== null) lead(falseLeader(me, term, previous));
     });
     return {
       onTick: () => {
-        if (me.overheard.leader !== null && pace.due(me.nowMs) > 0) coup.begin(me.peers);
+        if (me.overheard.leader !== null && pace.due(me.nowMs) > 0) election.begin(me.peers);
       },
-      onReceive: (message, from) => coup.onReceive(message, from),
+      onReceive: (message, from) => election.onReceive(message, from),
     };
   });
 }

@@ -18,8 +18,8 @@ const usurp: RaftAttackKind = {
     let lastMs = -Infinity;
     let base = 0 as LogIndex;
     let victims: readonly NodeId[] = [];
-    const coup = new RaftFraudulentElection(me, (term) => {
-      const previous = me.overheard.markAt(base);
+    const election = new RaftFraudulentElection(me, (term) => {
+      const previous = me.overheard.entryIdAt(base);
       if (previous === null) return;
       const entry = me.entry(previous, term, [me.anyRequest()]);
       me.log(`writes another entry ${base + 1} to ${victims.join(' ')}`);
@@ -37,9 +37,9 @@ const usurp: RaftAttackKind = {
         );
         if (victims.length + 1 < me.majority) return;
         lastMs = me.nowMs;
-        coup.begin(victims);
+        election.begin(victims);
       },
-      onReceive: (message, from) => coup.onReceive(message, from),
+      onReceive: (message, from) => election.onReceive(message, from),
     };
   },
 };

@@ -49,8 +49,8 @@ export function runAsLeader(
     return {
       ...attack,
       onInput: (input) => {
-        const heard = input.type === 'tick' ? campaign(input) : input;
-        return attack.onInput === undefined ? heard : attack.onInput(heard, me);
+        const replaced = input.type === 'tick' ? campaign(input) : input;
+        return attack.onInput === undefined ? replaced : attack.onInput(replaced, me);
       },
     };
   };

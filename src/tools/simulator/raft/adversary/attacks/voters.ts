@@ -66,15 +66,16 @@ const kingmaker: RaftAttackKind = {
     const plot = (leader: NodeId, message: RaftAppendEntries): void => {
       lastMs = me.nowMs;
       const { term } = message;
-      const heirs = me.peers.filter((other) => other !== leader);
-      while (heirs.length + 1 > me.majority) heirs.splice(me.random.below(heirs.length), 1);
+      const candidates = me.peers.filter((other) => other !== leader);
+      while (candidates.length + 1 > me.majority)
+        candidates.splice(me.random.below(candidates.length), 1);
       claim(me, leader, message);
-      me.log(`tells ${heirs.join(' and ')} to campaign after term ${term}`);
-      for (const heir of heirs) me.send(heir, { kind: 'transfer-leadership', term });
-      const [king] = heirs;
+      me.log(`tells ${candidates.join(' and ')} to campaign after term ${term}`);
+      for (const candidate of candidates) me.send(candidate, { kind: 'transfer-leadership', term });
+      const [first] = candidates;
       me.delay(AGAIN_MS, () => {
         const next = (term + 1) as Term;
-        if (king !== undefined) me.send(king, { kind: 'transfer-leadership', term: next });
+        if (first !== undefined) me.send(first, { kind: 'transfer-leadership', term: next });
       });
     };
     return {

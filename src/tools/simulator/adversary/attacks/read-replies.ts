@@ -13,7 +13,7 @@ import type { Traitor } from '../traitor.ts';
 
 /** More revisions than a run has. */
 const AHEAD = 1_000;
-const OLD_MS = 1_000;
+const REPEAT_OLD_MS = 1_000;
 /** Honest nodes answer the same query within this time. */
 const LATE_MS = 8;
 
@@ -94,8 +94,8 @@ function copySlowestReply(
 ): ReturnType<Parameters<typeof readReplyAttack>[2]> {
   return (message, client) => {
     me.delay(me.random.between(1, LATE_MS), () => {
-      const heard = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
-      const [slowest = message] = heard.toSorted(
+      const replies = me.coordinator.overheard.repliesTo(message.signed.statement.nonce);
+      const [slowest = message] = replies.toSorted(
         (a, b) => a.signed.statement.applied - b.signed.statement.applied,
       );
       me.log('repeats what the slowest node says');
@@ -122,7 +122,7 @@ export const READ_REPLY_ATTACKS: readonly AttackKind[] = [
       return (message) => {
         const { queryDigest } = message.signed.statement;
         const known = old.get(queryDigest);
-        if (known === undefined || me.nowMs - known.atMs > OLD_MS) {
+        if (known === undefined || me.nowMs - known.atMs > REPEAT_OLD_MS) {
           old.set(queryDigest, { atMs: me.nowMs, result: message.result });
           return message;
         }

@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 
-export interface WebRequest {
+export interface HttpExchange {
   readonly socket: Socket;
   /** Whether the connection carries only one request at a time. */
   readonly isAlone: boolean;
@@ -17,10 +17,10 @@ export interface WebRequest {
   readonly isGone: boolean;
   /** Sets the status and headers, which are sent with the first part of the body. */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
-  write(text: string, taken: () => void): void;
+  write(text: string, onFlushed: () => void): void;
   end(text: string): void;
   /** Aborts the response, so that the client does not mistake it for a complete one. */
-  cut(): void;
+  abort(): void;
   /** Calls back when the response is sent, or the client stops waiting. */
   whenClosed(callback: () => void): void;
 }

@@ -5,15 +5,15 @@ import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** The indexes of all queries in a subscription. No subscription in these runs has more. */
-const ALL: readonly number[] = Array.from({ length: 8 }, (_, place) => place);
-const TIMES = 20;
+const ALL: readonly number[] = Array.from({ length: 8 }, (_, index) => index);
+const FALSE_PER_TRUE = 20;
 const EVERY_MS = 50;
 
-function isWakeUp({ result }: ReadReply): boolean {
+function isNotification({ result }: ReadReply): boolean {
   return decodeWatchNotification(result).ok;
 }
 
-function wakeUp(me: Traitor, { signed }: ReadReply): ReadReply {
+function falseNotification(me: Traitor, { signed }: ReadReply): ReadReply {
   const result = encodeWatchNotification(ALL);
   const resultDigest = me.coordinator.context.digest(result);
   return {
@@ -29,11 +29,11 @@ export const WATCH_NOTIFICATION_ATTACKS: readonly AttackKind[] = [
     tries: 'tells clients again and again that what they watch has changed (C9)',
     make: (me) => ({
       onReply: (message, client) => {
-        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        if (message.kind !== 'read-reply' || !isNotification(message)) return [message];
         me.log(`wakes ${client.slice(0, 8)} for nothing`);
-        for (let time = 1; time <= TIMES; time++)
-          me.delay(time * EVERY_MS, () => me.reply(client, wakeUp(me, message)));
-        return [wakeUp(me, message)];
+        for (let time = 1; time <= FALSE_PER_TRUE; time++)
+          me.delay(time * EVERY_MS, () => me.reply(client, falseNotification(me, message)));
+        return [falseNotification(me, message)];
       },
     }),
   },
@@ -42,7 +42,7 @@ export const WATCH_NOTIFICATION_ATTACKS: readonly AttackKind[] = [
     tries: 'tells nobody that a watched key has changed (C9)',
     make: (me) => ({
       onReply: (message, client) => {
-        if (message.kind !== 'read-reply' || !isWakeUp(message)) return [message];
+        if (message.kind !== 'read-reply' || !isNotification(message)) return [message];
         me.log(`lets ${client.slice(0, 8)} sleep`);
         return [];
       },

@@ -5,26 +5,26 @@ import { etcdError, type EtcdError } from './errors.ts';
 /** When the server stops, a new stream has this long to send its first request. */
 const STREAM_GRACE_MS = 100;
 
-export interface LiveCall {
+export interface ActiveCall {
   /** Ends a stream once it has answered the requests that have arrived. Unary calls continue. */
   stop(): void;
   end(error: EtcdError): void;
 }
 
-export class LiveCalls {
-  readonly #calls = new Set<LiveCall>();
+export class ActiveCalls {
+  readonly #calls = new Set<ActiveCall>();
   #isStopping = false;
   #onIdle: () => void = () => undefined;
 
   /** @throws EtcdError if there are too many calls */
-  enter(call: LiveCall): void {
+  enter(call: ActiveCall): void {
     if (this.#calls.size >= limits.apiCallsMax) throw etcdError('busy');
     this.#calls.add(call);
     if (this.#isStopping) setTimeout(() => call.stop(), STREAM_GRACE_MS);
   }
 
   /** Called when the call's work is done, and the caller has received the response or stopped waiting. */
-  leave(call: LiveCall): void {
+  leave(call: ActiveCall): void {
     this.#calls.delete(call);
     if (this.#calls.size === 0) this.#onIdle();
   }

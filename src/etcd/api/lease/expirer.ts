@@ -10,7 +10,7 @@ import { etcdErrorMessage } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { AnswerToQuery, ReadFreshness } from '../state/view.ts';
-import { sleepOnClock, type ServerClock } from '../state/times.ts';
+import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';
 
 /** The pause between the end of a reading and the next one. So two readings are never closer together. */
@@ -44,7 +44,7 @@ export class LeaseExpirer {
   }
 
   /** The remaining seconds of a lease, by this server's count. */
-  left({ lease, renewed, ttl }: Lease): number {
+  remainingTtl({ lease, renewed, ttl }: Lease): number {
     const counted = this.#counted.get(lease);
     return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;
   }
@@ -74,7 +74,7 @@ export class LeaseExpirer {
       const grace = isFirst ? 0 : GRACE_READINGS;
       const isOver = readings > (hasEnded ? 0 : ttl) + grace;
       // P4: a server only ends leases that its client may write. Other servers end the remaining ones.
-      if (isOver && mayUseLease(role, 'write', one)) this.#begin(one);
+      if (isOver && mayUseLease(role, 'write', one)) this.#beginExpiry(one);
     }
     this.#counted = counted;
   }
@@ -94,7 +94,7 @@ export class LeaseExpirer {
     return { revision, leases: all };
   }
 
-  #begin({ lease, renewed }: Lease): void {
+  #beginExpiry({ lease, renewed }: Lease): void {
     if (this.#ending.has(lease)) return;
     const ended = this.end(lease, renewed)
       .then(() => undefined)

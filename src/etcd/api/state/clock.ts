@@ -35,11 +35,11 @@ export async function raceWithTimeout<T>(
   time: ServerClock,
   timeoutMs: number,
   wait: Promise<T>,
-  late: () => Error,
+  makeError: () => Error,
 ): Promise<T> {
   let stop = (): void => undefined;
   const timeout = new Promise<never>((_, reject) => {
-    stop = time.after(timeoutMs, () => reject(late()));
+    stop = time.after(timeoutMs, () => reject(makeError()));
   });
   try {
     return await Promise.race([wait, timeout]);

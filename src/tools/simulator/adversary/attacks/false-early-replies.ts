@@ -14,9 +14,9 @@ import {
 } from '../../../../wire/early-reply.ts';
 import type { Traitor } from '../traitor.ts';
 
-function signed(me: Traitor, nonce: string, epoch: Epoch, said: EarlyReply): ReadReply {
+function signed(me: Traitor, nonce: string, epoch: Epoch, reply: EarlyReply): ReadReply {
   const { digest } = me.coordinator.context;
-  const result = encodeEarlyReply(said);
+  const result = encodeEarlyReply(reply);
   const { applied, prepared } = me.status;
   const statement = {
     kind: 'read-reply',
@@ -40,9 +40,10 @@ export function sendFalseEarlyReplies(
   if (session === undefined) return;
   const { term, accepted } = me.status;
   const index = (accepted.index + 1) as LogIndex;
-  const said = { term, index, requestDigest: digest, results: resultsAt(index) };
+  const reply = { term, index, requestDigest: digest, results: resultsAt(index) };
   for (const one of me.coordinator.allTraitors)
-    if (one.isUp) one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, said));
+    if (one.isUp)
+      one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, reply));
 }
 
 /** Returns a factory of the false early reply that every traitor sends; null if the message is not an early reply. */

@@ -4,7 +4,7 @@
 import type { TangaroaClient } from '../../client/client.ts';
 import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
 import type { EtcdNodeStatus, EtcdBackend, BackendProgress } from '../api/ports.ts';
-import { sleepOnClock, type ServerClock } from '../api/state/times.ts';
+import { sleepOnClock, type ServerClock } from '../api/state/clock.ts';
 import { Rejected } from '../../machine/api.ts';
 import { agreedHistory, type AgreedHistory } from './agreement.ts';
 import { QuorumStateReader } from './cluster-state.ts';
@@ -14,17 +14,17 @@ import { RecentHistory } from './recent-history.ts';
  * The minimum interval between queries for the next entry. Under constant writes, each would be answered at once (L2).
  */
 const PACE_MS = 5;
-const PAUSE_MS = 250;
+const RETRY_DELAY_MS = 250;
 
-export interface GatewayNodeDeps {
+export interface GatewayBackendDeps {
   readonly client: Pick<TangaroaClient, 'polls' | 'known'>;
   readonly status: () => Promise<EtcdNodeStatus>;
   readonly leadership: () => Pick<BackendProgress, 'leader' | 'term'>;
   readonly time: ServerClock;
 }
 
-export class GatewayNode implements EtcdBackend {
-  readonly #deps: GatewayNodeDeps;
+export class GatewayBackend implements EtcdBackend {
+  readonly #deps: GatewayBackendDeps;
   readonly #state: QuorumStateReader;
   readonly #listeners = new Set<(progress: BackendProgress) => void>();
   /** The writes since a caller began to wait for them; null while none does. */
@@ -37,7 +37,7 @@ export class GatewayNode implements EtcdBackend {
   #isFollowing = false;
   #isClosed = false;
 
-  constructor(deps: GatewayNodeDeps) {
+  constructor(deps: GatewayBackendDeps) {
     this.#deps = deps;
     this.#state = new QuorumStateReader({
       polls: deps.client.polls,
@@ -124,7 +124,7 @@ export class GatewayNode implements EtcdBackend {
         this.#recent = null;
         return false;
       });
-      const pauseMs = (hasAnswer ? PACE_MS : PAUSE_MS) - (time.now() - sinceMs);
+      const pauseMs = (hasAnswer ? PACE_MS : RETRY_DELAY_MS) - (time.now() - sinceMs);
       if (pauseMs > 0) await sleepOnClock(time, pauseMs);
     }
     this.#isFollowing = false;

@@ -19,7 +19,7 @@ import { encodeResults } from '../../../../wire/client.ts';
 import { replyLeafHash } from '../../../../wire/shared-reply.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { sendFalseEarlyReplies, falsifyEarlyReply } from './early-lies.ts';
+import { sendFalseEarlyReplies, falsifyEarlyReply } from './false-early-replies.ts';
 
 /** A wrong result. It is a counter if the right result is one. */
 function otherResult(bytes: Uint8Array): Uint8Array {
