@@ -55,6 +55,6 @@ export function withProgramName(text: string, program: string): string {
 /** Replaces the names of library options by those of flags. */
 export function withFlagNames(text: string): string {
   return text
-    .replace(/allow it \(allowFaults: (\d+)\)/u, 'say --allow-faults $1')
+    .replace(/allow it \(allowFaults: (\d+)\)/u, 'pass --allow-faults $1')
     .replace('(ignoreOldNodes: true)', 'by adding --ignore-old-nodes');
 }

@@ -162,7 +162,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
   node2: follower in term 1, applied 100, state aaaabbbbcccc, 1 piece of evidence against node1
   node3: follower in term 1, applied 100, state aaaabbbbcccc
   node4: does not answer
-  node3 heard: node4 suspects, and wants term 2 (stalled)
+  node3 heard: node4 suspects, and asks for term 2 (stalled)
   audit at node2: 4,000 records, 0 lost, 0 changed, 0 foreign
   taken 0 %; the attacker's process took 0 % of the others' CPU (0.10 of 2 cores); honest nodes used 0.90 cores before and 0.90 during the attack, 1.00 and 0.90 were idle; peak 100 MiB
   said: node1: lies

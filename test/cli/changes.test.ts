@@ -29,7 +29,7 @@ async function requestOfFifth(): Promise<string> {
 
 const FOUR = 'n1, n2, n3 and n4';
 const WEAKER =
-  'it would leave 3 voters: f falls from 1 to 0; add one first, or say --allow-faults 0';
+  'it would leave 3 voters: f falls from 1 to 0; add one first, or pass --allow-faults 0';
 
 describe('client', () => {
   test('add creates a working key on this host; role and remove change the list', async () => {

@@ -22,7 +22,7 @@ export function describeMessage(message: PeerMessage, book: ScenarioRegistry): s
     }
     case 'suspect': {
       const { wanted, reason } = message.signed.statement;
-      return `suspect, wants term ${wanted} (${reason})${shown(message.certificate, book)}`;
+      return `suspect, asks for term ${wanted} (${reason})${shown(message.certificate, book)}`;
     }
     case 'request-vote':
     case 'vote':

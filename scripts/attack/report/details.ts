@@ -57,7 +57,7 @@ function honestLine({ node, view }: Honest): string {
 function suspicionLines({ node, view }: Honest): readonly string[] {
   return (view?.suspicions ?? []).map(
     ({ voter, wanted, reason }) =>
-      `${node} heard: ${voter} suspects, and wants term ${wanted} (${reason})`,
+      `${node} heard: ${voter} suspects, and asks for term ${wanted} (${reason})`,
   );
 }
 

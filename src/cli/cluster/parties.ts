@@ -165,7 +165,7 @@ function clientsOf(
     if (role !== undefined) return { name, publicKey, role };
     throw new CliError('usage', `${name} asks to be a client, and has no role`, {
       code: 'role-needed',
-      hint: `agree on one, and say --client ${name}:ROLE; or remove its line from the file`,
+      hint: `agree on one, and pass --client ${name}:ROLE; or remove its line from the file`,
     });
   });
 }

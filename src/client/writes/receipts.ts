@@ -269,7 +269,7 @@ function executionDetail({
 /** Whether a reply answers the receipt query (R1) for this request, in the session of this process. */
 export function answersReceiptQuery(
   { signed }: ReadReply,
-  { receiptQuery: receiptQuery, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
+  { receiptQuery, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
 ): boolean {
   const { nonce, queryDigest } = signed.statement;
   return queryDigest === receiptQuery && nonce.startsWith(statement.session ?? '');

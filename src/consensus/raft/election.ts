@@ -15,7 +15,7 @@ export function checkElectionTimeout(s: RaftState): void {
   s.leader = null;
   // A new cluster has no leader that could have failed.
   const level = s.commitIndex <= 1 ? 'info' : 'warn';
-  report(s, level, 'suspect', `wants term ${wanted}: silent`, { wanted, reason: 'silent' });
+  report(s, level, 'suspect', `asks for term ${wanted}: silent`, { wanted, reason: 'silent' });
   requestVotes(s, { isPreVote: true, isTransfer: false }, wanted);
 }
 
@@ -108,6 +108,6 @@ export function onTransferLeadership(
   if (s.role.type === 'leader') return;
   recordLeader(s, from);
   const wanted = (s.term + 1) as Term;
-  report(s, 'info', 'suspect', `wants term ${wanted}: resigned`, { wanted, reason: 'resigned' });
+  report(s, 'info', 'suspect', `asks for term ${wanted}: resigned`, { wanted, reason: 'resigned' });
   startElection(s, true);
 }

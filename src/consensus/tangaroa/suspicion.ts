@@ -37,7 +37,7 @@ export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectRea
   // The nodes of a new cluster start one after the other, so its first leader is often not there yet.
   const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
   const level = reason === 'resigned' || isNew ? 'info' : 'warn';
-  report(s, level, 'suspect', `wants term ${wanted}: ${reason}`, { wanted, reason });
+  report(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
 }
 
 export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {

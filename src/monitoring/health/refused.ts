@@ -16,7 +16,7 @@ function roleText({ name, role }: ClientRecord): readonly string[] {
   const warnings = permittedPrefixes(role, 'read').flatMap(
     (prefix) => patternWarning(prefix) ?? [],
   );
-  return [`${name} is ${role}`, ...warnings];
+  return [`${name} has the role ${role}`, ...warnings];
 }
 
 /**

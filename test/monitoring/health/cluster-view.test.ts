@@ -185,7 +185,7 @@ test('a refusal by the machine is explained by the role, or by the limits', () =
   };
   const text = 'node1 refused a request of writer 1 s ago';
   expect(refusedAs('no-space')).toBe(`${text} (no-space): no; acme/ uses 0.0 of 1 KiB`);
-  expect(refusedAs('forbidden')).toBe(`${text} (forbidden): no; writer is writer`);
+  expect(refusedAs('forbidden')).toBe(`${text} (forbidden): no; writer has the role writer`);
 });
 
 test('Q2: a refusal is explained by the full prefix, and with a history by the need to compact it', () => {

@@ -149,8 +149,8 @@ test('the queues of the host have limits', () => {
 test.for([
   ['tangaroa/chain', ['recent', 'held', 'path']],
   ['tangaroa/tally', ['voters', 'responses']],
-  ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'sums', 'executedNumbers']],
-  ['tangaroa/equivocation', ['memories']],
+  ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'usage', 'executedNumbers']],
+  ['tangaroa/equivocation', ['claims']],
   ['raft/log', ['slots']],
   ['raft/progress', ['inFlight']],
 ] as const)('this test knows all private containers of %s', ([file, known]) => {

@@ -22,7 +22,7 @@ const suspectFlood: AttackKind = {
       onTick: () => {
         for (let due = pace.due(me.nowMs); due > 0; due--) {
           wanted = Math.max(wanted, me.status.term + 1) + 1;
-          me.log(`wants term ${wanted}`);
+          me.log(`asks for term ${wanted}`);
           me.send('all', me.forge.suspect(me.id, wanted, me.random.pick(SUSPECT_REASONS)));
         }
       },

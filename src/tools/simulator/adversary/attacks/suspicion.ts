@@ -18,12 +18,12 @@ function absurdTerm(me: Traitor): number {
 const wantTerms: AttackKind = {
   name: 'want-terms',
   tries:
-    'wants term after term for every reason, joins every suspicion, and demands absurd terms (S1, S2)',
+    'asks for one term after another for every reason, joins every suspicion, and demands absurd terms (S1, S2)',
   make: (me) => {
     const absurd = me.random.chance(1, 2);
     let wanted = 0;
     const sendSuspect = (term: number, reason: SuspectReason): void => {
-      me.log(`wants term ${term}: ${reason}`);
+      me.log(`asks for term ${term}: ${reason}`);
       me.send('all', me.forge.suspect(me.id, term, reason));
     };
     return {
