@@ -150,9 +150,9 @@ describe('E1, E2: a RequestVote', () => {
       /another epoch/u,
     ],
     [
-      'must prove that a quorum wants its term',
+      'must prove that a quorum asked for its term',
       requestVote({}, { suspicion: null }),
-      /a quorum wants/u,
+      /a quorum asked for/u,
     ],
     [
       'is invalid if the quorum wants a lower term',
