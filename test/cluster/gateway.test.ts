@@ -1,4 +1,8 @@
-/** Tests `tangaroa gateway` as a process with real nodes: its startup errors, and changes while it runs. */
+/**
+ * Tests `tangaroa gateway` as a process with real nodes: its startup errors, and changes while it runs.
+ *
+ * @module-tag long
+ */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

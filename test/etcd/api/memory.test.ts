@@ -1,4 +1,8 @@
-/** Tests how much memory etcd clients may use in a node, and that clients that do not read block no other ones. */
+/**
+ * Tests how much memory etcd clients may use in a node, and that clients that do not read block no other ones.
+ *
+ * @module-tag long
+ */
 import { connect } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';

@@ -1,4 +1,8 @@
-/** D6, G3, G6, G7, G9, G10: tests that a change completes even if a node crashes at any of its writes and messages. */
+/**
+ * D6, G3, G6, G7, G9, G10: tests that a change completes even if a node crashes at any of its writes and messages.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';

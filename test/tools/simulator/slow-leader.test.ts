@@ -1,4 +1,8 @@
-/** S1, S5, C11 in virtual time: slow leaders are replaced within their bounds, and others stay. */
+/**
+ * S1, S5, C11 in virtual time: slow leaders are replaced within their bounds, and others stay.
+ *
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
