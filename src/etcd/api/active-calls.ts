@@ -6,7 +6,9 @@ import { etcdError, type EtcdError } from './errors.ts';
 const STREAM_GRACE_MS = 100;
 
 export interface ActiveCall {
-  /** Ends a stream once it has answered the requests that have arrived. Unary calls continue. */
+  /**
+   * If the call is a stream, ends it once it has answered the requests that have arrived. A unary call is not affected.
+   */
   stop(): void;
   end(error: EtcdError): void;
 }
@@ -29,7 +31,7 @@ export class ActiveCalls {
     if (this.#calls.size === 0) this.#onIdle();
   }
 
-  /** W20: ends the streams, which would otherwise stay open until their callers close them. */
+  /** W20: ends all streaming calls, which would otherwise stay open until their callers close them. */
   stop(): void {
     this.#isStopping = true;
     for (const call of this.#calls) setTimeout(() => call.stop(), STREAM_GRACE_MS);

@@ -100,8 +100,8 @@ export function administrationServices(deps: AdministrationDeps): EtcdServices {
 }
 
 /**
- * The server only reports its health as a whole, under the empty name. As in etcd, a server without a quorum still
- * counts as serving. Otherwise supervisors would restart it.
+ * The server only reports its health as a whole, under the empty service name. As in etcd, a server without a quorum
+ * counts as serving, so that supervisors do not restart it.
  */
 async function healthOf(service: string, { state }: AdministrationDeps): Promise<number> {
   if (service !== '') return SERVICE_UNKNOWN;
@@ -123,7 +123,7 @@ export function activeAlarms({
   return [...(isFull ? (['NOSPACE'] as const) : []), ...(isWrong ? (['CORRUPT'] as const) : [])];
 }
 
-/** Lists this node first, because some programs try the members in their order. */
+/** Lists this node first, because some etcd clients try the members in the listed order. */
 async function membersOf(
   { members, own, clusterName }: AdministrationDeps,
   { reached }: Pick<EtcdCaller, 'reached'>,
@@ -142,7 +142,7 @@ async function statusOf(
   { state, node, clusterName, own }: AdministrationDeps,
   headerNow: () => Promise<OutboundProto<'HeaderResponse'>>,
 ): Promise<OutboundProto<'StatusResponse'>> {
-  // Read before the header, so that the header's revision includes the applied entry.
+  // The progress is read before the header, so that the header's revision includes the entry `applied`.
   const { applied, term } = state.progress;
   const { header } = await headerNow();
   const status = await node.status();

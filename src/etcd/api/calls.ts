@@ -1,4 +1,4 @@
-/** Calls in the form in which the services receive them, over gRPC or as JSON (W15). */
+/** The types through which the etcd services receive calls, whether over gRPC or as JSON (W15). */
 import { EtcdError, ViewLostError } from './errors.ts';
 import type { RpcMethod } from './messages/schema.ts';
 import type { Endpoint } from './ports.ts';
@@ -9,12 +9,13 @@ export interface EtcdCaller {
   readonly signal: AbortSignal;
   /** Whether the caller has stopped waiting. */
   readonly isOver: boolean;
-  /** P5: the role of the client whose rights the program has. */
+  /** P5: the role that determines which keys and leases the caller may use. */
   readonly role: string;
   /** The server address to which the caller connected. */
   readonly reached: Endpoint;
   /**
-   * W18: how many commands the cluster has or may have executed for this call. `CommandProposer.execute` counts them.
+   * W18: how many commands the cluster has executed, or may have executed, for this call. `CommandProposer.execute`
+   * increments it.
    */
   writes?: number;
 }
@@ -36,8 +37,8 @@ export function throwIfServerEnded({ signal }: Pick<CallStream<never, never>, 's
 }
 
 /**
- * Handles a request, or a `CallStream` if the method streams. A request gets a message or a `ChunkedMessage`. The
- * parameter has the type `never`, because each method has its own request type.
+ * Handles one request, or a `CallStream` if the method streams. For one request, it resolves with a message or a
+ * `ChunkedMessage`. The parameter has the type `never`, because each method has its own request type.
  */
 export type CallHandler = (request: never, caller: EtcdCaller) => Promise<unknown>;
 
@@ -48,7 +49,10 @@ export type EtcdServices = Readonly<Record<string, object>>;
 
 const TRIES_MAX = 3;
 
-/** W11: `answer` must not throw `ViewLostError` once it has sent a part of the response. */
+/**
+ * W11: runs `answer` again after a `ViewLostError`, unless the call may have written. `answer` must not throw that
+ * error once it has sent a part of the response.
+ */
 export function retryOnLostView(
   caller: Pick<EtcdCaller, 'writes'>,
   answer: () => Promise<void>,

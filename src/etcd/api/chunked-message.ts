@@ -13,7 +13,7 @@ export class ChunkedMessage {
   }
 }
 
-/** A field of the message that may itself be too large to hold. */
+/** A nested message that is the value of `field`, and may itself be too large to hold in memory. */
 export class ChunkedField extends ChunkedMessage {
   readonly field: string;
 
@@ -33,7 +33,10 @@ export class SharedMessagePart {
   }
 }
 
-/** Some fields of a message. Each field is in one part only, except lists, whose items may be divided. */
+/**
+ * A subset of a message's fields. Each field appears in only one part, but the items of a list may be spread over
+ * several parts.
+ */
 export type MessagePart = ProtoMessage | ChunkedField;
 
 export type StreamMessage<M> = M | readonly (M | SharedMessagePart)[];

@@ -1,6 +1,6 @@
 /**
- * Compacts the history on request, and automatically after an hour. Then it sweeps until all compacted records are
- * deleted (W4).
+ * Compacts the history on request, and automatically after an hour. After a compaction, it proposes `sweep` commands
+ * until all compacted records are deleted (W4).
  */
 import { mayCompact } from '../machine/permission.ts';
 import type { EtcdCaller } from './calls.ts';
@@ -11,7 +11,10 @@ import { sleepOnClock, type ServerClock } from './state/clock.ts';
 import type { EtcdLogger } from './ports.ts';
 
 const RETENTION_MS = 3_600_000;
-/** The mean interval between checks. It is randomised, so usually one server does the work for all. */
+/**
+ * The mean interval between checks. The interval is randomised, so that usually only one server compacts, and the
+ * others find nothing to do.
+ */
 const CHECK_INTERVAL_MS = 60_000;
 
 export interface HistoryCompactorDeps {
@@ -33,7 +36,10 @@ export class HistoryCompactor {
     this.#deps = deps;
   }
 
-  /** Returns the newest revision. With `isPhysical` it resolves once the space is free. */
+  /**
+   * Compacts the history up to `revision`, and returns the newest revision. With `isPhysical`, it also waits until the
+   * compacted records are deleted.
+   */
   async compact(revision: number, isPhysical: boolean, caller?: EtcdCaller): Promise<number> {
     if (revision < 1) throw etcdError('compacted');
     const done = await this.#deps.cluster.execute({ type: 'compact', revision }, caller);
@@ -59,7 +65,7 @@ export class HistoryCompactor {
    */
   async check(): Promise<void> {
     const { state, cluster, time, ownRole } = this.#deps;
-    // P4: a node whose client may not compact leaves this work to other nodes.
+    // P4: if the role of this node's own client does not allow compaction, the node leaves the work to other nodes.
     if (!mayCompact(ownRole() ?? '')) return;
     const { revision, compacted, swept } = await state.ask({ type: 'state' }, 'known');
     const atMs = time.now();
@@ -71,7 +77,7 @@ export class HistoryCompactor {
     if (isDue || swept < compacted) await this.#sweep();
   }
 
-  /** Sweeps run one after another, because one that is under way may have begun before the newest compaction. */
+  /** A running sweep may have begun before the newest compaction, so this waits for it and then starts another. */
   #sweep(): Promise<void> {
     if (this.#sweeping !== null) return this.#sweeping.then(() => this.#sweep());
     this.#sweeping = this.#sweepAll().finally(() => {
@@ -83,7 +89,7 @@ export class HistoryCompactor {
   async #sweepAll(): Promise<void> {
     const { state, cluster } = this.#deps;
     while (!this.#closing.signal.aborted) {
-      // A gateway may know the revision after its last command, but not yet how far that has compacted or swept.
+      // Reads the newest state, because a gateway's cached `compacted` and `swept` may predate its own last command.
       const { swept, compacted } = await state.ask({ type: 'state' }, 'newest');
       if (swept >= compacted) return;
       await cluster.execute({ type: 'sweep', from: swept });

@@ -3,7 +3,7 @@ import { TangaroaError } from '../../client/errors.ts';
 import type { EtcdRejectionCode } from '../machine/command.ts';
 import { HTTP_STATUS, GRPC_STATUS } from './status.ts';
 
-/** A rejection code of the state machine is also the name of the error that it causes. */
+/** The gRPC status and text of each error. The keys include all rejection codes of the state machine. */
 const ERRORS = {
   'empty-key': ['INVALID_ARGUMENT', 'key is not provided'],
   'key-not-found': ['INVALID_ARGUMENT', 'key not found'],
@@ -41,7 +41,7 @@ const RETRIED_BY_HTTP: readonly number[] = [
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
   readonly status: keyof typeof GRPC_STATUS;
-  /** W18: whether the call may have executed something. */
+  /** W18: whether the cluster may have executed a command for the failed call. */
   readonly mayHaveWritten: boolean;
 
   constructor(status: keyof typeof GRPC_STATUS, message: string, mayHaveWritten = false) {
@@ -62,8 +62,8 @@ export class EtcdError extends Error {
 }
 
 /**
- * The view can no longer answer the call, but a new view can. So the call starts again, unless a part of its response
- * was sent.
+ * The `RevisionView` from which a call reads has become unusable. The call starts again with a new view, unless a part
+ * of its response was sent.
  */
 export class ViewLostError extends EtcdError {
   constructor({ status, message }: EtcdError) {
@@ -81,7 +81,7 @@ export function isEtcdError(error: unknown, name: keyof typeof ERRORS): error is
 }
 
 export function rejectionToEtcdError(code: string): EtcdError {
-  // The server has checked all other rules, so the machine can only reject a query as invalid for having too many
+  // The server has already checked all other rules, so `invalid-query` can only mean that the query has too many
   // operations.
   if (code === 'invalid-query') return etcdError('too-many-operations');
   return code in ERRORS
@@ -107,7 +107,7 @@ export function retrySafeError(
   return new EtcdError(status, message, true);
 }
 
-/** The message of a failed call. @throws the error itself if it is a bug of this server */
+/** Returns the text that the caller would get for this error. @throws the error itself if it is a bug of this server */
 export function etcdErrorMessage(error: unknown): string {
   const known = asEtcdError(error);
   if (known === null) throw error;
@@ -117,7 +117,7 @@ export function etcdErrorMessage(error: unknown): string {
 /** A command that was sent may still be executed, even if some nodes refused it with one of these codes. */
 const REFUSALS: readonly string[] = ['overloaded', 'forbidden', 'unknown-client'];
 
-/** Null if the error is a bug of this server. */
+/** Converts an expected failure to an `EtcdError`. Returns null for any other error, which is a bug of this server. */
 export function asEtcdError(error: unknown): EtcdError | null {
   if (error instanceof EtcdError) return error;
   if (!(error instanceof TangaroaError)) return null;

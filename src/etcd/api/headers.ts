@@ -19,7 +19,7 @@ export class ResponseHeaders {
   readonly #cluster: Int64;
   readonly #member: Int64;
 
-  /** `cluster` and `own`: the names of the cluster and of this node. */
+  /** `cluster` is the name of the cluster, and `own` is the name of this node. */
   constructor(state: EtcdStateReader, cluster: string, own: string) {
     this.#state = state;
     this.#cluster = idFromName(cluster);

@@ -27,14 +27,20 @@ const DRAIN_MS = 3_000;
  */
 const END_MS = 1_000;
 
-/** A connection without a role is closed after this time. */
+/** A connection whose certificate belongs to no known client is closed after this time. */
 const UNAUTHENTICATED_LINGER_MS = 2_000;
 
 export interface ServerTls {
-  /** Sets a server's certificate and the authorities of clients, now and whenever they change. */
+  /**
+   * Sets a server's certificate and the certificate authorities that it trusts for clients, now and whenever they
+   * change.
+   */
   readonly secure: (server: TlsServer) => void;
   readonly roleOf: CertificateRoleLookup;
-  /** False if `roleOf` alone decides about certificates; default: true. */
+  /**
+   * Whether a certificate authority must have signed client certificates; default: true. If false, only `roleOf` checks
+   * them.
+   */
   readonly hasAuthority?: boolean;
 }
 
@@ -47,14 +53,14 @@ export interface EtcdServerOptions extends Omit<EtcdServiceOptions, 'time'> {
 export interface EtcdServer {
   /** `host:port` of each endpoint. Port 0 is replaced by the assigned port. */
   readonly addresses: readonly string[];
-  /** Ends the connections of clients whose role has changed or ended. */
+  /** Closes the connections of clients that were removed or whose role has changed. */
   checkRoles(): void;
   /**
-   * W20: stops accepting calls, and resolves when those in progress are answered. It ends them after `answerMs`. The
-   * node and the client must keep running until then.
+   * W20: stops accepting calls, and resolves when those in progress are answered. Calls that are still running after
+   * `answerMs` fail. The node and its client must keep running until this resolves.
    */
   finish(answerMs?: number): Promise<void>;
-  /** Ends all connections at once. The caller closes the node and the client. */
+  /** Ends all connections at once. It does not close the node or its client. */
   close(): Promise<void>;
 }
 

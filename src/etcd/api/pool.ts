@@ -12,19 +12,19 @@ import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './state/cl
 const IDLE_MS = 3_000;
 const CHECK_INTERVAL_MS = 250;
 /**
- * A caller only counts as idle after this many checks, too. So if the server itself was paused, it first gets time to
- * read what callers have sent.
+ * A caller is idle only once this many checks have also passed. So a server that was itself paused gets time to read
+ * what callers have sent.
  */
 const IDLE_CHECKS = 3;
 
 /** Responses up to this size usually need only one query to the state. */
 export const SHORT_RESPONSE_BYTES_MAX: number = limits.answerBytesMax / 2;
 /**
- * The memory that a longer answer needs while it is sent: the parts that are being read, encoded and sent, of a megabyte
- * each.
+ * The memory to reserve for a long response. It covers the parts, of a megabyte each, that are being read, encoded and
+ * sent.
  */
 const LONG_BYTES = 4_194_304;
-/** The part of the memory that long answers may use. */
+/** The fraction of the pool that long responses may use. */
 const LONG_SHARE = 0.75;
 
 /** A call gets memory once less than `below` bytes are in use, and waits at most `waitMs` for that. */
@@ -33,7 +33,10 @@ interface AdmissionLimits {
   readonly waitMs: number;
 }
 
-/** The error has the status UNAVAILABLE, after which client libraries reconnect and resume their watches. */
+/**
+ * The error text for a call that is ended because its caller is idle. It is sent with the status UNAVAILABLE, so that
+ * client libraries reconnect and resume their watches.
+ */
 const TOO_SLOW = 'etcdserver: the connection is too slow, and other calls need the memory';
 
 interface PendingReservation {
@@ -223,8 +226,8 @@ export class MemoryPool {
 }
 
 /**
- * The pools for requests and for answers. With a common pool, calls would wait for memory that only their own answers
- * could free.
+ * Requests and answers have separate pools. In a common pool, requests could take all memory, and their calls would
+ * wait forever for memory to answer.
  */
 export class MemoryPools {
   readonly requests: MemoryPool;

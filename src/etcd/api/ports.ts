@@ -9,7 +9,10 @@ export interface BackendProgress {
   /** The leader, as far as this node knows. */
   readonly leader: string | null;
   readonly term: number;
-  /** How often the node has installed a snapshot from its peers. Answers from before may have been wrong (W13). */
+  /**
+   * How often the node has installed a snapshot from its peers. Answers given before an installation may have been
+   * wrong (W13).
+   */
   readonly statesInstalled: number;
 }
 
@@ -18,7 +21,7 @@ export interface EtcdNodeStatus {
   readonly leader: string | null;
   /** Log index of the last entry that this node knows to be committed. */
   readonly committed: number;
-  /** The limit of all keys together (Q1); 0 without one. */
+  /** The quota in bytes for all keys together (Q1); 0 if there is no quota. */
   readonly quota: number;
   /** The number of bytes that count against the quota. Without a quota, this is the size of the state on disk. */
   readonly stateBytes: number;
@@ -38,8 +41,8 @@ export interface EtcdBackend {
   /** Called when the cluster has executed a command of this server, at this log index and revision. */
   wrote?(index: number, revision: number): void;
   /**
-   * Queries the machine in a state that contains at least the entry `applied`. Queries that need not wait are answered
-   * at once.
+   * Queries the state machine, which has applied at least the entry at index `applied`. Returns a promise only if the
+   * query has to wait.
    *
    * @throws Rejected, ReadBudgetExhausted, TangaroaError
    */
@@ -49,8 +52,8 @@ export interface EtcdBackend {
   readonly applied: number;
   status(): Promise<EtcdNodeStatus>;
   /**
-   * Calls `listener` after each change of `progress`, until the returned function is called. If only `applied` has
-   * changed, it is called only while the server waits for that.
+   * Calls `listener` after each change of `progress`, until the returned function is called. A change of `applied`
+   * alone is reported only after `await(true)`.
    */
   watch(listener: (progress: BackendProgress) => void): () => void;
   await(isAwaited: boolean): void;
@@ -64,7 +67,7 @@ export interface ClusterClient {
   readonly known?: { readonly sealed: readonly string[] };
 }
 
-/** An address on which this server listens, or at which a program has reached it. */
+/** An address on which this server listens, or to which a caller has connected. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
@@ -75,9 +78,7 @@ export interface Endpoint {
 export interface ClusterMember {
   readonly name: string;
   readonly peerUrl: string;
-  /**
-   * The URLs of the etcd API that the requesting program can reach; empty if there are none, or if they are unknown.
-   */
+  /** The URLs of this member's etcd API that the caller can reach; empty if there are none, or if they are unknown. */
   readonly clientUrls: readonly string[];
 }
 

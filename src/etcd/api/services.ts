@@ -31,7 +31,7 @@ export interface EtcdServiceOptions {
   readonly members: (reached: Endpoint) => Promise<readonly ClusterMember[]>;
   readonly log: EtcdLogger;
   readonly time: ServerClock;
-  /** W21: seals values of programs; null or undefined if they pass unchanged. */
+  /** W21: seals the values that callers write. Without a sealer, values are stored unchanged. */
   readonly sealer?: Sealer | null | undefined;
 }
 

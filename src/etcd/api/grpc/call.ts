@@ -78,8 +78,8 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
   }
 
   /**
-   * A call counts against the limit until the caller has received its response. A cancelled call counts until its work
-   * is done (CVE-2023-44487).
+   * Removes the call from the active calls once its work is done and its stream is closed. So a cancelled call still
+   * counts against the limit while it runs (CVE-2023-44487).
    */
   #leave(): void {
     if (!this.#isCounted || !this.#isDone || !this.#stream.isClosed) return;
@@ -226,8 +226,8 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
         await this.#reply.write({ buffers: [part], ownBytes: part.length });
       }
     } catch (error) {
-      // The response breaks off within a message. No status is sent, because some clients would treat the partial
-      // message as complete.
+      // The error occurred in the middle of a message. The stream is reset without a status, because some clients would
+      // otherwise treat the partial message as complete.
       toCallError(error, method.name, this.#deps.log);
     }
     if (left === 0) this.#reply.end();

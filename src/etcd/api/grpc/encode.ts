@@ -7,7 +7,7 @@ import { GRPC_PREFIX_BYTES } from './requests.ts';
 
 /** Messages up to this size are read once, and kept in memory until they are sent. */
 const KEPT_BYTES_MAX = 16_777_216;
-/** Smaller pieces are copied into one array, because each array costs a write. */
+/** The pieces of a message up to this size are copied into one buffer, because each buffer costs a write. */
 const COPIED_BYTES_MAX = 16_384;
 /** The protobuf wire type of nested messages and bytes. */
 const LENGTH_DELIMITED = 2;
@@ -26,7 +26,7 @@ function encode(type: protobuf.Type, message: ProtoMessage | SharedMessagePart):
 
 export interface EncodedMessage {
   readonly buffers: readonly Uint8Array[];
-  /** The size without the parts that many messages share, because those are counted elsewhere. */
+  /** The size without any `SharedMessagePart`, whose memory is counted elsewhere. */
   readonly ownBytes: number;
 }
 

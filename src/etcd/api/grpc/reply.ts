@@ -61,7 +61,7 @@ export class GrpcResponseWriter {
     if (last !== null && !this.#stream.isFlushed) void this.#flushed(last.ownBytes);
   }
 
-  /** Ends a call that failed. The status follows what was written before. */
+  /** Ends a call that failed. The error status is sent after all messages that were already written. */
   fail({ code, message }: EtcdError): void {
     if (this.#isGone) return;
     this.#isOver = true;
@@ -73,7 +73,10 @@ export class GrpcResponseWriter {
     this.#stream.end(this.#hasBegun ? status : null);
   }
 
-  /** Resets a call whose caller does not read. A status would be queued behind the unsent bytes. */
+  /**
+   * Resets the stream of a caller that does not read. An error status would never arrive, because it would be queued
+   * behind the unsent bytes.
+   */
   reset(code: number): void {
     this.#isOver = true;
     this.#stream.reset(code);

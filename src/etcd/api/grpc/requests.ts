@@ -19,7 +19,7 @@ export class GrpcRequestReader {
   readonly #stream: ServerStream;
   readonly #memory: MemoryReservation;
   #waiting: PendingRead | null = null;
-  /** The received bytes of this message and the next ones. */
+  /** The received bytes that are not consumed yet: the current message, and possibly later ones. */
   #chunks: Buffer[] = [];
   #bytes = 0;
   /** The length of the message that is arriving, with its prefix; 0 before that is known. */
@@ -43,7 +43,7 @@ export class GrpcRequestReader {
     if (this.#chunks.at(-1) === chunk) this.#chunks[this.#chunks.length - 1] = Buffer.from(chunk);
   }
 
-  /** No more requests follow, or the call is over. */
+  /** Called when no more requests follow, or when the call is over. */
   end(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

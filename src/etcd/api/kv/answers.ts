@@ -1,6 +1,6 @@
 /**
- * Answers to writes. Previous values and ranges are read from the history, in the state in which the command saw them
- * (W10).
+ * Builds the responses to writes. It reads previous values and ranges from the history, as they were when the command
+ * was executed (W10).
  */
 import { assert } from '../../../base/assert.ts';
 import type { CommandResult } from '../../machine/command.ts';
@@ -37,7 +37,7 @@ export class WriteResponseBuilder {
     return { header };
   }
 
-  /** Yields the values that were overwritten by the write `at` and the writes after it. @throws EtcdError */
+  /** Yields, page by page, the values that `keys` had just before the write `at`. @throws EtcdError */
   async *before(
     keys: KeySelector,
     at: WriteId,
@@ -48,9 +48,10 @@ export class WriteResponseBuilder {
   }
 
   /**
-   * Builds the responses to the operations of a transaction. The machine only reports which branches ran and how many
-   * keys were deleted. From that follows which writes preceded each operation, and so which state it saw. That state is
-   * read only once all writes are counted, because a transaction without writes has no revision of its own.
+   * Builds the responses to the operations of a transaction. The state machine only reports which branches ran and how
+   * many keys were deleted. From these numbers, this method counts the writes before each operation, which identifies
+   * the state that the operation saw. It counts all writes before it reads any state, because a transaction without
+   * writes has no revision of its own.
    */
   transaction(
     request: InboundProto<'TxnRequest'>,
@@ -139,15 +140,15 @@ function largeResponse(field: string, read: () => Parts): MessagePart {
 }
 
 /**
- * Reads the state that an executed command saw. This fails if the state was compacted, if there is no memory for it, or
- * if it is too large to be sorted.
+ * Yields `parts`, which are read for a command that was already executed. The read fails if the history was compacted,
+ * if no memory is free, or if a range is too large to sort.
  */
 async function* readAfterWrite<T>(parts: AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
   try {
     yield* parts;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // W18: without this text, the error would mean that nothing was executed.
+    // W18: the caller would take the original error to mean that nothing was executed, so the new error says otherwise.
     const text = 'the request was executed, but its answer cannot be read';
     throw new EtcdError('UNAVAILABLE', `etcdserver: ${text}: ${error.message}`);
   }

@@ -163,7 +163,7 @@ export class KeyValueService {
 
 /**
  * Checks the revisions that a transaction names. Etcd refuses the transaction if a range in the executed branch names a
- * revision that cannot be read. `command`: the command into which the request was converted.
+ * revision that cannot be read. `command` is `request` converted for the state machine.
  *
  * @throws EtcdError
  */
@@ -190,8 +190,8 @@ function withoutWrites(transaction: Transaction): Transaction {
 }
 
 /**
- * `steps` yields 1 or 0 for whether the compares succeeded: first for this transaction, then for those nested in the
- * chosen branch.
+ * Yields the revisions named by the range operations that would run. `steps` has 1 (compares succeeded) or 0 for this
+ * transaction, and then for each one nested in the chosen branch.
  */
 function* revisionsIn(
   { success, failure }: InboundProto<'TxnRequest'>,

@@ -13,7 +13,7 @@ export function checkKey(key: Uint8Array): void {
   if (key.length > limits.keyBytesMax) throw etcdError('too-large');
 }
 
-/** The bounds of a range may be longer than a key. */
+/** Checks the length only of a single key, because the bounds of a range may be longer than a key. */
 export function checkKeyRange({ key, range_end }: RequestedKeys): void {
   if (range_end.length === 0 || key.length === 0) checkKey(key);
 }
@@ -24,7 +24,10 @@ export function checkRangeRequest(request: InboundProto<'RangeRequest'>): void {
   checkRevision(request.revision.toNumber());
 }
 
-/** Revisions never reach 2^53, beyond which numbers are rounded. */
+/**
+ * Refuses numbers too large to be exact in JavaScript (about 2^53) as future revisions. No real revision gets that
+ * high.
+ */
 export function checkRevision(revision: number): void {
   if (revision >= Number.MAX_SAFE_INTEGER) throw etcdError('future-revision');
 }
@@ -41,7 +44,7 @@ export function checkValueSize(value: Uint8Array): void {
   if (value.length > limits.valueBytesMax) throw etcdError('too-large');
 }
 
-/** The machine checks that each key is written once (W2). */
+/** Does not check for keys that are written twice, because the state machine does that (W2). */
 export function checkTransaction(request: InboundProto<'TxnRequest'>): void {
   checkOperations(request, limits.operationsPerTransactionMax);
   if (countOf(request) > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');

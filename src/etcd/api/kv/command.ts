@@ -69,7 +69,10 @@ export function toTransaction(request: InboundProto<'TxnRequest'>): Transaction 
   };
 }
 
-/** Covers both branches. A nested transaction without operations is kept, because it still compares. */
+/**
+ * Lists the operations of both branches, and replaces nested transactions by their operations. A nested transaction
+ * without operations stays in the list, because it still has compares.
+ */
 export function flattenOperations(
   request: InboundProto<'TxnRequest'>,
 ): readonly InboundProto<'RequestOp'>[] {
@@ -85,7 +88,9 @@ export function isReadOnlyTxn(request: InboundProto<'TxnRequest'>): boolean {
   );
 }
 
-/** Whether a stale state suffices. A transaction that only compares needs the newest state. */
+/**
+ * Whether the transaction may read a stale state: it must have operations, and all of them must be serializable ranges.
+ */
 export function isSerializableTxn(request: InboundProto<'TxnRequest'>): boolean {
   const operations = flattenOperations(request);
   const isStale = operations.every(({ request_range }) => request_range?.serializable === true);

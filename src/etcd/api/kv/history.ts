@@ -1,4 +1,4 @@
-/** Reads ranges page by page, at the revision of a view or at an earlier one (W11). */
+/** Reads ranges page by page, at the revision of a `RevisionView` or at an earlier one (W11). */
 import type { KeySelector, KeyWrite, WriteId } from '../../machine/write.ts';
 import type { AnswerToQuery, RevisionView } from '../state/view.ts';
 import { withRangeStart } from './keys.ts';
@@ -8,7 +8,7 @@ const LIMIT_MAX = 0xffff_ffff;
 
 export interface RangeReadOptions {
   readonly keys: KeySelector;
-  /** Reads the state before this write; null for the view's revision. */
+  /** The range is read as it was just before this write. Null means the revision of the `RevisionView`. */
   readonly at: WriteId | null;
   readonly limit: number;
   readonly withValues: boolean;
@@ -16,10 +16,10 @@ export interface RangeReadOptions {
 }
 
 export interface RangeReadResult {
-  /** The revision of the view. */
+  /** The revision of the `RevisionView` that was read. */
   readonly revision: number;
   readonly writes: readonly KeyWrite[];
-  /** The number of keys found. Without counting, only those up to the limit. */
+  /** The number of keys found. Unless `isCounting` is set, counting stops at the limit. */
   readonly count: number;
 }
 

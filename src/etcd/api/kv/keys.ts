@@ -11,8 +11,8 @@ export function toKeySelector(key: Uint8Array, end: Uint8Array): KeySelector {
 }
 
 /**
- * A bound may be longer than any key, because clients append a byte to the last key to get the next page. Such a bound
- * is converted to the next possible key, or to null if there is none.
+ * Converts a bound that is longer than any key to the next possible key, or to null if there is none. Such bounds occur
+ * because clients append a byte to the last key to get the next page.
  */
 function boundOf(bytes: Uint8Array): Uint8Array | null {
   const { keyBytesMax } = limits;

@@ -21,7 +21,7 @@ export function isValidSort({ sort_order, sort_target }: InboundProto<'RangeRequ
   return sort_order in Object.values(SORT_ORDER) && sort_target in COMPARE;
 }
 
-/** As in etcd, any target except the key causes a sort, even if the request names no order. */
+/** As in etcd, any `sort_target` except the key causes a sort, even if `sort_order` is not set. */
 export function needsSorting({ sort_order, sort_target }: InboundProto<'RangeRequest'>): boolean {
   return sort_target !== SORT_TARGET.key || sort_order === SORT_ORDER.descending;
 }

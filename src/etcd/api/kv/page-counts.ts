@@ -5,12 +5,15 @@
 import type { KeySelector, WriteId } from '../../machine/write.ts';
 import { nextPossibleKey } from './keys.ts';
 
-/** After an eviction, the keys are counted again. */
+/** If a count was evicted from the cache, the next page counts its keys again. */
 const CACHED_COUNTS_MAX = 1_024;
 
 export interface PageCountSnapshot {
   readonly at: WriteId;
-  /** How often the node had replaced its state (K6). Counts from before may be wrong. */
+  /**
+   * How often the node has replaced its state (K6). It is part of the cache key, because counts from a replaced state
+   * may be wrong.
+   */
   readonly statesInstalled: number;
 }
 
@@ -28,7 +31,7 @@ export class PageCountCache {
   /** Ordered by insertion, oldest first. */
   readonly #counts = new Map<string, number>();
 
-  /** `last`: the last key of a page of `keys`. `count`: how many keys follow it. */
+  /** Caches that `count` keys of the range `keys` follow `last`, the last key of a page. */
   keep(keys: KeySelector, state: PageCountSnapshot, last: Uint8Array, count: number): void {
     if (!keys.isRange) return;
     if (this.#counts.size >= CACHED_COUNTS_MAX) {

@@ -20,7 +20,7 @@ import type { PageCountCache } from './page-counts.ts';
 import { readValuePages } from './values.ts';
 
 const NO_VALUE = new Uint8Array();
-/** The memory for a key that is kept for sorting, without its value. */
+/** The estimated memory that one key needs during a sort, not counting its value. */
 const SORTED_BYTES = 512;
 
 export type RangeResponsePart = OutboundProto<'RangeResponse'> & { readonly revision: number };
@@ -37,8 +37,8 @@ export class RangeReader {
   }
 
   /**
-   * Yields at least one part. If the request names no revision, it sees the state before `at`, or the view's if `at` is
-   * null.
+   * Yields at least one part. If the request names no revision, the range is read as it was just before the write `at`,
+   * or at the view's revision if `at` is null.
    */
   read(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const revision = request.revision.toNumber();
@@ -93,7 +93,10 @@ export class RangeReader {
     yield { revision, more, count };
   }
 
-  /** Reads all keys without values, and then the values of those that remain. */
+  /**
+   * Applies the revision filters. It reads all keys without values, and then reads only the values of the keys that
+   * pass.
+   */
   async *#filter(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     let left = limitOf(request);
     let more = false;

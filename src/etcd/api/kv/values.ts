@@ -4,7 +4,7 @@ import type { KeyWrite, WriteId } from '../../machine/write.ts';
 import { etcdError, ViewLostError } from '../errors.ts';
 import type { RevisionView } from '../state/view.ts';
 
-/** Reads the writes in the order of `ids`; null stands for a compacted one. */
+/** Reads the writes in the order of `ids`. The result has null in place of each write that was compacted. */
 export async function readWrites(
   view: RevisionView,
   ids: readonly WriteId[],

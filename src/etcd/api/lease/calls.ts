@@ -60,7 +60,7 @@ export class LeaseService {
     return { header: this.#deps.headers.of(revision) };
   }
 
-  /** Many leases may share a stream: they are renewed concurrently, and answered in their order. */
+  /** One stream may renew many leases. The renewals run concurrently, and are answered in the order of the requests. */
   async leaseKeepAlive(
     { requests, send }: CallStream<KeepAliveRequest, KeepAliveResponse>,
     caller: EtcdCaller,
@@ -109,8 +109,8 @@ export class LeaseService {
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }
-    // The right to the lease's prefix does not imply the right to read all its keys, because another client may have
-    // attached some.
+    // Checks each key, because another client may have attached keys outside the lease's prefix, which the caller may
+    // not read.
     if (!keys.every((key) => mayAccess(role, 'read', singleKeyRange(key))))
       throw etcdError('forbidden');
     return { ...left, keys };
@@ -127,7 +127,7 @@ export class LeaseService {
   }
 }
 
-/** A random positive number, because clients write ids in hexadecimal and compare them with 0. */
+/** Returns a random id. It is positive, because clients write ids in hexadecimal and compare them with 0. */
 export function makeLeaseId(): bigint {
   return randomBytes(8).readBigUInt64BE() >> 1n || 1n;
 }

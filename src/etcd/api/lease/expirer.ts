@@ -1,7 +1,7 @@
 /**
- * Expires leases (W6), because the state machine has no clock. Each server reads all leases once a second, and counts
- * how many successive readings showed the same last renewal. So a clock jump, a faulty leader or a lost quorum cannot
- * end a lease early.
+ * Expires leases (W6), because the state machine has no clock. Each server polls all leases once a second, and counts
+ * for each lease the successive polls that showed no new renewal. So a clock jump, a faulty leader or a lost quorum
+ * cannot end a lease early.
  */
 import { mayUseLease } from '../../machine/permission.ts';
 import type { Lease } from '../../machine/query.ts';
@@ -13,9 +13,9 @@ import type { AnswerToQuery, ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';
 
-/** The pause between the end of a reading and the next one. So two readings are never closer together. */
+/** The pause between the end of one poll and the start of the next, so that each poll stands for at least a second. */
 const SECOND_MS = 1_000;
-/** The leader's server ends expired leases. Other servers step in after this many further readings. */
+/** The leader's server ends expired leases. Other servers step in after this many further polls. */
 const GRACE_READINGS = 2;
 
 interface RenewalAge {
@@ -29,7 +29,7 @@ export interface LeaseExpirerDeps {
   readonly time: ServerClock;
   readonly log: EtcdLogger;
   readonly own: string;
-  /** Returns the role of the node's client, which ends leases. */
+  /** Returns the role of the node's own client, which signs the commands that end leases. */
   readonly ownRole: () => string | null;
 }
 
@@ -57,10 +57,10 @@ export class LeaseExpirer {
     }
   }
 
-  /** Makes one reading. A lease ends if its last renewal has stayed the same for longer than its TTL. */
+  /** Reads all leases once, and ends those that were not renewed for longer than their TTL. */
   async poll(): Promise<void> {
-    // While there are no leases, the server sends no query to the cluster. So counting for the first lease may begin a
-    // second late.
+    // While the local state has no leases, the server sends no query to the cluster. So the countdown of the first
+    // lease may begin a second late.
     if (this.#counted.size === 0 && (await this.all('known')).leases.length === 0) return;
     const { leases } = await this.all('newest');
     const isFirst = this.#deps.state.progress.leader === this.#deps.own;
@@ -73,7 +73,7 @@ export class LeaseExpirer {
       counted.set(lease, { renewed, readings });
       const grace = isFirst ? 0 : GRACE_READINGS;
       const isOver = readings > (hasEnded ? 0 : ttl) + grace;
-      // P4: a server only ends leases that its client may write. Other servers end the remaining ones.
+      // P4: a server only ends leases that the role of its own client may write. Other servers end the rest.
       if (isOver && mayUseLease(role, 'write', one)) this.#beginExpiry(one);
     }
     this.#counted = counted;
@@ -119,15 +119,15 @@ export class LeaseExpirer {
       const { steps, revision } = await cluster.execute(command, caller);
       if (steps[1] !== 1) return revision;
       if (last !== null) continue;
-      // The first command has marked the lease as ended, so other servers may now delete its keys, too. From here on
-      // the command names the last renewal. Otherwise it could end a lease that was granted again under the same id.
+      // The first command has marked the lease as ended, so another server may finish deleting it, and its id may be
+      // granted again. Further commands name the last renewal, so that they cannot end such a new lease.
       const { found } = await state.ask({ type: 'lease', lease, from: null }, 'known');
       if (found?.hasEnded !== true) return revision;
       last = found.renewed;
     }
   }
 
-  /** Logs a failure. The next reading tries again. */
+  /** Logs a failure. The next poll tries again. */
   #report(error: unknown): void {
     this.#deps.log('debug', 'etcd-leases-failed', etcdErrorMessage(error));
   }

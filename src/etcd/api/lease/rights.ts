@@ -1,4 +1,4 @@
-/** P4, P5: checks which leases a program may create and use. */
+/** P4, P5: checks which leases a caller may create and use. */
 import { limits } from '../../../base/limits.ts';
 import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
@@ -12,7 +12,10 @@ import type { EtcdStateReader } from '../state/state-reader.ts';
 /** A start key after all keys of a lease, for queries that need only the lease itself. */
 const NO_KEYS = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
-/** The first prefix that the role may write; undefined for all keys. @throws EtcdError if there is none */
+/**
+ * Returns the first prefix that the role may write, or undefined if it may write all keys. @throws EtcdError if it may
+ * write nothing
+ */
 function prefixFor(role: string): string | undefined {
   if (role === 'writer' || role === 'admin') return undefined;
   const prefixes = permittedPrefixes(role, 'write');
@@ -31,13 +34,17 @@ export async function grantLease(
   try {
     return await cluster.execute({ type: 'grant', lease, ttl, prefix }, caller);
   } catch (error) {
-    // In a cluster that an earlier release created, leases cannot be limited to a prefix.
+    // A cluster that an earlier release created cannot limit a lease to a prefix, so a caller that needs a prefix is
+    // refused.
     const isUnknown = error instanceof TangaroaError && error.code === 'incompatible';
     throw isUnknown && prefix !== undefined ? etcdError('forbidden') : error;
   }
 }
 
-/** Checks that a program may use a lease. If the lease does not exist, the machine reports this later. */
+/**
+ * Whether the role may use the lease. True for a lease that does not exist, because the state machine reports that
+ * error later.
+ */
 export async function mayUseLeaseId(
   lease: bigint,
   { role, access }: { readonly role: string; readonly access: AccessMode },
@@ -46,7 +53,7 @@ export async function mayUseLeaseId(
   const query = { type: 'lease', lease, from: NO_KEYS } as const;
   let { found } = await state.ask(query, 'known');
   if (found === null) {
-    // Another server may have just granted the lease.
+    // Asks again for the newest state, because another server may have just granted the lease.
     ({ found } = await state.ask(query, 'newest'));
   }
   return found === null || mayUseLease(role, access, found);

@@ -89,7 +89,7 @@ function invalid(type: string, name: string, value: ParsedJson): EtcdError {
   return new EtcdError('INVALID_ARGUMENT', text);
 }
 
-/** Numbers and bytes follow the rules of protobuf for Go, which etcd's gateway uses. */
+/** The syntax of a number. Numbers and bytes are parsed as in protobuf for Go, which etcd's gateway uses. */
 
 const NUMBER = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/u;
 /** The most decimal digits of a 64-bit number. */
@@ -116,15 +116,15 @@ const STANDARD = /^[A-Za-z0-9+/]*(={0,2})$/u;
 const URL_SAFE = /^[A-Za-z0-9_-]*(={0,2})$/u;
 
 /**
- * Converts Base64 in either alphabet, with or without padding. Returns null if the text is truncated, and for
- * everything else.
+ * Decodes Base64, standard or URL-safe, with or without padding. Returns null for any other value, including truncated
+ * Base64.
  */
 function jsonToBytes(value: ParsedJson): Buffer | null {
   if (typeof value !== 'string') return null;
   const characters = value.replace(/[\r\n]/gu, '');
   const found = (/[-_]/u.test(characters) ? URL_SAFE : STANDARD).exec(characters);
   const rest = characters.length % 4;
-  // Line ends count as characters here, as in Go.
+  // As in Go, the test for padding uses the length including line breaks.
   const isPadded = value.length % 4 === 0;
   if (found === null || (isPadded ? rest !== 0 : rest === 1 || found[1] !== '')) return null;
   return Buffer.from(characters, 'base64');

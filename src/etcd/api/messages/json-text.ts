@@ -13,7 +13,7 @@ export class JsonNumber {
   }
 }
 
-/** An object with its names and values in their order. A name may occur twice. */
+/** A JSON object as a list of name-value pairs in their original order. A name may occur twice. */
 export class JsonFields {
   readonly all: readonly (readonly [name: string, value: ParsedJson])[];
 
@@ -24,7 +24,7 @@ export class JsonFields {
 
 export type ParsedJson = JsonFields | JsonNumber | readonly ParsedJson[] | string | boolean | null;
 
-/** Bounds the stack. No valid transaction is nested this deeply. */
+/** Limits the nesting, so that the parser cannot overflow the stack. No valid transaction is nested this deeply. */
 const DEPTH_MAX = 1_000;
 
 const SPACE = /[ \t\n\r]*/y;

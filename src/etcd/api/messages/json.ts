@@ -1,6 +1,6 @@
 /**
- * Messages as JSON, in the form of etcd's gateway: names as in the description, 64-bit numbers as strings, bytes in
- * Base64, and without fields that have their default.
+ * Converts messages to JSON as etcd's gateway does: field names as in the protobuf definition, 64-bit numbers as
+ * strings, and bytes in Base64. Fields with default values are omitted.
  */
 import protobuf from 'protobufjs';
 import type { ProtoMessage } from './schema.ts';

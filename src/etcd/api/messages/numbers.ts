@@ -1,9 +1,12 @@
-/** 64-bit numbers in messages. Quantities (revisions, limits) are numbers here, and ids are bigints. */
+/**
+ * Converts the 64-bit integers of protobuf messages. This server uses `number` for quantities (revisions, limits), and
+ * `bigint` for ids.
+ */
 import protobuf from 'protobufjs';
 
 /** A 64-bit number as protobufjs returns it. */
 export interface Int64 {
-  /** Rounds values above 2^53. Revisions, limits and TTLs never get there. */
+  /** Rounds values above 2^53. Revisions, limits and TTLs stay below that. */
   toNumber(): number;
   toBigInt(): bigint;
 }

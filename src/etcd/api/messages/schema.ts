@@ -17,7 +17,7 @@ export interface RpcMethod {
   readonly response: protobuf.Type;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
-  /** Its paths in the JSON gateway, without the version. */
+  /** The method's paths in the JSON gateway, without the version prefix such as `/v3`. */
   readonly http: readonly string[];
 }
 

@@ -40,7 +40,10 @@ type Fields<Text extends string> = Text extends `${infer First};${infer Rest}`
   ? Field<First> | Fields<Rest>
   : never;
 
-/** A field without the braces and spaces before it. Values of enums have a name but no type, so they are not fields. */
+/**
+ * Parses one field declaration, after skipping leading braces and spaces. An enum value has no type before its name, so
+ * it yields `never`.
+ */
 type Field<Text extends string> = Text extends `${string}{${infer Rest}`
   ? Field<Rest>
   : Text extends `${string}}${infer Rest}`

@@ -1,6 +1,6 @@
 /**
- * Determines the rights of a program (W14, P5). Over TLS, its certificate identifies a client of the cluster, and the
- * program has that client's rights. On a loopback address, every program on the machine has the rights of the node's
+ * Determines the rights of an etcd caller (W14, P5). Over TLS, the caller's certificate identifies a client in the
+ * configuration, whose rights the caller gets. On a loopback address, every local process has the rights of the node's
  * own client.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -56,13 +56,13 @@ export class AccessControl {
     return role;
   }
 
-  /** Ends the connections of clients that were removed or have another role, and with them their watches. */
+  /** Closes the connections of clients that were removed or whose role has changed. This also ends their watches. */
   recheck(): void {
     for (const [socket, { certificate, role }] of this.#identities)
       if (this.#currentRole(certificate) !== role) socket.destroy();
   }
 
-  /** Returns the role of the program at the other end. @throws EtcdError if it has none */
+  /** Returns the role of the caller on this connection. @throws EtcdError if it has none */
   roleOf(socket: Socket): Role {
     const entered = this.#identities.get(socket);
     const role = entered === undefined ? null : this.#currentRole(entered.certificate);

@@ -1,4 +1,7 @@
-/** P5: finds the keys and leases that a call names. They alone determine whether a program may make the call. */
+/**
+ * P5: finds the keys and leases that a call names. Access control needs nothing else to decide whether the call is
+ * allowed.
+ */
 import type { AccessMode, AccessedRange } from '../../../base/role.ts';
 import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
 import { transactionAccesses, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
@@ -48,7 +51,10 @@ function transaction(request: InboundProto<'TxnRequest'>): CallResources {
   };
 }
 
-/** A client's position in a queue is a key below the queue's name. A waiting client reads all of these keys. */
+/**
+ * A lock or an election needs write access to all keys below its name, because each waiting client writes one of these
+ * keys and reads the others.
+ */
 function queue({
   name,
   lease,
@@ -82,7 +88,10 @@ function queueReader({ name }: InboundProto<'LeaderRequest'>): CallResources {
 
 const nothing = (): CallResources => NOTHING;
 
-/** The functions have parameters of type `never`, because each gets the request of its method. */
+/**
+ * The keys and leases that each method uses. The parameter has the type `never`, because each method has its own
+ * request type.
+ */
 const CALLS: Readonly<Record<string, (request: never) => CallResources>> = {
   'etcdserverpb.KV.Range': (request: KeyRange) => ({ keys: [range('read', request)] }),
   'etcdserverpb.KV.Put': ({ key, lease: id }: InboundProto<'PutRequest'>) => ({
@@ -91,9 +100,9 @@ const CALLS: Readonly<Record<string, (request: never) => CallResources>> = {
   }),
   'etcdserverpb.KV.DeleteRange': (request: KeyRange) => ({ keys: [range('write', request)] }),
   'etcdserverpb.KV.Txn': transaction,
-  // The service checks each watch separately, and refuses only those that are not allowed.
+  // Needs no check here, because the Watch service checks each watch separately, and refuses only the forbidden ones.
   'etcdserverpb.Watch.Watch': nothing,
-  // The service chooses a prefix that the program may write.
+  // Needs no check here, because the Lease service limits the new lease to a prefix that the caller may write.
   'etcdserverpb.Lease.LeaseGrant': nothing,
   'etcdserverpb.Lease.LeaseRevoke': onLease('write'),
   'etcdserverpb.Lease.LeaseKeepAlive': onLease('write'),

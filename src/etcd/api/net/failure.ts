@@ -1,4 +1,4 @@
-/** The answer to a call that failed. */
+/** Converts any failure of a call to the error that the caller gets. */
 import { isError } from '../../../base/text.ts';
 import { asEtcdError, EtcdError } from '../errors.ts';
 import type { EtcdLogger } from '../ports.ts';

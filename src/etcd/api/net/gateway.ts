@@ -29,7 +29,10 @@ export interface HttpRequestHead {
   readonly socket: Socket;
 }
 
-/** Any web page could otherwise use this port with the rights of its visitor. @throws EtcdError */
+/**
+ * Refuses requests from web pages, because any page could otherwise use this port with the rights of its visitor.
+ * @throws EtcdError
+ */
 function refuseCrossOrigin({ headers: { origin, host }, socket }: HttpRequestHead): void {
   if (origin === undefined || isOwnOrigin(origin, host, socket instanceof TLSSocket)) return;
   const text = `web pages may not use this port, and the header Origin names the page ${origin}`;
@@ -37,9 +40,9 @@ function refuseCrossOrigin({ headers: { origin, host }, socket }: HttpRequestHea
 }
 
 /**
- * Whether the origin is the address to which the client connected, as some WebSocket libraries send it. No web page has
- * this origin, because this port serves none. Without TLS, a page's owner could point a host name at this address (DNS
- * rebinding), so only an IP address or localhost counts.
+ * Whether `origin` is this server's own address, which some WebSocket libraries send. That is safe, because this port
+ * serves no web pages. Without TLS, only an IP address or localhost counts, because an attacker could point a host name
+ * at this address (DNS rebinding).
  */
 function isOwnOrigin(origin: string, host: string | undefined, isSecure: boolean): boolean {
   if (isSecure) return origin === `https://${host}`;
@@ -47,7 +50,10 @@ function isOwnOrigin(origin: string, host: string | undefined, isSecure: boolean
   return origin === `http://${host}` && (isIP(name) !== 0 || name === 'localhost');
 }
 
-/** Reads the timeout like grpc-gateway: 0 sets no deadline, and a negative one has passed already. @throws EtcdError */
+/**
+ * Parses `grpc-timeout` as grpc-gateway does: 0 means no deadline, and a negative value means that the deadline has
+ * passed. @throws EtcdError
+ */
 function timeoutOf({ headers }: HttpExchange): number | null {
   const header = headers['grpc-timeout']?.toString() ?? '';
   if (header === '') return null;
@@ -61,7 +67,10 @@ function timeoutOf({ headers }: HttpExchange): number | null {
   return timeoutMs === 0 || timeoutMs > TIMER_DELAY_MS_MAX ? null : timeoutMs;
 }
 
-/** Some programs send a whole URL, or join an address that ends with a slash to a path that begins with one. */
+/**
+ * Splits a URL into path and query. It drops a leading scheme and host, and merges repeated slashes, because some
+ * clients send these.
+ */
 function splitUrl({
   url = '/',
 }: Pick<HttpRequestHead, 'url'>): readonly [path: string, query: string] {
@@ -89,7 +98,7 @@ export class JsonGateway {
     );
   }
 
-  /** The method that a WebSocket asks for. @throws EtcdError */
+  /** Returns the RPC method that a WebSocket's upgrade request names. @throws EtcdError */
   methodOf(request: HttpRequestHead): RpcMethod {
     refuseCrossOrigin(request);
     const method = this.#routes.get(splitUrl(request)[0]);
@@ -124,8 +133,8 @@ export class JsonGateway {
       if (!request.hasBegun) reply(request, failure.httpStatus, jsonErrorBody(failure));
       else request.end(`${streamErrorLine(failure)}\n`);
     } finally {
-      // Drains the request body. Some clients read the response only after they have sent everything, and the next
-      // request follows the body.
+      // Drains the request body, because some clients read the response only after they have sent everything. An unread
+      // body would also block the connection's next request.
       request.body.resume();
     }
   }

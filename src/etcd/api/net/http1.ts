@@ -143,7 +143,8 @@ export class Http1Server implements HttpProtocolServer {
     const { socket } = request;
     this.#count(socket, 1);
     response.once('close', () => this.#count(socket, -1));
-    // Pipelined requests that have already arrived are answered, too.
+    // While the server drains, only the last unanswered request closes the connection, so that pipelined requests are
+    // answered, too.
     const isLast = (): boolean => this.#isLeaving && this.#unansweredCounts.get(socket) === 1;
     void this.#gateway.answer(new Http1Request(request, response, isLast));
   }

@@ -1,4 +1,4 @@
-/** Serves HTTP/2 connections: gRPC calls, and all that HTTP/1 serves at this port (W15). */
+/** Serves HTTP/2 connections: gRPC calls, and the same JSON calls and status pages as over HTTP/1 (W15). */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';

@@ -215,8 +215,8 @@ class JsonCall implements EtcdCaller, ActiveCall {
   }
 
   /**
-   * `isReserved`: the call has reserved memory for a long response. If it needs that memory and none is free, nothing
-   * is sent, and `wait` resolves once it is reserved.
+   * Sends the response, and reserves memory for it if it is long, unless `isReserved` says that this was done. If no
+   * memory is free, nothing is sent, and the returned `wait` resolves once the memory is reserved.
    */
   async #stream(
     message: ChunkedMessage,
@@ -244,12 +244,15 @@ class JsonCall implements EtcdCaller, ActiveCall {
   }
 }
 
-/** Writes the fields of an object. Items of a list may come in several parts, one after another. */
+/**
+ * Produces the names and punctuation between the values of a JSON object. The items of one list may arrive in several
+ * consecutive parts.
+ */
 class Fields {
   #list: string | null = null;
   #isEmpty = true;
 
-  /** The text before a value of this field, or before an item of its list. */
+  /** Returns the text that goes before the field's value or, for a list, before its next items. */
   begin(name: string, isList: boolean): string {
     if (isList && this.#list === name) return ',';
     const before = `${this.end()}${this.#isEmpty ? '' : ','}`;

@@ -9,13 +9,16 @@ import type { MemoryReservation } from '../pool.ts';
 
 /** Requests up to this size are not charged to the memory pool. Most requests are this small. */
 const SMALL_BYTES = 65_536;
-/** The memory for a request, which is held as text and as a message. */
+/**
+ * The memory to reserve for a large request: twice the maximum size, because it is held both as text and as a decoded
+ * message.
+ */
 const REQUEST_BYTES = 2 * GRPC_MESSAGE_BYTES_MAX;
 const STOP = 'tangaroa-stop';
 
 export interface JsonRequestSource {
   readonly requests: Readable;
-  /** The text between two chunks of requests: nothing, or a line break after each message of a WebSocket. */
+  /** The text to append to each chunk of `requests`: a line break for a WebSocket, and nothing for HTTP. */
   readonly separator: '' | '\n';
   /** Aborted when the call is over. */
   readonly controller: AbortController;
@@ -52,7 +55,10 @@ export class JsonRequestReader {
     }
   }
 
-  /** A request that outgrows `SMALL_BYTES` reserves memory for the longest one allowed, and waits until that much is free. */
+  /**
+   * Yields the chunks. Once they exceed `SMALL_BYTES`, it waits until it has reserved memory for the largest allowed
+   * request.
+   */
   async *#counted(): AsyncGenerator<Buffer, void> {
     let bytes = 0;
     for await (const chunk of this.#chunks()) {
@@ -66,7 +72,7 @@ export class JsonRequestReader {
   }
 
   /**
-   * Yields the bytes that arrive until the call is over. The stream stays open, so that the program can receive its
+   * Yields the bytes that arrive until the call is over. The stream stays open, so that the client can receive its
    * answer.
    */
   async *#chunks(): AsyncGenerator<Buffer, void> {
@@ -79,12 +85,12 @@ export class JsonRequestReader {
   }
 }
 
-/** The characters after which an object may begin inside of another one. */
+/** The characters after which a nested object may begin. */
 const BEFORE_OBJECT = ':,[';
 
 /**
- * Yields the text of each object as soon as it is complete. At the end, it yields the remaining text unchanged. Text
- * that cannot become an object is yielded at once, because some programs leave the stream open and wait for the error.
+ * Yields the text of each JSON object as soon as it is complete, and any remaining text at the end. Invalid text is
+ * yielded at once, because some clients leave the stream open and wait for the error.
  */
 async function* splitJsonValues(
   chunks: AsyncIterable<Buffer>,

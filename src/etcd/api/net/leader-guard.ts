@@ -6,7 +6,7 @@ import { etcdError, type EtcdError } from '../errors.ts';
 import type { CommitIndexReader } from '../state/commit-index.ts';
 
 const PROBE_INTERVAL_MS = 1_000;
-/** Longer than an election takes, so that an election ends no call. */
+/** The timeout is longer than an election takes, so that calls survive an election. */
 const LEADER_TIMEOUT_MS = 5_000;
 
 export class LeaderGuard {

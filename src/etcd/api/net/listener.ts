@@ -1,4 +1,4 @@
-/** Serves two protocols on one port (W15): the first bytes of a connection show which one it is. */
+/** Serves HTTP/1 and HTTP/2 on one port (W15). The first bytes of a connection show which protocol it uses. */
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, isIP, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
@@ -14,7 +14,7 @@ const LINGER_MS = 1_000;
 const KEEPALIVE_MS = 15_000;
 
 const OVER_TLS: TlsOptions = {
-  // Only HTTP/2 has gRPC, so it is chosen for clients that offer both.
+  // HTTP/2 comes first, so that clients that offer both protocols can use gRPC.
   ALPNProtocols: ['h2', 'http/1.1'],
   requestCert: true,
 };
@@ -61,7 +61,7 @@ export function localEndpointOf(socket: Socket): Endpoint {
   return { host, port: localPort, isSecure: socket instanceof TLSSocket };
 }
 
-/** @throws the error of the operating system; its `place` is the address that could not be opened */
+/** @throws the operating system's error, with the address that could not be opened in the property `place` */
 export async function openEtcdListener(
   { endpoints, secure, hasAuthority = true }: EtcdListenOptions,
   deps: EtcdListenerDeps,
@@ -81,7 +81,8 @@ export async function openEtcdListener(
     socket.once('close', () => open.delete(socket));
   };
   const accept = (socket: Socket): void => {
-    // Node's own limit only counts the connections of a single server, so this counts all of them.
+    // Applies the limit to all endpoints together, because Node's `maxConnections` counts each listening socket
+    // separately.
     if (open.size > limits.apiConnectionsMax) {
       refuse();
       socket.destroy();
@@ -135,8 +136,8 @@ export async function openEtcdListener(
     const protocols = [deps.http1, deps.http2];
     await drainAcceptQueue();
     const ended = end();
-    // The port closes before clients are asked to leave. They may reconnect at once, and a closing port would reset
-    // those connections.
+    // Clients are asked to leave only after the port has closed. Otherwise they might reconnect at once, and closing
+    // the port would reset those connections.
     for (const protocol of protocols) protocol.leave();
     const timer = setTimeout(() => {
       for (const protocol of protocols) protocol.close();
@@ -186,7 +187,7 @@ async function hostsOf(
 
 /**
  * Listens on all addresses of an endpoint. A name such as localhost has an IPv4 and an IPv6 address, and clients may
- * dial either. Addresses that this machine does not have are skipped, unless none is left.
+ * dial either. It skips addresses that this computer does not have, and throws if none is left.
  */
 async function bind(
   endpoint: Endpoint,
@@ -228,7 +229,7 @@ function detectProtocol(socket: Socket, found: (protocol: 'http1' | 'http2' | nu
   socket.once('close', lost);
   let begun = Buffer.alloc(0);
   const sniff = (): void => {
-    // Since Node 26, each `read` returns one chunk.
+    // Reads in a loop, because since Node 26 each `read` returns only one chunk.
     for (let chunk = readFrom(socket); chunk !== null; chunk = readFrom(socket))
       begun = Buffer.concat([begun, chunk]);
     const length = Math.min(begun.length, HTTP2.length);

@@ -69,7 +69,7 @@ async function problemOf(check: Check): Promise<string> {
   }
 }
 
-/** Returns one page that runs all checks, and a page below it for each single check. */
+/** Returns the page `path`, which runs all checks, and a page `path/name` for each single check. */
 function probes(
   path: string,
   checks: Readonly<Record<string, Check>>,
@@ -116,7 +116,7 @@ async function metricsOf({ state, node, own }: StatusPagesDeps): Promise<string>
     ],
     ['etcd_mvcc_db_total_size_in_bytes', 'Size of the state', stateBytes],
     ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Size of the state', stateBytes],
-    // The metric is missing without a quota, because alerts divide by it.
+    // Without a quota, the metric is omitted, because alerts would divide by zero.
     ...(quota === 0
       ? []
       : [['etcd_server_quota_backend_bytes', 'The limit of all keys', quota] as const]),

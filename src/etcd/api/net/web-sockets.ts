@@ -10,8 +10,8 @@ import { jsonErrorBody, streamErrorLine, type JsonGateway } from './gateway.ts';
 import { runJsonCall, type JsonCallDeps } from './json-call.ts';
 
 /**
- * Each fragment keeps its whole read buffer in memory until the message is complete. Go clients send fragments of 4
- * KiB, so their longest message stays below this limit.
+ * Limits the fragments of a message, because each one keeps its whole read buffer in memory until the message is
+ * complete. Go clients send fragments of 4 KiB, so their longest message stays below the limit.
  */
 const FRAGMENTS_MAX = GRPC_MESSAGE_BYTES_MAX / 2_048;
 
@@ -32,7 +32,7 @@ export class WebSocketGateway {
     this.#deps = deps;
   }
 
-  /** `head`: the bytes that arrived after the upgrade request. */
+  /** Accepts or refuses a WebSocket upgrade. `head` holds the bytes that arrived after the upgrade request. */
   accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const { gateway, log } = this.#deps;
     try {

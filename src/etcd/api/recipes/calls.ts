@@ -85,7 +85,7 @@ export class LockElectionService {
     return { header: this.#deps.headers.of(revision), kv: leaderIn(first) };
   }
 
-  /** Reports each leader and each of its values. A slow client misses some of them. */
+  /** Streams the current leader and its value whenever either changes. A slow client may miss some changes. */
   async observe(
     exchange: CallStream<InboundProto<'LeaderRequest'>, OutboundProto<'LeaderResponse'>>,
   ): Promise<void> {

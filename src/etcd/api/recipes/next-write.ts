@@ -6,7 +6,9 @@ import { EtcdWatch, type EtcdWatchOptions } from '../watch/watch.ts';
 
 const CANCELLED = new EtcdError('CANCELLED', 'etcdserver: request canceled');
 
-/** Resolves with the first write to these keys since revision `from`. @throws EtcdError if the signal fires first */
+/**
+ * Resolves once one of the keys is written at revision `from` or later. @throws EtcdError if the signal aborts first
+ */
 export async function waitForWrite(
   { hub }: { readonly hub: WatchHub },
   filter: Pick<EtcdWatchOptions, 'keys' | 'skipsPuts'>,
@@ -28,7 +30,8 @@ export async function waitForWrite(
       onAbort = () => reject(signal.reason instanceof EtcdError ? signal.reason : CANCELLED);
       if (signal.aborted) onAbort();
       signal.addEventListener('abort', onAbort);
-      // A compacted history also ends the wait; the caller then reads the keys again.
+      // Any response of the watch ends the wait, even one that reports a compaction. The caller then reads the keys
+      // again.
       const send = (): Promise<void> => Promise.resolve(resolve());
       const outbox = new WatchOutbox({ send, onDrain: () => undefined });
       watch = new EtcdWatch(options, outbox, from, 0);

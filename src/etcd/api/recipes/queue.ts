@@ -40,7 +40,7 @@ export class LockQueues {
     this.#deps = deps;
   }
 
-  /** Adds a key to the queue, or finds the one that this lease has. */
+  /** Adds a key for this lease to the queue. If the lease already has a key there, that key keeps its position. */
   async join(
     { name, lease: given }: { readonly name: Uint8Array; readonly lease: Int64 },
     value: Uint8Array,
@@ -62,7 +62,7 @@ export class LockQueues {
     const { hasChanged, revision } = await this.write({ key, created: 0 }, put, caller);
     if (hasChanged) return { key, created: revision, lease };
     const [found] = (await this.read({ isRange: false, key }, 'known', true)).writes;
-    // The key was deleted in the meantime, so the next attempt succeeds.
+    // The key was deleted in the meantime, so this tries again to create it.
     if (found === undefined) return this.#join(name, lease, value, caller);
     const entry = { key, created: found.created, lease };
     if (!equalBytes(found.value ?? value, value)) await this.write(entry, put, caller);
