@@ -1,7 +1,7 @@
 /**
  * W19: determines what the answers of several nodes prove. Each node answers from its current state, and up to f nodes
- * may lie. An answer counts for a revision only if it shows that revision's data on its own. So no result mixes several
- * states.
+ * may lie. An answer counts towards a revision only if that answer alone shows the data at that revision. So no result
+ * mixes data of several revisions.
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import type { VoterResult } from '../../client/reads/polls.ts';
@@ -22,13 +22,16 @@ import {
 } from './claims.ts';
 
 export interface ProvenState extends RevisionState {
-  /** The index of an entry that an honest node has applied. Nodes that have applied it usually have this state, too. */
+  /**
+   * A log index that at least one honest node has applied. Nodes that have applied it usually have reached this
+   * revision, too.
+   */
   readonly index: number;
 }
 
 /**
- * The newest state that is both proven and fresh. At least f+1 nodes claim to have reached it, so an honest node has.
- * At least f+1 claim no later one, so it is not older than the oldest honest answer.
+ * Returns the highest revision that f+1 nodes claim to have reached, so that an honest node has reached it. Returns
+ * null unless f+1 nodes also claim no later revision, which ensures that it is not older than every honest answer.
  */
 export function agreedState(results: readonly VoterResult[], faults: number): ProvenState | null {
   const claims = decodeVoterAnswers(results);
@@ -44,7 +47,7 @@ export function agreedState(results: readonly VoterResult[], faults: number): Pr
   return { revision, compacted, swept, index: reached('applied') };
 }
 
-/** Like `agreedState`, but faulty nodes cannot make `compacted` or `swept` too low either. */
+/** Like `agreedState`, but also ensures that faulty nodes cannot make `compacted` or `swept` too low. */
 export function agreedFullState(
   results: readonly VoterResult[],
   faults: number,
@@ -78,7 +81,10 @@ export function agreedCurrentAnswer(
   return same?.answer ?? null;
 }
 
-/** The writes with these ids. A write never changes, so every node that has reached its revision counts. */
+/**
+ * The writes with these ids, as f+1 nodes report them. A write never changes, so the answer of any node that has
+ * reached its revision counts.
+ */
 export function agreedWrites(
   ids: readonly WriteId[],
   results: readonly VoterResult[],
@@ -111,17 +117,20 @@ export function agreedKey(
   return null;
 }
 
-/** The last write to a key also gives the key's value at all later revisions that the node has reached. */
+/**
+ * Whether this answer gives the key's value at `revision`. An answer from a later revision does, too, if the key was
+ * not written after `revision`.
+ */
 function showsKeyAt(revision: number, { revision: newest, answer }: UnverifiedAnswer): boolean {
   if (newest <= revision) return newest === revision;
   return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
 }
 
 /**
- * The keys of a range before the query's write `at`. A node ends a page after a certain amount of work, which includes
- * skipping later writes. So pages may end at different keys. The result is then their common prefix, or `apart` if the
- * nodes counted keys that they did not list. This needs 2f+1 answers, so that a faulty node that always ends at the
- * first key cannot stall the listing.
+ * The page of a range on which f+1 nodes agree, as it was just before the write `at`. Honest nodes may end their pages
+ * at different keys, because a page ends after a fixed amount of work, which includes skipping later writes. The result
+ * is then the longest agreed prefix, or `apart` if a counting query has none. A prefix needs 2f+1 answers, so that a
+ * faulty node cannot stall the listing by always ending at the first key.
  */
 export function agreedRange(
   { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
@@ -136,14 +145,16 @@ export function agreedRange(
   if (claims.length <= 2 * faults) return null;
   const answers = claims.flatMap(({ answer }) => {
     if (answer?.type !== 'range') return [];
-    // Without values, a node fills in `previous` only for writes that are not its newest, so the field is ignored.
+    // Without values, `previous` differs between honest nodes, because each omits it for its newest write to a key. So
+    // the comparison ignores it.
     const writes = withValues
       ? answer.writes
       : answer.writes.map((one) => ({ ...one, previous: null }));
     return [{ ...answer, writes, revision: 0, compacted: 0, swept: 0, resume: null }];
   });
   const start = keys.isRange ? keys.start : keys.key;
-  // A node may also end within the history of a key, where only that node can continue.
+  // Only page ends after the first key count. A page may also end within that key's history, but only the node that
+  // sent it could continue there.
   const ends = answers
     .map(({ next }) => next)
     .filter((next) => next === null || compareBytes(next, start) > 0);
@@ -182,8 +193,9 @@ export interface AgreedHistory {
 const NEARBY = 16;
 
 /**
- * The history up to the latest end that f+1 answers share. An answer proves nothing beyond its own revision. If some
- * answers go much further, 2f+1 are required, so that a faulty node cannot delay the result.
+ * Returns the longest prefix of the history that f+1 answers share. An answer proves nothing beyond its own revision.
+ * If some answer goes much further than that prefix, this waits for 2f+1 answers, so that a faulty node cannot keep the
+ * prefix short.
  */
 export function agreedHistory(
   results: readonly VoterResult[],
@@ -201,8 +213,8 @@ export function agreedHistory(
   const applied = claims
     .filter((claim) => claim.revision <= revision)
     .map((claim) => claim.applied);
-  // If this index is too high, the gateway waits for the next entry although it lacks writes. If it is too low, the
-  // gateway sends useless queries. So a faulty node must not determine it.
+  // A faulty node must not determine this index. A value too high would make the gateway wait for the next entry while
+  // it still lacks writes. A value too low would cause useless queries.
   const followed = highestProvenValue(applied, faults);
   const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
   return {
@@ -211,7 +223,10 @@ export function agreedHistory(
   };
 }
 
-/** The write before which an answer ends: at the latest, the first write after its state. */
+/**
+ * The id of the first write that this page of history does not cover. It is never beyond the end of the answer's
+ * revision.
+ */
 export function historyPageEnd({ next, revision }: AnswerOfType<'history'>): WriteId {
   return next !== null && next.revision <= revision ? next : endOfRevision(revision);
 }

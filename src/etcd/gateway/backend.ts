@@ -11,7 +11,8 @@ import { QuorumStateReader } from './cluster-state.ts';
 import { RecentHistory } from './recent-history.ts';
 
 /**
- * The minimum interval between queries for the next entry. Under constant writes, each would be answered at once (L2).
+ * The minimum interval between long polls for the next entry. Without it, constant writes would make the gateway poll
+ * nonstop, because each poll would be answered at once (L2).
  */
 const PACE_MS = 5;
 const RETRY_DELAY_MS = 250;
@@ -27,7 +28,7 @@ export class GatewayBackend implements EtcdBackend {
   readonly #deps: GatewayBackendDeps;
   readonly #state: QuorumStateReader;
   readonly #listeners = new Set<(progress: BackendProgress) => void>();
-  /** The writes since a caller began to wait for them; null while none does. */
+  /** The cached recent writes while the gateway follows the history; otherwise null. */
   #recent: RecentHistory | null = null;
   /** The last log entry whose writes `#recent` contains. */
   #followed = 0;
@@ -69,7 +70,7 @@ export class GatewayBackend implements EtcdBackend {
     for (const listener of this.#listeners) listener(progress);
   }
 
-  /** The cluster has executed the command, so it has reached this revision. */
+  /** Called when the cluster has executed a command, which proves that it has reached this index and revision. */
   wrote(index: number, revision: number): void {
     this.#state.learn({ index, revision });
   }
@@ -87,8 +88,9 @@ export class GatewayBackend implements EtcdBackend {
   }
 
   /**
-   * P2: nodes return only writes that the client's role may read, and a new epoch may change that role. So this uses
-   * only answers from the current epoch. Otherwise a watch would miss writes that were hidden before.
+   * P2: reads the history, using only answers from the current epoch. Nodes return only the writes that the client's
+   * role may read, and a new epoch may change that role. With older answers, a watch could miss writes that it may now
+   * read.
    */
   #history(query: EtcdDataQuery & { readonly type: 'history' }): EtcdAnswer | Promise<EtcdAnswer> {
     const { known } = this.#state;
@@ -120,7 +122,8 @@ export class GatewayBackend implements EtcdBackend {
     while (this.#isNeeded) {
       const sinceMs = time.now();
       const hasAnswer = await this.#next().catch(() => {
-        // For example, the next writes were compacted before this gateway got them.
+        // The poll failed, for example because the next writes were compacted. Dropping the cache makes the next poll
+        // start from the current state.
         this.#recent = null;
         return false;
       });
@@ -157,7 +160,7 @@ export class GatewayBackend implements EtcdBackend {
     if (this.#deps.client.known.epoch !== epoch) return true;
     const { history, followed } = found;
     this.#state.learn({ revision: history.revision, index: followed ?? 0 });
-    // Without the recent history, watches ask the cluster themselves.
+    // An incomplete answer would leave a gap, so the cache is dropped. Watches then query the cluster directly.
     if (history.next === null) this.#recent.add(history);
     else this.#recent = null;
     this.#followed = followed ?? this.#followed;

@@ -1,4 +1,4 @@
-/** The answers of single nodes, up to f of which may be false, and what f+1 of them have in common. */
+/** Decodes the answers of individual nodes, up to f of which may lie, and finds what f+1 answers have in common. */
 import { equalBytes } from '../../base/bytes.ts';
 import { ByteWriter } from '../../base/writer.ts';
 import type { VoterResult } from '../../client/reads/polls.ts';
@@ -63,7 +63,10 @@ export function agreedRefusal(
   );
 }
 
-/** The highest number that f+1 nodes claim to have reached, so that an honest one has. 0 if there are fewer. */
+/**
+ * The highest value that f+1 nodes claim to have reached, so that at least one honest node has reached it. Returns 0 if
+ * there are fewer than f+1 claims.
+ */
 export function highestProvenValue(claimed: readonly number[], faults: number): number {
   return claimed.toSorted((a, b) => b - a)[faults] ?? 0;
 }

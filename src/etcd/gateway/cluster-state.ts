@@ -27,7 +27,7 @@ import {
 import { agreedRefusal, type AnswerOfType } from './claims.ts';
 
 const TIMEOUT_MS = 7_000;
-/** How often a read starts again because its revision was compacted. */
+/** The maximum number of attempts at a read whose revision keeps being compacted. */
 const TRIES_MAX = 3;
 /** Queries encode the limit in 32 bits. */
 const LIMIT_MAX = 0xffff_ffff;
@@ -66,8 +66,8 @@ export class QuorumStateReader {
   }
 
   /**
-   * `since`: the log index of an entry that the state must contain; null for everything that was committed before this
-   * call.
+   * Answers a query from a state that contains the entry at log index `since`. If `since` is null, the state contains
+   * everything that was committed before this call.
    *
    * @throws Rejected, TangaroaError
    */
@@ -97,7 +97,7 @@ export class QuorumStateReader {
     }
   }
 
-  /** Rejects states that are older than the known one, so that reads are monotonic. */
+  /** Wraps `judge` so that it accepts no revision older than the known one. This keeps reads monotonic. */
   #notOlder<T extends RevisionState>(judge: Judge<T>): Judge<T> {
     const { revision } = this.#known;
     return (results, faults) => {
@@ -124,7 +124,8 @@ export class QuorumStateReader {
       since,
       isPatient: isLongPoll,
       judge: (results, faults) => {
-        // Nodes that are behind also refuse revisions that the cluster has reached.
+        // If the cluster is known to have reached the revision, `future-revision` only shows that a node is behind, so
+        // it does not count as a refusal.
         const refusal = agreedRefusal(results, faults, isKnown ? 'future-revision' : null);
         const state = agreedState(results, faults);
         if (refusal !== null) return { refusal, state, found: null };
@@ -141,7 +142,7 @@ export class QuorumStateReader {
     return found.found;
   }
 
-  /** Reads a range at a revision that the program did not name. */
+  /** Reads a range at the current revision, for a request that names none. */
   async #newest(query: RangeQuery, since: number | null): Promise<EtcdAnswer> {
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
       // A range read is expensive, and is wasted if the nodes are at different revisions. So a small query first
@@ -164,7 +165,8 @@ export class QuorumStateReader {
   }
 
   async #at(query: PinnedQuery, since: number | null): Promise<AnswerOfType<'range'>> {
-    // The cluster may have reached a revision that this gateway does not know.
+    // For a revision that this gateway does not know yet, it asks for the newest state, because the cluster may have
+    // reached that revision.
     const from = requiredRevision(query.at) > this.#known.revision ? null : since;
     const found = await this.poll(query, from, (...results) => agreedRange(query, ...results));
     if (found === 'apart') return this.#counted(query);
@@ -172,8 +174,8 @@ export class QuorumStateReader {
   }
 
   /**
-   * The nodes counted up to different keys, so their counts cannot be compared. This asks them to list the keys
-   * instead.
+   * Handles a counting query whose counts cannot be compared, because the nodes counted up to different keys. It asks
+   * the nodes to list the keys instead.
    */
   async #counted(query: PinnedQuery): Promise<AnswerOfType<'range'>> {
     const { index } = this.#known;
@@ -182,7 +184,7 @@ export class QuorumStateReader {
     return { ...(await this.#at({ ...query, ...all }, index)), writes: [] };
   }
 
-  /** Reads the history, starting at a write that the cluster has already made. */
+  /** Reads the history from the write `query.from` on. The cluster must already have made that write. */
   async #history(query: EtcdDataQuery & { readonly type: 'history' }): Promise<EtcdAnswer> {
     const judge: Judge<AnswerOfType<'history'>> = (...results) => {
       const history = agreedHistory(...results)?.history ?? null;
@@ -195,8 +197,8 @@ export class QuorumStateReader {
       if (found === null) return await this.#ordered(query);
       this.learn({ revision: found.revision });
       const { revision } = this.#known;
-      // W12: the agreed prefix may end early. The answer must show this, or watches would not get the rest until the
-      // next write.
+      // W12: if the agreed history ends before the known revision, `next` must say that there is more. Otherwise
+      // watches would not get the rest until the next write.
       return found.revision < revision
         ? { ...found, revision, next: historyPageEnd(found) }
         : found;
@@ -229,7 +231,10 @@ function stateOf({ revision, compacted, swept }: RevisionState): RevisionState {
   return { revision, compacted, swept };
 }
 
-/** Nodes may never agree on a key that changes constantly, but they do agree on a revision at which to read it. */
+/**
+ * If the nodes disagree on a key that changes constantly, this falls back to an agreed revision, at which the key can
+ * then be read.
+ */
 const agreedKeyOrState: Judge<EtcdAnswer | ProvenState> = (results, faults) =>
   agreedKey(results, faults) ?? agreedState(results, faults);
 

@@ -13,7 +13,7 @@ import {
   highestConfirmed,
 } from '../../monitoring/health/cluster-view.ts';
 
-/** Calls within this time share a result, because each node builds a new report for each query. */
+/** How long a status is cached, because each node builds a new report for each query. */
 const KEPT_MS = 1_000;
 const TIMEOUT_MS = 1_000;
 
@@ -47,7 +47,7 @@ export class ClusterStatusCache {
   async #fetch(): Promise<EtcdNodeStatus> {
     const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
     const { known: configuration } = this.#client;
-    // The gateway does not need evidence, so neither the age of keys nor a replacement matters.
+    // Stubs are enough here, because these functions only matter for evidence, which the gateway does not use.
     const known = { keySince: () => 0 as Epoch, replacementOf: () => null };
     const membership = { configuration, faults: faultsTolerated, ...known };
     const view = buildClusterView(membership, answers);
@@ -66,7 +66,7 @@ export class ClusterStatusCache {
       quota,
       stateBytes: quota > 0 ? used : highestConfirmed(view, ({ disk }) => disk?.state ?? 0),
       isFull: quota > 0 && isSpaceLimitFull(used, quota),
-      // This field is about a node's own state, which a gateway does not have.
+      // Always false, because a gateway has no state of its own that could differ from the quorum's.
       isWrong: false,
     };
   }

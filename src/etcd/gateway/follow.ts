@@ -7,7 +7,7 @@ import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Log } from '../../replica/ports.ts';
 import { openGateway, type Gateway, type GatewayOptions } from './open.ts';
 
-/** How often the gateway checks for a new genesis document while no quorum serves it. */
+/** How often the gateway checks for a new genesis document while it cannot reach a quorum. */
 const CHECK_INTERVAL_MS = 2_000;
 
 export interface GatewayFiles extends Omit<GatewayOptions, 'listen'> {
@@ -55,12 +55,15 @@ export class GatewayRun {
     });
   }
 
-  /** While a quorum serves the gateway, it keeps its cluster even if the files change. */
+  /**
+   * Switches to another cluster if the files name one. A gateway that still reaches a quorum keeps its cluster, even if
+   * the files change.
+   */
   async #checkFiles(): Promise<void> {
     if (this.#gateway.isServed) return;
     const files = await this.#deps.read().catch((error: unknown) => {
       const text = errorText(error);
-      // The error may be temporary, because the files may be in the middle of being copied.
+      // Only logs a warning, because the error may be temporary: someone may still be copying the files.
       if (text !== this.#lastWarning) this.#deps.log('warn', 'gateway-files', text);
       this.#lastWarning = text;
       return null;

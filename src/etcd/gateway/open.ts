@@ -1,4 +1,4 @@
-/** Opens a gateway (W19), which offers the API of etcd on a machine without a node. */
+/** Opens a gateway (W19), which offers the API of etcd on a computer that runs no node. */
 import { formatList, quoteValue } from '../../base/text.ts';
 import { TangaroaClient } from '../../client/client.ts';
 import { clientError } from '../../client/explain.ts';
@@ -28,7 +28,8 @@ const REFRESH_MS = 10_000;
 export interface GatewayOptions extends Omit<NodeClientOptions, 'tls'> {
   readonly listen: readonly string[];
   /**
-   * Reads the certificates for the links, at the start and whenever they may have been renewed; undefined without TLS.
+   * Reads the TLS certificates for connections to the nodes; undefined without TLS. Called at the start, and
+   * periodically to pick up renewals.
    */
   readonly readTls: () => Promise<ClientTls | undefined>;
 }
@@ -42,7 +43,7 @@ export interface GatewayDeps {
 export interface Gateway {
   /** `host:port` of each address at which the gateway listens. */
   readonly addresses: readonly string[];
-  /** Rejects with a TangaroaError once the cluster does not list the client any more. */
+  /** Rejects with a TangaroaError once the gateway's client is removed from the configuration. */
   readonly removed: Promise<never>;
   /** Whether a quorum of nodes serves the gateway. */
   readonly isServed: boolean;
@@ -94,8 +95,8 @@ export async function openGateway(
     leadership: () => status.leadership,
   });
   const scheme = (): string => (tls.isSecure || client.known.encrypted ? 'https' : 'http');
-  // Each member has the gateway's own address. So programs that use the addresses in the list of members return to the
-  // gateway.
+  // Every member is listed with the gateway's own client URL, so that etcd clients that discover endpoints from this
+  // list keep using the gateway.
   const members = ({ host, port }: Endpoint): Promise<readonly ClusterMember[]> =>
     Promise.resolve(
       client.known.members.map(({ id, address }) => ({

@@ -26,7 +26,7 @@ async function isWrongCluster(client: Client): Promise<boolean> {
   );
 }
 
-/** The returned function logs only if the state has changed since its last call. */
+/** Returns a function that checks whether a quorum serves the gateway, and logs only when that has changed. */
 export function quorumChangeLogger(client: Client, log: Log): () => Promise<void> {
   let logged = 'served';
   return async () => {

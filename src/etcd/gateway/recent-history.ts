@@ -16,7 +16,7 @@ function bytesOf({ key, value }: KeyWrite): number {
 }
 
 export class RecentHistory {
-  /** The first write that is kept. All later ones up to the state are kept, too. */
+  /** The id of the first cached write. All later writes up to `#state.revision` are cached, too. */
   #from: WriteId;
   #state: RevisionState;
   #writes: KeyWrite[] = [];
@@ -32,14 +32,14 @@ export class RecentHistory {
     return endOfRevision(this.#state.revision);
   }
 
-  /** Adds the writes from `next` on, up to a later state. */
+  /** Appends the writes of an answer that begins at `next`, and advances to the answer's revision. */
   add({ writes, revision, compacted, swept }: History): void {
-    // An answer may prove a later log entry but an earlier revision than previous answers. It then brings no new
-    // writes.
+    // Ignores an answer with an earlier revision, which has no new writes. Such an answer can occur even if it proves a
+    // later log entry.
     if (revision < this.#state.revision) return;
     this.#state = { revision, compacted, swept };
     for (const { key, value, ...write } of writes) {
-      // Copies the bytes, because views would keep the complete messages of nodes in memory.
+      // Copies the bytes, because subarrays would keep the nodes' whole messages in memory.
       const own = { ...write, key: key.slice(), value: value && value.slice() };
       this.#writes.push(own);
       this.#bytes += bytesOf(own);

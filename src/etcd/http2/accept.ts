@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { Http2Connection, type Http2ConnectionOptions } from './connection.ts';
 
-/** How long a client may take to close its side, after this side has. */
+/** How long the client may take to close the connection after the server has closed its side. */
 const LINGER_MS = 1_000;
 
 export interface Http2AcceptOptions extends Http2ConnectionOptions {

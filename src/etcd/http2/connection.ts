@@ -19,17 +19,18 @@ import { parseHttp2Settings } from './settings.ts';
 import { ServerStream } from './stream.ts';
 
 /**
- * How much the client may send on all streams together. This window is opened again at once, so that a paused stream
- * delays no other.
+ * The flow control window for all streams together. The server replenishes it without waiting for streams to consume
+ * their data, so that a paused stream delays no other.
  */
 const CONNECTION_WINDOW_BYTES = 1_048_576;
 /**
- * Honest clients open windows by more than this. Smaller steps would make the server send tiny frames (CVE-2019-9511).
+ * A WINDOW_UPDATE smaller than this counts against the rate limit. Honest clients send larger ones, and small ones
+ * would make the server send tiny frames (CVE-2019-9511).
  */
 const WINDOW_STEP_BYTES = 1_024;
 /**
- * Honest clients fill a frame before they continue the headers in the next one. A smaller frame is charged as many
- * frames, because the server must copy the incomplete header.
+ * A header frame that is smaller than this, and is not the last of its block, counts as `HEADERS_STEP_COST` frames
+ * against the rate limit. Honest clients fill such frames, and each one makes the server copy the incomplete header.
  */
 const HEADERS_STEP_BYTES = 1_024;
 const HEADERS_STEP_COST = 16;
@@ -38,7 +39,7 @@ export interface Http2ConnectionOptions {
   readonly streamsMax: number;
   /** Starts to answer a request. */
   readonly serve: (stream: ServerStream, headers: Http2Headers) => void;
-  /** Answers a request with more than `limits.http2HeadersBytesMax` of headers, of which some are missing. */
+  /** Answers a request whose headers exceed `limits.http2HeadersBytesMax`. `headers` holds only those that fit. */
   readonly refuse: (stream: ServerStream, headers: Http2Headers) => void;
 }
 
@@ -111,7 +112,7 @@ export class Http2Connection {
     this.#wake();
   }
 
-  /** Returns the client's failure, if it ended the connection. */
+  /** Handles bytes from the client. Returns the protocol error if one has ended the connection, and otherwise null. */
   read(chunk: Buffer): Http2Failure | null {
     try {
       if (this.#isOver) return null;
@@ -137,8 +138,8 @@ export class Http2Connection {
   }
 
   /**
-   * Sends GOAWAY, and closes the connection once the client has acknowledged the PING after it. So no request in flight
-   * is refused (RFC 9113, section 6.8).
+   * Sends GOAWAY and then a PING. The server keeps accepting requests until the client acknowledges the PING, so that
+   * no request in flight is refused (RFC 9113, section 6.8).
    */
   leave(): void {
     if (this.#isLeaving || this.#isClosing || this.#isOver) return;
@@ -157,7 +158,7 @@ export class Http2Connection {
     this.#endIfDone();
   }
 
-  // This method, `reset` and `refill` are called by streams.
+  // Schedules the stream's pending output. Only `ServerStream` calls `send`, `reset` and `refill`.
 
   send({ outgoing }: ServerStream): void {
     this.#sender.send(outgoing);
@@ -387,7 +388,8 @@ export class Http2Connection {
     } else if (type === FRAME_TYPE.ping) {
       mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
       mustHave(payload.length === 8, HTTP2_ERROR_CODE.frameSize);
-      // The client has received the GOAWAY, because the server sends no other PING.
+      // The server's only PING follows its GOAWAY, so this acknowledgement shows that the client has received the
+      // GOAWAY.
       if (isAck && this.#isLeaving) this.close();
       if (isAck) return;
       this.#writer.begin(FRAME_TYPE.ping, FRAME_FLAG.ack, 0, payload.length);
@@ -406,7 +408,7 @@ export class Http2Connection {
     this.#writer.begin(FRAME_TYPE.settings, FRAME_FLAG.ack, 0, 0);
     if (settings.has(HTTP2_SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
     if (window === undefined) return;
-    // This setting changes the window of every stream, so it is charged as one frame per stream.
+    // Counts one frame per stream against the rate limit, because this setting changes the window of every stream.
     this.#spend(this.#streams.size);
     this.#sender.initialWindow = window;
     for (const { outgoing } of this.#streams.values()) {

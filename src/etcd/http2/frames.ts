@@ -28,9 +28,9 @@ export const HTTP2_SETTING = {
 
 export const HTTP2_PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const HEAD_BYTES = 9;
-/** The largest payload that every peer has to accept. This side accepts no larger one either. */
+/** The largest payload that every peer has to accept. It is also the largest that this server accepts. */
 export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
-/** The first bit of ids and windows is reserved. */
+/** Stream ids and window sizes have 31 bits, because the top bit is reserved. */
 export const UINT31_MAX = 0x7fff_ffff;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -60,7 +60,7 @@ export class FrameReader {
   #partialFrame: Buffer = NO_BYTES;
   #hasPreface: boolean;
 
-  /** Only a client sends the preface. */
+  /** Set `expectsPreface` to false to read a server's bytes, because only a client sends the preface. */
   constructor({ expectsPreface = true }: { readonly expectsPreface?: boolean } = {}) {
     this.#hasPreface = !expectsPreface;
   }
@@ -91,12 +91,12 @@ export class FrameReader {
       at = from + length;
       yield { type, flags, stream, payload: bytes.subarray(from, at) };
     }
-    // Even an empty part of the buffer would keep all its bytes in memory.
+    // Uses `NO_BYTES` if nothing is left, because even an empty subarray would keep the whole buffer in memory.
     this.#partialFrame = at < bytes.length ? bytes.subarray(at) : NO_BYTES;
   }
 }
 
-/** Collects frames, so that all frames of one turn are sent with one write. */
+/** Collects frames, so that all frames of one event loop turn are sent with one write. */
 export class FrameWriter {
   #bytes: Buffer = NO_BYTES;
   /** How many bytes were written since the last `take`. */

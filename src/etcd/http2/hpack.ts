@@ -29,7 +29,8 @@ const ENTRY_BYTES = 32;
 /** The size of the table that a peer may use by default. This server never sets another one. */
 const TABLE_BYTES_MAX = 4_096;
 /**
- * The highest scale of a number's last byte. Each byte has seven bits, and no number here needs more than four bytes.
+ * The largest multiplier for a continuation byte of an HPACK integer. Each such byte carries seven bits, and no valid
+ * number here needs more than four of them.
  */
 const NUMBER_SCALE_MAX = 2 ** 21;
 
@@ -39,7 +40,7 @@ function corrupt(text: string): Http2Failure {
 
 export interface HeaderBlock {
   readonly headers: readonly Header[];
-  /** Whether the block has more than `limits.http2HeadersBytesMax`, so that some of its headers are missing. */
+  /** Whether the block exceeds `limits.http2HeadersBytesMax`, so that some of its headers were dropped. */
   readonly isTooLong: boolean;
 }
 
@@ -51,7 +52,9 @@ interface Literal {
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** The rest of a header is in the next part of its block, if there is one. */
+/**
+ * Thrown when the bytes end in the middle of a header. It is an error only if no further fragment of the block follows.
+ */
 class TruncatedBlockError extends Http2Failure {
   constructor() {
     super(HTTP2_ERROR_CODE.compression, 'a block of headers ends early');
@@ -59,8 +62,8 @@ class TruncatedBlockError extends Http2Failure {
 }
 
 /**
- * Decodes header blocks, and maintains the dynamic table. That requires reading every block, in order. So it also reads
- * a block that is too long, but keeps only the headers that fit the limit.
+ * Decodes header blocks, and maintains the dynamic table. The table stays correct only if every block is read, in
+ * order. So the decoder also reads a block that is too long, but keeps only the headers that fit the limit.
  */
 export class HpackDecoder {
   /** The newest entry is the first. */
@@ -75,8 +78,8 @@ export class HpackDecoder {
   #skipped = 0;
   #headers: Header[] = [];
   /**
-   * How many more bytes of headers this block may have. They are counted after decoding, because a block of one-byte
-   * references to a long header would grow four thousand times.
+   * How many more bytes of headers this block may have. They are counted after decoding, because one byte can refer to
+   * a table entry of 4 KiB.
    */
   #bytesLeft: number = limits.http2HeadersBytesMax;
   #hasHeader = false;
@@ -88,7 +91,7 @@ export class HpackDecoder {
   read(part: Buffer, isLast = true): HeaderBlock | null {
     this.#part = this.#part.length === 0 ? part : Buffer.concat([this.#part, part]);
     const done = this.#advance(isLast);
-    // The rest is copied, because the part shares its memory with everything that arrived with it.
+    // The unread rest is copied, because it would otherwise keep the connection's whole read buffer in memory.
     const rest = this.#part.subarray(done);
     this.#part = rest.length === 0 ? NO_BYTES : Buffer.from(rest);
     if (!isLast) return null;
@@ -100,7 +103,7 @@ export class HpackDecoder {
     return block;
   }
 
-  /** Reads as much of the part as is complete. @returns the number of bytes that are done */
+  /** Decodes all complete items in the current fragment. @returns the number of bytes consumed */
   #advance(isLast: boolean): number {
     const { length } = this.#part;
     this.#at = 0;
@@ -119,7 +122,7 @@ export class HpackDecoder {
     }
   }
 
-  /** Reads a reference, a new size of the table, or the name or the value of a header. */
+  /** Reads the next item: an indexed header, a table size update, or the name or the value of a literal header. */
   #next(): void {
     const first = this.#part[this.#at] as number;
     if (this.#literal !== null) this.#finish(this.#literal, this.#text());
@@ -179,7 +182,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Reads a number from the last bits of a byte. If all those bits are ones, the number continues in the next bytes.
+   * Reads an HPACK integer that begins in the low `bits` bits of a byte. If these are all ones, the integer continues
+   * in the next bytes.
    */
   #number(bits: number): number {
     const most = 2 ** bits - 1;

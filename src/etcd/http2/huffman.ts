@@ -2,8 +2,8 @@
 import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
 
 /**
- * The number of bits in the code of each byte, as digits of base 36, 32 bytes in a line. The code is canonical: codes
- * of one length ascend with their bytes, and the first of them follows the last shorter code.
+ * The length in bits of each byte's Huffman code, as one base-36 digit per byte. The lengths determine the codes,
+ * because the code is canonical: codes are assigned in order of length, and then of byte value.
  */
 const LENGTHS = [
   'dnsssssssoussussssssssusssssssss',

@@ -15,7 +15,9 @@ export class OutgoingResponse {
   /** The difference between the stream's window and the initial window. Sending data makes it negative. */
   windowChange = 0;
   readonly #pieces: Uint8Array[] = [];
-  /** The first piece that is not completely sent, and how much of it is. */
+  /**
+   * The index of the first piece that is not completely sent. `#sentOfPiece` is the number of its bytes already sent.
+   */
   #at = 0;
   #sentOfPiece = 0;
   bytes = 0;
@@ -80,7 +82,7 @@ export class StreamScheduler {
   readonly writer: FrameWriter;
   readonly #transportBacklog: () => number;
   readonly #onSent: (stream: OutgoingResponse) => void;
-  /** How much the peer accepts on all streams together. */
+  /** The connection's flow control window: how many more bytes the peer accepts on all streams together. */
   window: number = INITIAL_WINDOW_BYTES;
   initialWindow: number = INITIAL_WINDOW_BYTES;
   /** Streams that can send now, in round-robin order. */

@@ -1,4 +1,4 @@
-/** A request and its answer, as the server sees them. */
+/** The server's side of an HTTP/2 stream: one request and its response. */
 import { HTTP2_ERROR_CODE } from './failure.ts';
 import type { OutgoingResponse } from './outgoing.ts';
 
@@ -25,7 +25,7 @@ const NO_RECEIVER: StreamReceiver = {
 export class ServerStream {
   readonly id: number;
   readonly #link: StreamConnection;
-  /** For the connection only, like the fields below except `receiver` and `isClosed`. */
+  /** Internal to the HTTP/2 server, as are the fields below except `receiver` and `isClosed`. */
   readonly outgoing: OutgoingResponse;
   receiver: StreamReceiver = NO_RECEIVER;
   isClosed = false;

@@ -17,12 +17,15 @@ import {
 } from './ranges.ts';
 import { transactionSize } from './transaction.ts';
 
-/** How many operations of a transaction count as one operation of its request. */
+/** How many operations of a transaction are charged as one operation to the budget of the client's request. */
 function operationsPerCount(format: EtcdFormatVersion): number {
   return format === 1 ? 1 : TRANSACTION_OPERATIONS_MAX / limits.operationsPerRequestMax;
 }
 
-/** Charges the most that the command can use. Returns null, or the error for the command. */
+/**
+ * Charges the command's cost before it runs. Returns null if the budget allows the command, and otherwise the error
+ * code.
+ */
 export function chargeCommand(
   command: EtcdCommand,
   context: RawContext,
@@ -62,8 +65,8 @@ export function chargeQuery(
 }
 
 /**
- * How many scans a query may need. A query that is ordered in the log always counts one, because all releases must
- * charge the same (W7).
+ * The number of scans to charge for a query. A query that is ordered in the log (`findMark` is null) is always charged
+ * one, because all releases must charge the same (W7).
  */
 function scansOf(query: EtcdQuery, { findMark }: RawQueryContext): number {
   const isLookup =
@@ -80,8 +83,8 @@ function chargeReads(
 ): ResultCode | null {
   if (scans > TRANSACTION_RANGES_MAX) return 'too-many-operations';
   const opening = operations + scans * scanReads;
-  // The command begins only if the entry has enough reads left for any command, so that the entry's other commands do
-  // not determine how far this one gets.
+  // A command that scans begins only if the entry's budget still covers the most reads that a command may make. So its
+  // result does not depend on how much the entry's other commands have read.
   if (scans > 0 && budget.reads < opening + RECORD_READS_MAX) return 'busy';
   return budget.begin(operations, opening);
 }

@@ -28,12 +28,12 @@ export class RevisionWriter {
     this.#before = before;
   }
 
-  /** The newest revision: the command's own, once it has written. */
+  /** The command's own revision once it has written something, and until then the previous revision. */
   get revision(): number {
     return this.#before.revision + (this.#place === 0 ? 0 : 1);
   }
 
-  /** `valueOf` returns the current value of a key, for a put with `ignore_value`. */
+  /** Writes a key. If the put keeps the current value (`ignore_value`), `valueOf` reads that value. */
   put(
     { key, value: given, lease: requested }: PutOperation,
     valueOf: (present: NewestWrite) => Uint8Array,

@@ -1,4 +1,4 @@
-/** Encodings of the etcd machine's commands and results, which travel in the frames of `propose`. */
+/** Encodes the commands and results of the etcd state machine. They are the payload of the client's `propose` calls. */
 import { decode, DecodeError, type DecodeResult } from '../../base/binary.ts';
 import {
   bytes,
@@ -34,7 +34,7 @@ export interface LeaseGrantCommand {
   readonly prefix?: string | undefined;
 }
 
-/** All commands except the two that carry a large transaction. */
+/** All commands except `piece` and `assemble`, which carry a transaction that is too large for one request. */
 export type SingleRequestCommand =
   | Transaction
   /** Deletes as many of the keys as one command may (W5). */
@@ -42,8 +42,8 @@ export type SingleRequestCommand =
   | LeaseGrantCommand
   | { readonly type: 'renew'; readonly lease: bigint }
   /**
-   * Ends a lease, and deletes as many of its keys as one command may. With `renewed`, only if the lease was last
-   * renewed at that log index (W6).
+   * Ends a lease, and deletes as many of its keys as one command may. If `renewed` is set, the command takes effect
+   * only if the lease was last renewed at that log index (W6).
    */
   | { readonly type: 'end'; readonly lease: bigint; readonly renewed: number | null }
   | { readonly type: 'compact'; readonly revision: number }
@@ -52,14 +52,17 @@ export type SingleRequestCommand =
 
 export type EtcdCommand =
   | SingleRequestCommand
-  /** A part of a transaction that is too large for a request. A client has one such transaction at a time. */
+  /**
+   * Stores one piece of the transaction with the id `of`, which is too large for a request. A client can send only one
+   * such transaction at a time.
+   */
   | {
       readonly type: 'piece';
       readonly of: bigint;
       readonly place: number;
       readonly bytes: Uint8Array;
     }
-  /** Executes the transaction `of`, whose encoding as a command was sent in `pieces` pieces. */
+  /** Joins the stored pieces of the transaction with the id `of`, and executes it. `pieces` is their number. */
   | { readonly type: 'assemble'; readonly of: bigint; readonly pieces: number };
 
 /** A code is never reused for another meaning. */
@@ -75,7 +78,7 @@ const COMMAND_CODE = {
   assemble: 9,
 } as const;
 
-/** How many pieces a transaction may have, and how many bytes each. Etcd accepts transactions of up to 1.5 MiB. */
+/** With pieces of up to `PIECE_BYTES_MAX`, this is enough for etcd's largest transaction, 1.5 MiB. */
 export const TRANSACTION_PIECES_MAX = 2;
 export const PIECE_BYTES_MAX = 1_048_576;
 export const LEASE_TTL_MAX = 9_000_000_000;
@@ -158,7 +161,7 @@ export function decodeCommand(
 }
 
 export interface CommandResult {
-  /** The newest revision after the command. If the command wrote anything, this is its own. */
+  /** The newest revision after the command. If the command wrote anything, this is the revision of its writes. */
   readonly revision: number;
   /**
    * The effects of the command, in order.
@@ -194,7 +197,9 @@ export function decodeCommandResult(result: Uint8Array): DecodeResult<CommandRes
 /** Codes of rejected commands, which changed nothing. Some rejections also carry a revision as their text. */
 export type EtcdRejectionCode =
   | 'lease-not-found'
-  /** The role does not permit the operation on the lease, or the assembled transaction. */
+  /**
+   * The client's role does not permit the operation on the lease, or the transaction that was assembled from pieces.
+   */
   | 'forbidden'
   | 'lease-exists'
   /** Q4: a value is plaintext, but its key's prefix accepts only sealed values. */

@@ -1,6 +1,6 @@
 /**
- * Compaction stores a revision, which takes effect at once. Sweeps then delete the writes that nobody can read any more
- * (W4).
+ * A compaction only stores the compacted revision, and takes effect at once. Later `sweep` commands delete the writes
+ * that nobody can read any more (W4).
  */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
@@ -65,8 +65,9 @@ export async function sweepCompactedWrites(
 }
 
 /**
- * Deletes the write that this write replaced, which compaction has made unreadable. Tombstones are deleted as well,
- * except those in the compacted revision, because a watch may begin there. The next sweep begins with those.
+ * Deletes the write that `write` replaced, because compaction has made it unreadable. If `write` is a tombstone, it is
+ * deleted too, unless it is in the compacted revision, where a watch may still begin. A later sweep deletes such a
+ * tombstone.
  */
 function sweepOne(write: KeyWrite, { compacted, swept }: RevisionState, store: RawStore): void {
   const { revision, place, previous, key } = write;

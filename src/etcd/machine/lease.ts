@@ -7,7 +7,10 @@ export interface StoredLease {
   readonly ttl: number;
   /** Log index of the last renewal. */
   readonly renewed: number;
-  /** The lease has ended and accepts neither renewals nor keys, but still has keys. */
+  /**
+   * Whether the lease has ended, and remains only until its keys are deleted. It then accepts neither renewals nor new
+   * keys.
+   */
   readonly hasEnded: boolean;
   /** P4: the key prefix to which the lease belongs; undefined for all keys. */
   readonly prefix?: string | undefined;
@@ -20,7 +23,10 @@ export const leasePrefixCodec: Codec<string> = withCheck(text(limits.roleBytesMa
 const HAS_ENDED = 1;
 const HAS_PREFIX = 2;
 
-/** A lease without a prefix ends with a byte that is 0 or 1, which is the encoding that earlier releases use. */
+/**
+ * For a lease without a prefix, the flags byte is 0 or 1 and nothing follows it, so the encoding matches that of
+ * earlier releases.
+ */
 export const storedLeaseCodec: Codec<StoredLease> = {
   write: (writer, { ttl, renewed, hasEnded, prefix: name }) => {
     const kind = (hasEnded ? HAS_ENDED : 0) | (name === undefined ? 0 : HAS_PREFIX);

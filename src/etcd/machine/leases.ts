@@ -1,4 +1,7 @@
-/** Leases (W6). The machine has no clock: servers measure time, and a command to end a lease names its last renewal. */
+/**
+ * Grants, renews and ends leases (W6). The state machine has no clock, so the etcd servers measure the time. A command
+ * that expires a lease names its last renewal, and has no effect after a newer one.
+ */
 import { Rejected } from '../../machine/api.ts';
 import type { RawContext } from '../../machine/raw.ts';
 import type { RevisionWriter } from './change.ts';
@@ -40,7 +43,10 @@ export function applyLeaseRenewal(
   return found.ttl;
 }
 
-/** Returns the `steps` of the `CommandResult`. */
+/**
+ * Ends a lease, and deletes a batch of its keys. Returns the result's `steps`: the number of deleted keys, and 1 if
+ * more remain. The list is empty if the lease was renewed or is gone.
+ */
 export async function endLease(
   { lease, renewed }: Of<'end'>,
   { state, client }: RawContext,

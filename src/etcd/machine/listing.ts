@@ -78,7 +78,7 @@ export class RangePageBuilder {
       }
       return await this.#addAll(searching);
     } finally {
-      // The searches read the state that is held for this query, so the query must not end before them.
+      // Waits for all searches, because they read a state that is only held until this query ends.
       await Promise.allSettled(searching.map(({ past }) => past));
     }
   }
@@ -106,7 +106,7 @@ export class RangePageBuilder {
     return past;
   }
 
-  /** Adds the keys whose searches have ended, in their order, and removes them from the list. */
+  /** Waits for the searches, adds their keys to the page in order, and empties `searching`. */
   async #addAll(searching: VersionSearch[]): Promise<PageEnd | null> {
     const found = await Promise.allSettled(searching.map(({ past }) => past));
     for (const [at, { key, newest }] of searching.splice(0).entries()) {
@@ -142,7 +142,9 @@ interface VersionSearch {
   readonly past: Promise<PastVersion>;
 }
 
-/** How many searches run at once. Each is a few reads in a row, and other work waits for the same threads. */
+/**
+ * How many searches for old versions run at once. They are limited, because other work needs the same storage threads.
+ */
 const SEARCHES_MAX = 32;
 
 const NO_VALUE = new Uint8Array();

@@ -127,7 +127,10 @@ class EtcdMachine implements RawMachine {
   }
 }
 
-/** Returns the result of `work`, directly if it is synchronous, or the code with which it was refused. */
+/**
+ * Runs `work`, and encodes its result. If `work` is rejected, this calls `undo` and encodes the rejection. It returns a
+ * promise only if `work` does.
+ */
 function encodeOutcome<T>(
   work: () => Result<T>,
   written: (done: T) => WriteFunction,
@@ -281,9 +284,9 @@ export function etcdMachine(format: EtcdFormatVersion): RawMachine {
 }
 
 /**
- * Q1: how much a record counts against the quota. Each write with a value counts until compaction has removed it.
- * Deletions and index records do not count, so a client that has no space left can still delete. Pieces are bounded for
- * each client (W5).
+ * Q1: how much a record counts against the quota. A write with a value counts until compaction has removed it.
+ * Deletions and index records do not count, so a client that has no space left can still delete. Transaction pieces do
+ * not count either, because each client can store only a few (W5).
  */
 function sizeOf(at: Uint8Array, record: Uint8Array): RecordSize | null {
   if (at[0] === RECORD_PREFIX.write) {
@@ -318,7 +321,7 @@ function assembleTransaction(
   for (let place = 0; place < pieces; place++) {
     const at = pieceKey(client.id, place);
     const piece = findEtcdRecord(state, at, PIECE_RECORD);
-    // Another process with the same client key has sent a piece of its own in the meantime.
+    // The piece is missing, or another process with the same client key has overwritten it.
     if (piece?.of !== of) throw new Rejected('pieces-missing');
     parts.push(piece.bytes);
     state.delete(at);

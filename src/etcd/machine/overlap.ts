@@ -1,8 +1,10 @@
 /**
- * A transaction may write each key only once, because otherwise a read at its revision would have two answers. As in
- * etcd, this depends on the keys that the transaction names, whichever branches run and whether or not the keys exist.
- * Etcd has two exceptions, in which the last write to the key counts: a deletion of all keys from a certain one on
- * (since format version 2), and a nested transaction that deletes keys which an earlier one has put (since version 3).
+ * Checks that a transaction writes each key only once, because a read at its revision would otherwise have two answers.
+ * As in etcd, the check looks only at the keys that the transaction names, not at which branches run or which keys
+ * exist.
+ * Etcd allows two overlaps, in which the last write wins. Since format version 2, a deletion of a range without an end
+ * may overlap any put. Since version 3, a nested transaction may delete keys that an earlier nested transaction has
+ * put.
  */
 import { toBinaryString } from '../../base/bytes.ts';
 import type { EtcdOperation, EtcdFormatVersion } from './transaction-layout.ts';
@@ -13,7 +15,7 @@ interface Range {
   readonly end: string | null;
 }
 
-/** The keys that a branch writes, as texts that sort like the bytes. */
+/** The keys that a branch writes, as strings that sort in the same order as the keys' bytes. */
 class WrittenKeys {
   readonly #puts = new Set<string>();
   readonly #deletes = new Set<string>();
@@ -70,8 +72,8 @@ function isIn(key: string, { start, end }: Range): boolean {
 }
 
 /**
- * The order in which format version 3 examines the operations of a branch, as etcd does. So it compares a deletion with
- * all puts except those of earlier nested transactions.
+ * Format version 3 examines the operations of a branch in this order, as etcd does. As a result, a deletion conflicts
+ * with every put except those of earlier nested transactions.
  */
 const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
 

@@ -5,8 +5,8 @@ import { chargeLookup, RECORD_READS_MAX, valueReadCost } from './ranges.ts';
 import type { KeyWrite } from './write.ts';
 
 /**
- * The overhead of each write besides its key and value. The next constant is the overhead of an answer, including its
- * continuation key.
+ * The bytes that each write adds to an answer, besides its key and value. `ANSWER_BYTES` is the fixed overhead of the
+ * answer, including its continuation key.
  */
 export const WRITE_OVERHEAD_BYTES = 64;
 const ANSWER_BYTES = 64 + limits.keyBytesMax;
@@ -15,7 +15,7 @@ const ANSWER_BYTES = 64 + limits.keyBytesMax;
  */
 const LOOKUP_READS = 8;
 
-/** How much more an answer may read and contain. An answer contains at least one write, however large that is. */
+/** Tracks how many more reads and bytes a page may use. The first write always fits, however large it is. */
 export class PageBudget {
   #reads = RECORD_READS_MAX;
   #bytes: number;
@@ -36,14 +36,14 @@ export class PageBudget {
     this.#reads--;
   }
 
-  /** Counts a record that was looked up, and not scanned. */
+  /** Charges the lookup of a single record, which costs more than a row of a scan. */
   lookUp(valueBytes: number): void {
     const reads = LOOKUP_READS + valueReadCost(valueBytes);
     this.#reads -= reads;
     chargeLookup(reads, this.#context);
   }
 
-  /** Counts a search for a mark, which is a scan of one row. */
+  /** Charges a search in the sparse index of writes (`past.ts`), which costs as much as starting a scan. */
   seek(): void {
     const { scanReads } = this.#context;
     this.#reads -= scanReads;

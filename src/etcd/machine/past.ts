@@ -11,12 +11,12 @@ import { parseHistoryRecordKey, historyRecordKey, type NewestWrite } from './rec
 import { findWrite } from './stored-writes.ts';
 import { isEarlierWrite, type KeyWrite, type WriteId } from './write.ts';
 
-/** On average, one write in this many is marked. */
+/** On average, one write in this many gets a mark, which is an entry in the sparse index. */
 const SPACING = 8;
-/** How many steps along the chain a search takes before it uses marks. */
+/** How many previous writes a search follows before it uses the sparse index. */
 const STEPS = 4;
 
-/** Whether a write is marked depends on its id alone, so no lookup is needed. */
+/** Whether a write belongs in the sparse index. This depends only on a hash of its id, so no lookup is needed. */
 function isMarked({ revision, place }: WriteId): boolean {
   let mixed = Math.imul((revision % 0x1_0000_0000) ^ (place << 16), 0x85eb_ca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35);
@@ -29,7 +29,10 @@ function markOf(key: Uint8Array, id: WriteId): Uint8Array {
   return new ByteWriter(2 + key.length + named.length).u16(key.length).raw(key).raw(named).finish();
 }
 
-/** Called when a write is made, and when its record is deleted. */
+/**
+ * Adds a write to the sparse index when it is made (`isSet`), and removes it when its record is deleted. Most writes
+ * are not indexed.
+ */
 export function updateWriteMark(
   state: RawStore,
   key: Uint8Array,
@@ -51,7 +54,10 @@ interface Search {
   readonly budget: PageBudget;
 }
 
-/** Finds a key as it was before `at`. `resume` is the write at which the previous page stopped. */
+/**
+ * Finds the version that a key had just before the write `at`. `resume` is the write at which the previous page stopped
+ * this search.
+ */
 export function findVersionBefore(
   at: WriteId,
   key: Uint8Array,
@@ -71,8 +77,9 @@ export function findVersionBefore(
 }
 
 /**
- * The first marked write to the key from `at` on. Returns `from` if there is none, for example after the node installed
- * a snapshot. Marks are not trusted: the write is used only if it really belongs to this key.
+ * Uses the sparse index to find the key's first indexed write at or after `at`. Returns `from` if there is none, for
+ * example after the node installed a snapshot. The index is not trusted: the write is used only if it really belongs to
+ * this key.
  */
 async function nearest(
   at: WriteId,
@@ -90,7 +97,10 @@ async function nearest(
   return write !== null && equalBytes(write.key, key) ? near : from;
 }
 
-/** Follows the chain back. If a write is missing, it was compacted, so the key did not exist at that time. */
+/**
+ * Follows the key's `previous` links from `from` to the last write before `at`. A missing write was compacted, which
+ * means that the key did not exist at `at`.
+ */
 function goBack(
   at: WriteId,
   from: WriteId,

@@ -1,6 +1,6 @@
 /**
- * P2, P4: the keys that commands and queries name, and whether a role permits them. The server uses the same rules for
- * its programs.
+ * P2, P4: the keys that commands and queries name, and whether a role permits them. The etcd server applies the same
+ * rules to its callers.
  */
 import {
   type AccessMode,
@@ -21,7 +21,7 @@ import type { StoredLease } from './lease.ts';
 import type { EtcdQuery } from './query.ts';
 import type { KeySelector } from './write.ts';
 
-/** The access of a command or query that names no keys. It needs the right to all keys. */
+/** Describes access to all keys, which a command or query needs if it names no specific keys. */
 export function accessToAllKeys(access: AccessMode): AccessedRange {
   return { access, ...keysUnder('') };
 }
@@ -32,7 +32,10 @@ export function accessToKeys(access: AccessMode, keys: KeySelector): AccessedRan
     : { access, ...singleKeyRange(keys.key) };
 }
 
-/** Both branches count, with everything nested in them, because a client's rights must not depend on the data. */
+/**
+ * Lists the accesses of both branches, including nested transactions, because a client's rights must not depend on
+ * which branch runs.
+ */
 export function transactionAccesses(transaction: Transaction): readonly AccessedRange[] {
   return [
     ...transaction.compares.map(({ keys }) => accessToKeys('read', keys)),
@@ -45,7 +48,7 @@ export function writesUnsealedValue(transaction: Transaction, sealed: readonly s
   return findUnsealedValue(() => writtenBy(transaction), sealed) !== null;
 }
 
-/** The values in all branches. An operation that keeps a present value writes none. */
+/** The values that the puts in all branches write. A put that keeps the current value is left out. */
 function writtenBy({ then, else: otherwise }: Transaction): readonly WrittenValue[] {
   return [...then, ...otherwise].flatMap((operation) => {
     if (operation.type === 'transaction') return writtenBy(operation);
@@ -64,15 +67,17 @@ export function permitsAccesses(role: string, touched: readonly AccessedRange[])
   return touched.every((keys) => mayAccess(role, keys.access, keys));
 }
 
-/** P4: compaction removes the old values of all keys, and changes no current value. */
+/**
+ * P4: compaction affects the old values of all keys, so it needs the `compactor` duty or the right to write all keys.
+ */
 export function mayCompact(role: string): boolean {
   return hasDuty(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
 }
 
-/** The rights to leases are checked where the leases are looked up. */
+/** Whether the role permits the command. Rights to a specific lease are checked later, when the lease is looked up. */
 export function permitsCommand(role: string, command: EtcdCommand): boolean {
   if (role === 'writer' || role === 'admin') return true;
-  // Nodes of all releases must give the same result for the role `reader`.
+  // A `reader` is refused every command, because nodes of all releases must give the same result for that role.
   if (role === 'reader' || !isRole(role)) return false;
   switch (command.type) {
     case 'transaction':
@@ -93,8 +98,9 @@ export function permitsCommand(role: string, command: EtcdCommand): boolean {
 }
 
 /**
- * `isOrdered`: the query is ordered in the log. Nodes of all releases must give the same answer to such queries (W7),
- * and earlier releases show the history only to clients that may read all keys.
+ * Whether the role permits the query. If a `history`, `writes` or `leases` query is ordered in the log (`isOrdered`),
+ * it needs the right to read all keys. Earlier releases demand that, and all releases must give the same answer to an
+ * ordered query (W7).
  */
 export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean): boolean {
   if (isPlainRole(role)) return true;
@@ -115,7 +121,7 @@ export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean)
   }
 }
 
-/** P2: whether a key is shown to a client, in the history and in lists of writes. */
+/** P2: returns a predicate for the keys that this role may see in the history and in lists of writes. */
 export function readableKeyFilter(role: string): (key: Uint8Array) => boolean {
   return isPlainRole(role) ? () => true : (key) => mayAccess(role, 'read', singleKeyRange(key));
 }

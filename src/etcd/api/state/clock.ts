@@ -11,7 +11,7 @@ export interface ServerClock {
   after(ms: number, callback: () => void): () => void;
   /** Calls `callback` every `ms` until the returned function is called. */
   every(ms: number, callback: () => void): () => void;
-  /** A number from 0 to 1, so that servers do the same work at different times. */
+  /** Returns a random number from 0 to 1. It jitters delays, so that servers do not all do the same work at once. */
   random(): number;
 }
 

@@ -26,7 +26,9 @@ export class CommitIndexReader {
     return this.#unansweredMs === null ? 0 : this.#time.now() - this.#unansweredMs;
   }
 
-  /** Checks whether the cluster answers, unless it has answered within the last `ageMs`. */
+  /**
+   * Sends a query to test whether the cluster answers, unless one is pending or was answered within the last `ageMs`.
+   */
   probe(ageMs: number): void {
     const isQuerying = this.#inFlight !== null || this.#next !== null;
     if (isQuerying || this.#time.now() - this.#answeredMs < ageMs) return;
@@ -42,8 +44,8 @@ export class CommitIndexReader {
   }
 
   /**
-   * Each query costs every voter a signature. So the server first handles the calls that have arrived, and they share
-   * one query.
+   * Waits for the query in flight and for pending I/O, so that as many calls as possible share the next query. Each
+   * query costs every voter a signature.
    */
   async #queryNext(): Promise<number> {
     if (this.#inFlight !== null) await this.#inFlight.catch(() => undefined);
@@ -54,7 +56,8 @@ export class CommitIndexReader {
 
   #query(): Promise<number> {
     const nowMs = this.#time.now();
-    // After a long time without queries, earlier failures say nothing about the cluster.
+    // After a long time without queries, `silentMs` starts again from 0, because old failures say nothing about the
+    // cluster now.
     if (nowMs - this.#endedMs > CALL_TIMEOUT_MS) this.#unansweredMs = null;
     this.#unansweredMs ??= nowMs;
     const query = this.#client

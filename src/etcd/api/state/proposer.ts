@@ -19,7 +19,7 @@ import type { EtcdStateReader } from './state-reader.ts';
 import { guardTransaction } from './sealed-compares.ts';
 import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
-/** The base delay before a command is retried that was not executed. */
+/** The base delay before retrying a command that the cluster did not execute. */
 const RETRY_MS = 20;
 const TRIES_MAX = 10;
 
@@ -27,7 +27,10 @@ function wasNotApplied(error: unknown): error is TangaroaError {
   return error instanceof TangaroaError && error.outcome === 'not-applied';
 }
 
-/** The client batches commands, so other commands may have used up the budget of the request or entry. */
+/**
+ * Whether the command failed for lack of budget. A retry may succeed, because other commands in the same request or
+ * entry may have used up the budget.
+ */
 function exceededBudget(error: unknown): boolean {
   return wasNotApplied(error) && (error.code === 'overloaded' || error.code === 'command-failed');
 }
@@ -58,12 +61,12 @@ export class CommandProposer {
     return comparesSealed ? this.#compareLocally(command, caller) : this.#send(command, caller);
   }
 
-  /** W21: nodes cannot compare sealed values. */
+  /** W21: evaluates the transaction's compares on this server, because nodes cannot compare sealed values. */
   async #compareLocally(
     transaction: Transaction,
     caller: Partial<EtcdCaller>,
   ): Promise<CommandResult> {
-    // The nodes receive only the chosen branches, so the server checks both for duplicate keys.
+    // Checks both branches for duplicate keys here, because the nodes receive only the chosen branch.
     if (writesKeyTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
     const until = this.#time.now() + CALL_TIMEOUT_MS;
     for (let tries = 1; this.#time.now() < until; tries++) {
@@ -72,7 +75,7 @@ export class CommandProposer {
       const done = await this.#send(chosen, caller);
       const steps = stepsOf(done.steps);
       if (steps !== null) return { ...done, steps };
-      // W18: nothing was written.
+      // W18: a compared key has changed, so this attempt wrote nothing and does not count as a write.
       caller.writes = (caller.writes ?? 1) - 1;
       // Only one of several racing transactions succeeds, so the others back off with jitter.
       if (tries > 1) await sleepOnClock(this.#time, RETRY_MS * tries * this.#time.random());
@@ -84,8 +87,8 @@ export class CommandProposer {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
     const { writes = 0 } = caller;
-    // W18: the caller may already have received an error which means that nothing was executed, so no first write may
-    // begin now. Work that has already begun continues (W5).
+    // W18: a call that has ended must not begin its first write, because the caller may have been told that nothing was
+    // executed. A call that has already written continues (W5).
     if (writes === 0 && caller.isOver === true)
       throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
     // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
@@ -128,15 +131,15 @@ const COMMAND_BYTES_MAX: number = limits.requestBytesMax - 4_096;
 /** etcd's limit for a request, 1.5 MiB. */
 const TRANSACTION_BYTES_MAX = 1_572_864;
 
-/** W5: sends transactions that are larger than a request of the cluster, in pieces. */
+/** W5: splits a transaction into pieces if it does not fit into one client request. */
 class LargeTransactionSender {
   /**
-   * Settles when the current transaction has been sent. The machine stores the pieces of only one transaction per
-   * client.
+   * Settles when the current transaction has been sent. The next one waits for it, because the state machine stores the
+   * pieces of only one transaction per client.
    */
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Proposes a command, whatever its size. @throws EtcdError if etcd would refuse it, too */
+  /** Proposes a command, in pieces if necessary. @throws EtcdError if the command exceeds etcd's size limit */
   send(command: Uint8Array, propose: Propose): Answer {
     if (command.length <= COMMAND_BYTES_MAX) return propose(command);
     if (command.length > TRANSACTION_BYTES_MAX) return Promise.reject(etcdError('too-large'));

@@ -1,6 +1,6 @@
 /**
- * W21: nodes cannot compare sealed values. So the server evaluates the compares of such a transaction itself, in one
- * state. The cluster then executes the chosen branches if the compared keys have not changed since.
+ * W21: nodes cannot compare sealed values, so the server evaluates all compares of such a transaction itself, at one
+ * revision. The cluster then executes the chosen branches, provided that the compared keys have not changed since.
  */
 import { limits } from '../../../base/limits.ts';
 import type { EtcdCompare, EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
@@ -52,7 +52,10 @@ async function evaluateLocally(
   return { judged, revision, found };
 }
 
-/** Which branches a transaction would take now, as in the machine's answer to a `judge` query. */
+/**
+ * Determines which branches a transaction would take now. The result has the same form as the state machine's answer to
+ * a `judge` query.
+ */
 export async function evaluateBranches(
   view: RevisionView,
   transaction: Transaction,
@@ -89,8 +92,8 @@ function chosenIn({ operations }: ResolvedTransaction): readonly EtcdOperation[]
 export interface GuardedTransaction {
   readonly transaction: Transaction;
   /**
-   * Converts the steps of that transaction to those of the original one. Returns null if a compared key has changed, and
-   * so nothing was written.
+   * Converts the `steps` in the result of the guarded transaction to those of the original transaction. Returns null if
+   * a compared key has changed, and so nothing was written.
    */
   readonly stepsOf: (steps: readonly number[]) => readonly number[] | null;
 }
@@ -102,7 +105,7 @@ export async function guardTransaction(
   const { judged, revision, found } = await evaluateLocally(view, transaction);
   const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
   if (guards.length > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');
-  // There may be more guards than one transaction can have compares, so they are spread over nested transactions.
+  // The guards are spread over nested transactions, because they may exceed the limit of compares in one transaction.
   const most = limits.operationsPerTransactionMax;
   let then = chosenIn(judged);
   let levels = 0;

@@ -10,7 +10,10 @@ import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
 import { checkValueSize } from '../kv/check.ts';
 
-/** A sealed value that this server cannot open. Range reads and deletions continue with its sealed bytes. */
+/**
+ * A sealed value that this server cannot open. It holds the sealed bytes, so that range reads and deletions can return
+ * them instead of failing.
+ */
 class UnopenedValue extends Uint8Array {
   readonly error: SealError;
 
@@ -38,9 +41,10 @@ export class ValueSealing {
   }
 
   /**
-   * The same transaction with sealed values. `required`: the sealed prefixes in the configuration.
+   * Returns the transaction with its values sealed. `required` lists the prefixes for which the configuration demands
+   * sealed values.
    *
-   * @throws EtcdError if a value cannot be sealed, or is too large then
+   * @throws EtcdError if a value cannot be sealed, or is too large once sealed
    */
   seal(transaction: Transaction, required: readonly string[]): Transaction {
     const sealer = this.#sealer;

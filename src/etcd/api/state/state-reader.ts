@@ -1,6 +1,6 @@
 /**
- * Reads the state that this server serves: its node's state (W9), or in a gateway the state on which the nodes agree
- * (W19). Calls read it through views.
+ * Reads the state that this server serves. On a node, that is the node's own state (W9). In a gateway, it is the state
+ * on which the nodes agree (W19).
  */
 import { limits } from '../../../base/limits.ts';
 import type { Transaction } from '../../machine/transaction-layout.ts';
@@ -27,17 +27,20 @@ function refusalOf(error: unknown): unknown {
   return error instanceof Rejected ? rejectionToEtcdError(error.code) : error;
 }
 
-/** The most single-key queries in flight. */
+/** The maximum number of single-key queries in flight. */
 const KEY_QUERIES_MAX = 32;
-/** The most other queries in flight. Each answer may be a megabyte long, and would delay single-key queries. */
+/**
+ * The maximum number of queries in flight that return lists. It is low, because each answer may be a megabyte long, and
+ * would delay single-key queries.
+ */
 const LIST_QUERIES_MAX = 8;
-/** Queries with small answers, which are not limited. */
+/** The types of queries that have small answers, and so need no limit on their concurrency. */
 const SMALL: ReadonlySet<EtcdDataQuery['type']> = new Set(['state', 'judge']);
 
 /** The caller for the server's background work, which is never cancelled. */
 const SERVER: Pick<EtcdCaller, 'isOver'> = { isOver: false };
 
-/** Queries beyond the limit wait in order. */
+/** Limits the number of queries in flight. Further queries wait in order of arrival. */
 class QuerySemaphore {
   readonly #max: number;
   #inFlight = 0;
@@ -70,12 +73,15 @@ export class EtcdStateReader {
   /** Calls that wait until the node has applied an entry, in no particular order. */
   #waiting: ApplyWaiter[] = [];
   /**
-   * A query for the commit index, and a promise that the node has applied that index. Calls that share the query also
-   * share the promise.
+   * The latest query for the commit index, and a promise that resolves once the node has applied that index. Calls that
+   * share the query also share the promise.
    */
   #shared: { readonly query: Promise<number>; readonly reached: Promise<void> } | null = null;
   #lowest = Infinity;
-  /** The newest entry that programs of this server know to be executed (W10). */
+  /**
+   * The log index of the newest command that this server has executed for a caller. Reads wait until the node has
+   * applied it (W10).
+   */
   #written = 0;
   #isFollowed = false;
   readonly #keyQueries = new QuerySemaphore(KEY_QUERIES_MAX);
@@ -104,7 +110,7 @@ export class EtcdStateReader {
     return this.#node.watch(listener);
   }
 
-  /** Called when a program's command was executed. Later answers come from a state that contains it. */
+  /** Called when the cluster has executed a command of this server. Later reads then see its effects. */
   wrote(index: number, revision: number): void {
     this.#written = Math.max(this.#written, index);
     this.#node.wrote?.(index, revision);
@@ -163,7 +169,10 @@ export class EtcdStateReader {
     return { ...state, type: 'judge', ...(await evaluateBranches(view, transaction)) };
   }
 
-  /** Returns null if the query need not queue. A node answers the most common query, for a single key, at once. */
+  /**
+   * Returns the semaphore on which the query must wait, or null for none. On a node, a read of one key's current value
+   * needs none, because it is answered at once.
+   */
   #semaphoreFor(query: EtcdDataQuery): QuerySemaphore | null {
     if (SMALL.has(query.type)) return null;
     if (query.type !== 'range' || query.keys.isRange) return this.#listQueries;
@@ -172,8 +181,8 @@ export class EtcdStateReader {
   }
 
   /**
-   * Resolves once this server knows everything that was committed before this call. Calls that share a query also share
-   * its timeout, which includes the wait for the previous query.
+   * Resolves once this server knows everything that was committed before this call. Concurrent calls share one query
+   * for the commit index, and its timeout. That timeout includes the wait for the previous query.
    */
   catchUp(): Promise<unknown> {
     if (this.#node.newest !== undefined) return this.ask({ type: 'state' }, 'newest');
@@ -209,7 +218,7 @@ export class EtcdStateReader {
     this.#waiting.push(own);
     this.#lowest = Math.min(this.#lowest, index);
     this.#await();
-    // The node may have applied the entry before it knew that this call waits.
+    // Checks again, because the node may have applied the entry before it was asked to report its progress.
     this.#wake(this.#node.applied);
     await raceWithTimeout(this.#time, timeoutMs, reached, () => {
       this.#waiting = this.#waiting.filter((one) => one !== own);

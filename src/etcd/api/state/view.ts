@@ -8,7 +8,7 @@ import type { BackendProgress } from '../ports.ts';
 
 export type AnswerToQuery<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
-/** How recent the state must be that a call reads. */
+/** How up to date a read must be. */
 export type ReadFreshness =
   /** Linearizable: the state contains everything that was committed before the call. */
   | 'newest'
@@ -47,8 +47,8 @@ export class RevisionView {
   }
 
   /**
-   * The first query fixes the revision, and later range queries read at it. Data without a history, such as leases, may
-   * be newer. @throws EtcdError, also if there is no memory for the answer
+   * Answers a query. The first query fixes the view's revision, and later range queries read at that revision. Data
+   * without a history, such as leases, may be newer. @throws EtcdError, also if there is no memory for the answer
    */
   async ask<Q extends EtcdDataQuery>(query: Q): Promise<AnswerToQuery<Q['type']>> {
     try {
@@ -58,7 +58,8 @@ export class RevisionView {
       return answer;
     } catch (error) {
       if (this.#freshness === 'newest' || !isEtcdError(error, 'future-revision')) throw error;
-      // The program names a revision that this server does not know yet.
+      // The caller names a revision that this server does not know yet. So the server catches up, and the call starts
+      // again.
       await this.#state.catchUp();
       throw new ViewLostError(error);
     }
@@ -71,7 +72,8 @@ export class RevisionView {
     try {
       const pinned = at === null ? query : { ...query, at };
       const answer = await this.#state.ask(pinned, 'known', this.#caller);
-      // K6: the earlier answers may have been wrong.
+      // K6: the node has replaced its state since the view was opened, so the view's earlier answers may have been
+      // wrong.
       if (this.#state.progress.statesInstalled !== this.statesInstalled)
         throw new ViewLostError(etcdError('replaced'));
       return at === null ? answer : { ...answer, revision };

@@ -18,7 +18,7 @@ import { EtcdWatch } from './watch.ts';
 const FILTER = { noPut: 0, noDelete: 1 } as const;
 /** etcd uses this form of the permission error only when it refuses a watch. */
 const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forbidden').message}`;
-/** An empty key stands for the lowest one. */
+/** The lowest possible key. It replaces an empty key in a watch request. */
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 export interface WatchServiceDeps {
@@ -62,7 +62,7 @@ class WatchStream {
       const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
       if (create_request !== null) this.#create(create_request, revision);
       else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
-      // Like etcd, the server does not answer on a stream without watches.
+      // As in etcd, a progress request gets no answer if the stream has no watches.
       else if (this.#watches.size > 0)
         this.#deps.hub.requestProgress(this.#outbox, { revision, watches: this.#watches });
     }
@@ -74,7 +74,8 @@ class WatchStream {
   #create(request: InboundProto<'WatchCreateRequest'>, revision: number): void {
     const { hub, headers, time } = this.#deps;
     const header = headers.of(revision);
-    // The key is copied, because the request shares its memory with everything that arrived with it.
+    // The key is copied, because it would otherwise keep the request's whole read buffer in memory while the watch
+    // lasts.
     const key = request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key);
     const keys = toKeySelector(key, Uint8Array.from(request.range_end));
     const requestedId = request.watch_id.toBigInt();
@@ -101,7 +102,7 @@ class WatchStream {
     hub.add(watch, revision);
   }
 
-  /** Null if the watch is valid. */
+  /** Returns why the watch is refused; null if it is valid. */
   #refusalReason(keys: KeySelector, requestedId: bigint, start: Int64): string | null {
     if (!permitsAccesses(this.#exchange.role, [accessToKeys('read', keys)])) return NOT_ALLOWED;
     if (isEmpty(keys)) return 'mvcc: watcher range is empty';

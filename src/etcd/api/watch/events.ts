@@ -35,18 +35,22 @@ function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
 export class SharedWatchEvents {
   readonly #previous: PreviousValues;
   readonly #memory: MemoryReservation;
-  /** The number of responses that were not sent yet, plus one until all watches have been served. */
+  /** A reference count: one for each unsent response, plus one that the hub holds until it has served all watches. */
   #unsent = 1;
   readonly #bare = new Map<KeyWrite, Event>();
   readonly #withPrevious = new Map<KeyWrite, Event>();
 
   constructor(previous: PreviousValues, pool: MemoryPool) {
     this.#previous = previous;
-    // The pool may end a watch whose client does not read, but it must not drop events that other watches share.
+    // The callback does nothing, because the pool must not drop these events for one slow client: other watches share
+    // them.
     this.#memory = pool.open(() => undefined);
   }
 
-  /** Called when all watches have been served, and after each sent response. */
+  /**
+   * Drops one reference, and frees the memory after the last. Called after each sent response, and once when all
+   * watches have been served.
+   */
   close(): void {
     if (--this.#unsent === 0) this.#memory.close();
   }

@@ -1,10 +1,13 @@
-/** Reads the history in whole revisions. It is the only source of events (W12). */
+/** Reads the history of writes in whole revisions. Watches get all their events from this history (W12). */
 import type { KeyWrite } from '../../machine/write.ts';
 import { readWrites } from '../kv/values.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { AnswerToQuery } from '../state/view.ts';
 
-/** The most bytes of previous values that are read for one batch; a single revision may have more. */
+/**
+ * The maximum bytes of previous values to read for one batch. The batch's first revision is read in full even if it
+ * exceeds this.
+ */
 const PREVIOUS_BYTES_MAX = 4_194_304;
 const AT_ONCE = 64;
 
@@ -40,14 +43,17 @@ function upTo(to: number, writes: readonly KeyWrite[]): Pick<HistoryBatch, 'writ
   return { writes: writes.filter(({ revision }) => revision < to), to };
 }
 
-/** The previous values of writes, without compacted ones. */
+/** Maps each write to the write that it replaced. A write is missing if its previous value was compacted. */
 export type PreviousValues = ReadonlyMap<KeyWrite, KeyWrite>;
 
 function replacedValue({ value, created, revision, previous }: KeyWrite): boolean {
   return previous !== null && (value === null || created !== revision);
 }
 
-/** `to`: the first revision whose previous values did not fit; Infinity if all did. */
+/**
+ * Reads the values that these writes replaced. The returned `to` is the first revision whose previous values exceeded
+ * the size limit, or Infinity if all were read.
+ */
 export async function readPreviousValues(
   state: EtcdStateReader,
   writes: Iterable<KeyWrite>,
@@ -55,7 +61,8 @@ export async function readPreviousValues(
   const previous = new Map<KeyWrite, KeyWrite>();
   const replaced = [...writes].filter(replacedValue);
   if (replaced.length === 0) return { previous, to: Infinity };
-  // As in etcd, a previous value counts as gone once its revision is compacted, even if no sweep has deleted it yet.
+  // As in etcd, a write at or before the compacted revision has no previous value, even if that value is not deleted
+  // yet.
   const view = state.view('known');
   const { compacted } = await view.ask({ type: 'state' });
   const replacing = replaced

@@ -1,7 +1,7 @@
 /**
  * Serves all watches (W12). Most watches are synced: they follow the newest writes, which are read once for all of
- * them. Others are behind, because they begin at an earlier revision or their stream is slow. These read the history
- * until they have caught up.
+ * them. A watch is behind if it begins at an earlier revision or its stream is slow. Such a watch reads older history
+ * until it has caught up.
  */
 import { limits } from '../../../base/limits.ts';
 import type { KeyWrite } from '../../machine/write.ts';
@@ -34,7 +34,7 @@ export interface WatchHubDeps {
 }
 
 interface ProgressRequest {
-  /** The revision that all watches have to reach first. */
+  /** The revision that all watches of the stream must reach before the request is answered. */
   readonly revision: number;
   readonly watches: ReadonlyMap<bigint, EtcdWatch>;
 }
@@ -44,8 +44,8 @@ export class WatchHub {
   /** The first revision that the synced watches have not received. */
   #head = 0;
   /**
-   * While the batch at `#head` is being read and sent, this is the first revision that a newly synced watch would still
-   * get. Otherwise it is 0.
+   * While the batch at `#head` is being read and sent: the lowest revision at which a new watch can join the synced
+   * watches without missing events. Otherwise 0.
    */
   #reading = 0;
   readonly #synced = new SyncedWatches();
@@ -83,7 +83,7 @@ export class WatchHub {
     return this.#synced.isEmpty && this.#behind.size === 0;
   }
 
-  /** `newest`: the newest revision that this node has applied. */
+  /** Starts to serve a watch. `newest` is the newest revision that this node has applied. */
   add(watch: EtcdWatch, newest: number): void {
     if (this.#isEmpty && this.#reading === 0) this.#head = newest + 1;
     if (this.#size++ === 0) this.#deps.state.follow(true);
@@ -114,7 +114,9 @@ export class WatchHub {
     this.#stopProgressTimer = null;
   }
 
-  /** Reports the progress of a stream once all its watches have got the events up to the revision. */
+  /**
+   * Sends a progress notification on the stream once all its watches have received the events up to `request.revision`.
+   */
   requestProgress(outbox: WatchOutbox, request: ProgressRequest): void {
     this.#progressRequests.set(outbox, request);
     this.wakeLoop();
@@ -172,7 +174,9 @@ export class WatchHub {
     }
   }
 
-  /** Sends a batch to the watch that has waited longest, and to all other watches that need the same events. */
+  /**
+   * Among the watches that are behind, serves the one that has waited longest, and all others that need the same batch.
+   */
   async #catchUp(): Promise<void> {
     for (const watch of this.#behind) {
       if (watch.next < this.#head) continue;
@@ -188,8 +192,8 @@ export class WatchHub {
     const batch = await this.#read(from);
     if (batch === null) return;
     if (batch.to === from) {
-      // A gateway learns of a revision before it has its writes, and reports progress when it has them. Until then, only
-      // watches of earlier revisions can be served.
+      // The batch is empty, because a gateway can learn of a revision before it has the writes. It wakes this loop when
+      // they arrive. Until then, only watches at earlier revisions can be served.
       this.#behind.delete(first);
       if (!first.isOver) this.#behind.add(first);
       if (ready.some(({ next, isOver }) => next < from && !isOver)) this.#isDue = true;
@@ -229,8 +233,9 @@ export class WatchHub {
   }
 
   /**
-   * Sends each watch its events before the revision `to`. It may stop earlier if the previous values need too much
-   * memory. A watch is skipped if its stream is slow, or if the pool is full.
+   * Sends each watch its events of the batch. Returns the first revision that was not sent, which precedes the batch's
+   * end if the previous values need too much memory. Also returns the watches that were skipped: their stream is slow,
+   * the pool is full, or they wait for a sealing key.
    */
   async #serve(
     byWatch: ReadonlyMap<EtcdWatch, readonly KeyWrite[]>,
@@ -309,8 +314,8 @@ export class WatchHub {
   }
 
   /**
-   * Whether a progress notification may name the revision before `#head`. Clients resume a watch after that revision.
-   * So the watch must have received all events up to it and no later ones, and must not begin later.
+   * Whether a progress notification may tell this watch the revision `#head - 1`. A client resumes after the notified
+   * revision, so the watch must be neither behind it nor ahead of it.
    */
   #isAtHead(watch: EtcdWatch): boolean {
     return watch.next <= this.#head && !this.#behind.has(watch);

@@ -1,4 +1,7 @@
-/** The responses of a watch stream that are not sent yet. The call ends if its caller reads nothing (`pool.ts`). */
+/**
+ * Tracks the unsent responses of a watch stream. If the caller reads nothing, the memory pool (`pool.ts`) may end the
+ * call.
+ */
 import type { CallStream } from '../calls.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 
@@ -32,7 +35,7 @@ export class WatchOutbox {
     return this.#bytes >= WAITING_BYTES_MAX;
   }
 
-  /** Sends in the order of the calls, and resolves when it is sent. `bytes`: the approximate size of the response. */
+  /** Sends a response after all earlier ones, and resolves when it is sent. `bytes` is its approximate size. */
   async send(response: Parameters<WatchCallStream['send']>[0], bytes = 0): Promise<void> {
     this.#bytes += bytes;
     await this.#deps.send(response);

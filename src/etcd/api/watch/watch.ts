@@ -1,4 +1,4 @@
-/** A watch, and the events that it has received (W12). */
+/** One watch: its options, and how far it has received events (W12). */
 import { selectsKey, type KeySelector, type KeyWrite } from '../../machine/write.ts';
 import type { WatchOutbox } from './outbox.ts';
 
