@@ -1,4 +1,6 @@
-/** The traitors of a run: their coordinator, a traitor for each of their nodes, and their access to the network. */
+/**
+ * Sets up the traitors of a run: one coordinator, one `Traitor` for each faulty node, and their access to the network.
+ */
 import type { CoreDeps } from '../../../consensus/core.ts';
 import { keyAfterChange } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
@@ -25,7 +27,7 @@ export class TangaroaAdversary implements SimAdversary {
   /** Whether traitors overhear replies to clients. Only attacks on etcd servers and watches need them. */
   readonly #overhearsReplies: boolean;
 
-  /** `signerBy`: returns a signer with a key that the node has or had; null stands for the present key. */
+  /** `signerBy` returns a signer for one of a node's current or former keys. A null key selects the current one. */
   constructor(sim: SimContext, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
     const { plan, genesis, context, scheduler, traitorRandom: random, trace } = sim;
     const { traitors: newcomers = [], attacks: onEpochs = [] } = plan.changes ?? {};
@@ -76,7 +78,7 @@ export class TangaroaAdversary implements SimAdversary {
     );
   }
 
-  /** Lets the traitors overhear all frames, and splits the traffic between twins. */
+  /** Lets the traitors overhear all frames, and divides a twinned node's traffic between its two processes. */
   join(network: SimNetwork): void {
     if (this.ids.size === 0) return;
     network.tap = (from, to, frame) => {
@@ -94,7 +96,7 @@ export class TangaroaAdversary implements SimAdversary {
     return this.#coordinator.isKeyStolen(id, epoch);
   }
 
-  /** G6: called when a node starts the epoch that this entry begins. */
+  /** G6: called when a node starts a new epoch. `genesis` is the first entry of that epoch. */
   enter(id: NodeId, genesis: Entry): void {
     if (this.ids.has(id)) this.#coordinator.enter(genesis);
   }

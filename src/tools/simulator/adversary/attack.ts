@@ -17,7 +17,10 @@ export type IncomingMessage<M = PeerMessage> =
 
 export type SenderId = NodeId | ClientId;
 
-/** The traitor's node as an attack sees it. `M` is the type of messages between nodes, and `R` of those to clients. */
+/**
+ * The traitor's node as an attack sees it. `M` is the type of messages between nodes, and `R` the type of messages to
+ * clients.
+ */
 export interface AttackNode<M, R = NodeToClientMessage> {
   readonly id: NodeId;
   /** The other members. */
@@ -40,7 +43,8 @@ export interface AttackNode<M, R = NodeToClientMessage> {
 
 /**
  * The hooks of an attack, created once for each traitor `T` in a run. A hook that gets a message returns the messages
- * that replace it. Built-in attacks sign what they change; `script.ts` does that for scripts.
+ * that replace it. Built-in attacks sign their changed messages themselves, and `script.ts` signs those of user
+ * scripts.
  */
 export interface Attack<M = PeerMessage, T = Traitor> {
   /** Called for each message that the node would send to a peer. */
@@ -51,21 +55,24 @@ export interface Attack<M = PeerMessage, T = Traitor> {
   onReply?(message: NodeToClientMessage, client: ClientId, node: T): readonly NodeToClientMessage[];
   /** Called with every tick of the node (25 ms). */
   onTick?(node: T): void;
-  /** Only for built-in attacks: `onSend` for frames about snapshots, which do not pass through the core (K5). */
+  /** Like `onSend`, but for snapshot frames, which bypass the core (K5). Only built-in attacks have this hook. */
   onSendSnapshot?(frame: SnapshotFrame, to: NodeId, node: T): readonly SnapshotFrame[];
-  /** Only for built-in attacks: called for every input of the core, before `onReceive`. Null drops it. */
+  /**
+   * Called for every input of the core, before `onReceive`. Returning null drops the input. Only built-in attacks have
+   * this hook.
+   */
   onInput?(input: CoreInput<M>, node: T): CoreInput<M> | null;
   /** Only for built-in attacks: called for every message that the attacker can see in the network. */
   onOverhear?(from: NodeId, to: ProcessAddress, message: M, node: T): void;
 }
 
-/** When an attack is active. Drawn from the seed, and checked at every opportunity. */
+/** Decides when an attack is active. The seed selects the trigger, which is checked before each call of a hook. */
 export type AttackTrigger =
   | { readonly type: 'always' }
   | { readonly type: 'chance'; readonly perMille: number }
   /** Active in each term T for which T mod `every` = `rest`. */
   | { readonly type: 'terms'; readonly every: number; readonly rest: number }
-  /** Active while the node's commit index is in every other block of `length` indexes. */
+  /** Active while the node's commit index is in an odd-numbered block of `length` indexes. */
   | { readonly type: 'indexes'; readonly length: number }
   /** Active whenever `isOn` returns true. */
   | { readonly type: 'switch'; readonly isOn: () => boolean }
@@ -103,7 +110,7 @@ export interface AttackPlan {
 /** An attack as the catalogue lists it: its name, its description and its factory. */
 export interface AttackKind<M = PeerMessage, T = Traitor> {
   readonly name: string;
-  /** For `--list`: what the attack tries, with the rule that prevents it. */
+  /** What the attack attempts, and the rule that prevents it. `--list` prints this text. */
   readonly tries: string;
   /** Whether the attack also makes sense in an epoch in which this traitor has no vote. */
   readonly needsNoVote?: true;

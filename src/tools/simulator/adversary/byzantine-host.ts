@@ -27,7 +27,7 @@ export interface ByzantineWrapper<M> {
   wrapCore(honest: Core<M>): Core<M>;
   wrapLinks(links: Links): Links;
   wrapSnapshotLinks(links: Links): Pick<Links, 'sendToPeer'>;
-  /** Called when the process ends. */
+  /** Called when the node's simulated process ends. */
   ended(): void;
 }
 
@@ -50,7 +50,7 @@ interface AttackInstance<M, T> {
   readonly attack: Attack<M, T>;
 }
 
-/** A traitor's node. `T` is the class derived from this one, as attacks see it. */
+/** A traitor's node. `T` is the subclass, which is the type that attacks receive. */
 export abstract class ByzantineHost<
   M extends { readonly kind: string },
   T,
@@ -176,7 +176,7 @@ export abstract class ByzantineHost<
             { kind: 'client-request', request: input.request } as const,
             input.request.statement.client,
           ];
-    // Changed messages are not verified again, so an attack can also deceive the traitor's own core.
+    // The core does not verify the changed messages again, so an attack can also deceive the traitor's own core.
     return attack.onReceive(incoming, from, this.me).map((message): CoreInput<M> =>
       isRequest(message)
         ? {
@@ -194,8 +194,8 @@ export abstract class ByzantineHost<
   }
 
   /**
-   * Yields the active attacks that have one of these hooks. While the caller uses an attack, `log` and `delay`
-   * attribute actions to it.
+   * Yields the active attacks that have one of these hooks. Each yielded attack becomes `#currentAttack`, so that `log`
+   * and `delay` attribute actions to it.
    */
   *#active(...hooks: readonly (keyof Attack)[]): Iterable<AttackInstance<M, T>> {
     const before = this.#currentAttack;
@@ -263,7 +263,7 @@ export abstract class ByzantineHost<
       if (messages.length === 0) break;
       messages = messages.flatMap((message) => attack.onReply?.(message, client, this.me) ?? []);
     }
-    // The host must not notice that an answer was dropped.
+    // If the attacks drop the reply, report one connection anyway, so that the host believes it was sent.
     let connections = 1;
     for (const message of messages)
       connections = links.sendToClient(

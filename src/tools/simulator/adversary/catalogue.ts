@@ -49,7 +49,10 @@ export const TANGAROA_ATTACKS: readonly AttackKind[] = [
   ...FLOOD_ATTACKS,
 ];
 
-/** Attacks on configuration changes. Only runs with changes draw them, so that other seeds stay the same. */
+/**
+ * Attacks on configuration changes. Only runs with such changes pick from this list, so it does not affect the random
+ * choices of other runs.
+ */
 export const EPOCH_ATTACKS: readonly AttackKind[] = [...RECONFIGURATION_ATTACKS];
 
 /** Attacks on snapshots, only for runs with snapshots. */

@@ -1,6 +1,7 @@
 /**
- * The knowledge that the traitors of a run share: all frames in the network, their keys, and their plans. Traitors can
- * collect the signatures of honest nodes and clients. They can forge one only with a key that its owner has replaced.
+ * The knowledge that the traitors of a run share: all frames in the network, the traitors' keys, and their plans.
+ * Traitors can collect the signatures of honest nodes and clients, but can forge them only with keys that their owners
+ * have since replaced.
  */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
@@ -26,7 +27,7 @@ export interface TraitorCoordinatorOptions {
   readonly context: WireContext;
   readonly random: Random;
   readonly signers: ReadonlyMap<NodeId, NodeSigner>;
-  /** Returns a signer with a key that any node has had. Without it, traitors steal no keys. */
+  /** Returns a signer for a key that the node has or once had. If this option is absent, traitors steal no keys. */
   readonly signerBy?: (node: NodeId, key: PublicKey) => NodeSigner;
 }
 
@@ -54,7 +55,7 @@ export class TraitorCoordinator {
   readonly #configurations = new Map<Epoch, Configuration>();
   readonly #signers: ReadonlyMap<NodeId, NodeSigner>;
   readonly #signerBy: TraitorCoordinatorOptions['signerBy'];
-  /** The pairs of honest node and epoch whose key a traitor has used. */
+  /** The honest nodes' keys that traitors have used, each identified by node and epoch. */
   readonly #stolenKeys = new Set<string>();
   readonly #decoded = new WeakMap<Uint8Array, PeerMessage | null>();
   readonly #learned = new WeakSet<Uint8Array>();
@@ -80,7 +81,10 @@ export class TraitorCoordinator {
     this.#configurations.set(this.epoch, this.configuration);
   }
 
-  /** The configuration of an epoch; the newest one if none is named, or if no traitor's node has entered it. */
+  /**
+   * Returns the configuration of an epoch. Returns the newest one if `epoch` is omitted, or if no traitor has entered
+   * that epoch.
+   */
   configurationOf(epoch: Epoch = this.epoch): Configuration {
     return this.#configurations.get(epoch) ?? this.configuration;
   }
@@ -150,14 +154,14 @@ export class TraitorCoordinator {
     return this.#signers.has(id);
   }
 
-  /** E1: the candidate of a term. */
+  /** E1: the designated leader of a term. */
   candidateOf(term: number): NodeId {
     const { length } = this.order;
     const turn = term - this.#firstEntry.header.term - 1;
     return this.order[((turn % length) + length) % length] as NodeId;
   }
 
-  /** The first term at or after `term` whose candidate is a traitor. */
+  /** The first term at or after `term` whose designated leader is a traitor. */
   nextTraitorTerm(term: number): Term {
     for (let next = term; ; next++) if (this.isTraitor(this.candidateOf(next))) return next as Term;
   }

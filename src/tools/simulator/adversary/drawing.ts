@@ -1,4 +1,4 @@
-/** Draws the traitors of a seed from the attacks on its protocol. */
+/** Randomly chooses which nodes of a run are traitors, and which of the protocol's attacks each one uses. */
 import type { Random } from '../../../base/random.ts';
 import type { AttackPlan, AttackTrigger } from './attack.ts';
 
@@ -17,13 +17,13 @@ export interface AttackCatalogue {
   /** Attacks that are stronger in combination. In half of all seeds, the traitors get one of these groups. */
   readonly groups: readonly (readonly string[])[];
   readonly hasTwins: boolean;
-  /** Attacks on configuration changes, drawn separately for runs that have some. */
+  /** Attacks on configuration changes, used only in runs with such changes. */
   readonly onEpochs: readonly { readonly name: string; readonly tries: string }[];
-  /** Attacks on snapshots, drawn only for runs with snapshots. */
+  /** Attacks on snapshots, used only in runs with snapshots. */
   readonly onSnapshots: readonly { readonly name: string; readonly tries: string }[];
-  /** Attacks on the replies to etcd servers, drawn only for runs with such servers. */
+  /** Attacks on the replies to etcd servers, used only in runs with such servers. */
   readonly onAnswers: readonly { readonly name: string; readonly tries: string }[];
-  /** Attacks on watches, drawn only for runs in which clients watch keys. */
+  /** Attacks on watches, used only in runs in which clients watch keys. */
   readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
 }
 
@@ -51,7 +51,7 @@ export function drawTraitorPlans(
   const chosen = fixed.traitors > 0 && random.chance(1, 2) ? nodes.splice(0, 1) : [];
   while (chosen.length < fixed.traitors)
     chosen.push(nodes.splice(random.below(nodes.length), 1)[0] as number);
-  // All traitors get the same group, because they coordinate.
+  // All traitors get the same group of attacks, because they coordinate.
   const group = random.chance(1, 2) ? random.pick(catalogue.groups) : [];
   return chosen
     .sort((a, b) => a - b)

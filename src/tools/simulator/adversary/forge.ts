@@ -171,14 +171,17 @@ export class MessageForger {
     return { kind, signed: this.#coordinator.signer(leader).sign(statement) };
   }
 
-  /** A message whose statement only has the digest of its body: FetchEntries, Entries, Forward, Proof or Evidence. */
+  /**
+   * Signs a message whose statement contains only the digest of its body: FetchEntries, Entries, Forward, Proof or
+   * Evidence.
+   */
   body(author: NodeId, body: PeerMessageBody): PeerMessage {
     return this.#coordinator.signer(author).signBody(body);
   }
 
   /**
-   * N5's certificate for the first entry of `chain`, from real Responses, one of each signer; null if there are too
-   * few. It may be invalid, because the chain may be of any term.
+   * N5: builds a certificate for the first entry of `chain` from the given Responses, one for each signer. Returns null
+   * if they are too few for a quorum. The method does not check terms, so the certificate may be invalid.
    */
   certificate<P extends 'prepare' | 'commit'>(
     phase: P,
@@ -207,7 +210,10 @@ export class MessageForger {
     };
   }
 
-  /** E4: builds a bundle for a base from overheard votes and those of the traitors; null if they are no quorum. */
+  /**
+   * E4: builds a vote bundle for a base from overheard votes and the traitors' own. Returns null if these are too few
+   * for a quorum.
+   */
   bundleFor(term: number, base: RankedBase): VoteBundle | null {
     const { overheard, traitors, quorum } = this.#coordinator;
     const found = new Map<NodeId, Vote['signed']>();

@@ -1,4 +1,4 @@
-/** Everything that the traitors have overheard, within limits, indexed as the attacks need it. */
+/** Stores the recent messages that the traitors have overheard, indexed for the attacks. */
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
 import type { Entry, VoteBundle } from '../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../consensus/model/header.ts';
@@ -42,7 +42,7 @@ export class OverheardTraffic {
   readonly bundles: VoteBundle[] = [];
   readonly requests: ClientRequest[] = [];
   readonly recorded: OverheardMessage[] = [];
-  /** Changes that administrators signed (G3), and statements of nodes about themselves and others (G7, G9). */
+  /** The overheard configuration changes (G3), Ready statements (G7) and Silent statements (G9). */
   readonly changes: ConfigurationChange[] = [];
   readonly readies: Signed<ReadyStatement>[] = [];
   readonly silents: Signed<SilentStatement>[] = [];
@@ -130,7 +130,10 @@ export class OverheardTraffic {
     return null;
   }
 
-  /** The highest certificate below a term, to which an honest candidate of that term would be bound. */
+  /**
+   * Returns the highest overheard certificate of a term before `belowTerm`. An honest candidate in `belowTerm` would
+   * have to build on it.
+   */
   highestCertificate(belowTerm: number): Certificate | null {
     let best: Certificate | null = null;
     for (const one of this.certificates) {

@@ -1,4 +1,4 @@
-/** The attacks of a client that violates the protocol. Each seed draws some of them. */
+/** The attacks of a client that violates the protocol. Each run uses a random subset. */
 import { utf8 } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
 import type { Random } from '../../../base/random.ts';
@@ -18,7 +18,10 @@ export interface RogueClientAttack {
 const WINDOW = BigInt(limits.sessionWindow);
 const NUMBER_MAX = (1n << 64n) - 1n;
 const FLOOD = 200;
-/** Attacks that are expensive for all nodes run only once in this many draws, so that seeds stay fast. */
+/**
+ * An attack that is expensive for all nodes runs only once in this many times that it is picked, so that runs stay
+ * fast.
+ */
 const COSTLY_ONCE_IN = 3;
 
 function commandOf(rogue: RogueClient): Uint8Array {
@@ -49,8 +52,8 @@ function noise(random: Random, lengthMax: number): Uint8Array {
 }
 
 /**
- * Draws the first of `count` sequence numbers. It lies near the next, a used or the acknowledged number, or near the
- * edge of the window. Rarely it is the highest possible one.
+ * Picks the first of `count` sequence numbers at random. It is close to the next unused number, a used number, the
+ * acknowledged number or the end of the session window. Rarely it is the highest possible number.
  */
 function anyNumber({ random, next, acknowledged, sent }: RogueClient, count: number): bigint {
   const highest = NUMBER_MAX + 1n - BigInt(count);
@@ -84,7 +87,8 @@ function anyNumbers(rogue: RogueClient): void {
     const delayMs = random.pick([0, 0, random.below(900)]);
     rogue.later(delayMs, () => sendToOneOrAll(rogue, request));
   }
-  // The client continues above these numbers, or acknowledges all of its requests.
+  // Continue after the first request's sequence numbers if they are within the window. Sometimes also acknowledge all
+  // requests so far.
   const last = lastSequenceNumber((requests[0] as ClientRequest).statement);
   if (last < rogue.next + WINDOW && last >= rogue.next) rogue.next = last + 1n;
   if (random.chance(1, 3)) rogue.acknowledged = rogue.next - 1n;
@@ -151,7 +155,7 @@ function sameNonce(rogue: RogueClient): void {
     rogue.sendRead(node, '00'.repeat(16), random.pick([...queries, noise(random, 2)]));
 }
 
-/** Switches to another process session or to the key's own session, and may skip sequence numbers. */
+/** Switches to a new session, an earlier session or the key's default session, and may skip sequence numbers. */
 function otherSession(rogue: RogueClient): void {
   const { random, sent } = rogue;
   const known = sent.flatMap(({ statement }) => statement.session ?? []);

@@ -1,6 +1,7 @@
 /**
- * A client that breaks the rules (C2, L2), although its key is listed. It writes only keys of its own. Whatever it
- * does, honest nodes must stay equal, agree on the results of its requests, and serve the other clients.
+ * A client that the configuration lists, but that breaks the rules (C2, L2). It writes only to store keys that no other
+ * client uses. Whatever it does, honest nodes must keep equal states, agree on the results of its requests, and serve
+ * the other clients.
  */
 import type { Random } from '../../../base/random.ts';
 import type { ClientId, Hash, NodeId, Signature } from '../../../consensus/model/ids.ts';
@@ -45,7 +46,7 @@ export class RogueClient {
   next = 1n;
   /** The sequence number that the client acknowledges, unless an attack overrides it. */
   acknowledged = 0n;
-  /** C2: the current session; undefined for the key's own session. */
+  /** C2: the current session, or undefined for the default session of the client's key. */
   session: string | undefined;
   readonly #deps: RogueClientDeps;
   readonly #attacks: readonly RogueClientAttack[];

@@ -12,7 +12,7 @@ import type { KeyValueResult } from '../../../key-value/result.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { IncomingMessage } from './attack.ts';
 
-/** `T` without brands and `readonly`. `Bytes` takes the place of byte arrays. */
+/** `T` without branded types and `readonly`, and with `Bytes` instead of each byte array. */
 type Plain<T, Bytes = Uint8Array> = T extends Uint8Array
   ? Bytes
   : T extends string | number
@@ -23,12 +23,12 @@ type Plain<T, Bytes = Uint8Array> = T extends Uint8Array
       : T
     : { -readonly [K in keyof T]: Plain<T[K], Bytes> };
 
-/** A message between nodes. Only those of Tangaroa have the field `signed`. */
+/** A message between nodes. Only Tangaroa's messages have the field `signed`. */
 export type Message = Plain<PeerMessage | RaftMessage>;
 export type ReceivedMessage = Plain<IncomingMessage<PeerMessage | RaftMessage>>;
 export type Reply = Plain<NodeToClientMessage>;
 
-/** The messages that replace the given one. A hook that returns nothing keeps it. */
+/** The messages that replace the one that a hook received. If the hook returns nothing, that message is kept. */
 type Replacement<M> = readonly M[] | void;
 
 export interface ScriptNode {
@@ -38,7 +38,7 @@ export interface ScriptNode {
   readonly status: Plain<CoreStatus>;
   readonly nowMs: number;
   readonly random: Pick<Random, 'below' | 'between' | 'chance' | 'pick'>;
-  /** `to`: a peer, or `all`. */
+  /** Sends a message to the peer named `to`, or to all peers if `to` is `all`. */
   send(to: string, message: Message): void;
   reply(client: string, message: Reply): void;
   delay(delayMs: number, action: () => void): void;
@@ -47,9 +47,9 @@ export interface ScriptNode {
   sign<S extends Plain<NodeStatement>>(
     statement: S,
   ): Plain<Omit<Signed, 'statement'>> & { statement: S };
-  /** Null if the bytes are no command of the key-value service. */
+  /** Returns null if the bytes are not a command of the key-value store. */
   decodeCommand(bytes: Uint8Array): Plain<KeyValueCommand> | null;
-  /** Keys and values may be texts. */
+  /** Accepts strings as well as bytes for keys and values. */
   encodeCommand(command: Plain<KeyValueCommand, Uint8Array | string>): Uint8Array;
   decodeResult(bytes: Uint8Array): Plain<KeyValueResult> | null;
   encodeResult(result: Plain<KeyValueResult, Uint8Array | string>): Uint8Array;
@@ -71,7 +71,7 @@ export interface ScriptHooks {
 /** The default export of a script. */
 export interface AttackScript extends ScriptHooks {
   readonly name: string;
-  /** Whether the attacker controls the leader or a follower, which is the default. */
+  /** Whether the attacker controls the leader or a follower. The default is a follower. */
   readonly role?: 'leader' | 'follower';
   /** What the attack tries, in a sentence for reports. */
   readonly tries?: string;

@@ -1,4 +1,7 @@
-/** Copies messages for a script, and makes those that it has changed consistent again: digests, hashes and signatures. */
+/**
+ * Copies messages for an attack script, and recomputes the digests, hashes and signatures of the messages that the
+ * script changes.
+ */
 import { equalBytes } from '../../../base/bytes.ts';
 import { createEntry, type Entry } from '../../../consensus/model/entry.ts';
 import type { Hash } from '../../../consensus/model/ids.ts';
@@ -41,7 +44,10 @@ export class ScriptMessageAdapter {
     this.#sign = sign;
   }
 
-  /** A script may change its copy in place. The original is shared with the node, and with its other recipients. */
+  /**
+   * Returns a deep copy that the script may change in place. The original must not change, because the node and other
+   * recipients share it.
+   */
   copy<T>(value: T): T {
     if (value instanceof Uint8Array) return new Uint8Array(value) as T;
     if (Array.isArray(value)) return value.map((item: unknown) => this.copy(item)) as T;
@@ -58,7 +64,8 @@ export class ScriptMessageAdapter {
     const newHashes = new Map<Hash, Hash>();
     const made = this.#rebuild(message, newHashes) as InterceptedMessage;
     if (!('signed' in made) && !('body' in made)) return made as M;
-    // A script may omit the statement of a message with a body, because that statement is derived entirely.
+    // A script may omit `signed` from a message that has a body, because the whole statement can be derived from the
+    // body.
     const [given = {}, copied] = [message, made].map(
       (one) => (one as { signed?: Partial<Signed> }).signed,
     );
@@ -120,7 +127,10 @@ export class ScriptMessageAdapter {
     return { kind, head: { ...head, hash: newHashes.get(head.hash) ?? head.hash } };
   }
 
-  /** Signs if the signature is missing, or is that of another statement. A signature that the script made up stays. */
+  /**
+   * Signs the statement if its signature is missing, or if the script has changed it since it was signed. A signature
+   * that the script made up is kept.
+   */
   #signed({ signer, signature }: Partial<Signed>, statement: NodeStatement): Partial<Signed> {
     const original = signature && this.#originals.get(signature);
     const isOutdated =

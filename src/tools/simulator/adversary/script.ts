@@ -76,7 +76,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #messages: ScriptMessageAdapter;
   readonly #node: ScriptNode;
   #hasFailed = false;
-  /** The hook that is running, or that scheduled the delayed action that is running. */
+  /** The name of the running hook. During a delayed action, it names the hook that scheduled the action. */
   #hook: keyof ScriptHooks = 'onTick';
   #hasLogged = false;
   /** A description of what the current hook call did. It is logged if the script logs nothing itself. */
@@ -136,8 +136,8 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   }
 
   /**
-   * Throws if a change does not alter the encoded message. Otherwise the run would report that the cluster withstood an
-   * attack that never happened.
+   * Completes a message that the script changed. Throws if its encoding is the same as before, because the run would
+   * otherwise report that the cluster withstood an attack that never happened.
    */
   #changed<T extends InterceptedMessage>(given: T, original: T, hook: MessageHook): T {
     const message = this.#complete(given, hook);
@@ -157,7 +157,10 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     return encode(message as M);
   }
 
-  /** Encodes the message once here, so that its mistakes are reported as those of the script. */
+  /**
+   * Recomputes a message's derived fields, and encodes it as a test, so that an invalid message is reported as the
+   * script's mistake.
+   */
   #complete<T extends InterceptedMessage>(given: T, use: MessageHook): T {
     const { protocol } = this.#target;
     try {
@@ -247,7 +250,7 @@ function valueOf<T>(
 
 const FIELDS_OF_BYTES: readonly string[] = ['key', 'value', 'start', 'end', 'next'];
 
-/** Converts the texts in a command or result to UTF-8. */
+/** Converts the string keys and values in a command or result to UTF-8 bytes. */
 function withBytes(value: unknown, field = ''): unknown {
   if (typeof value === 'string') return FIELDS_OF_BYTES.includes(field) ? utf8(value) : value;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;

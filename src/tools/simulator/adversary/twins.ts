@@ -20,7 +20,7 @@ type Side = 'first' | 'second' | 'both';
 
 export class TwinRouter {
   readonly #deps: TwinRouterDeps;
-  /** By peer and kind of message: the twin to which the peer talks. */
+  /** The twin that each peer talks to, keyed by peer and kind of message. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
   withheldFrames = 0;
@@ -48,8 +48,8 @@ export class TwinRouter {
   }
 
   /**
-   * The twin that a peer talks to for a kind of message. In each interval, half of the kinds share a twin, and each of
-   * the others has its own.
+   * Returns the twin that a peer talks to for a kind of message. The choices are reset at random intervals. About half
+   * of the kinds use one common choice for the peer, and the rest are chosen independently.
    */
   #sideOf(other: ProcessAddress, kind: string): Side {
     const { random, scheduler } = this.#deps;

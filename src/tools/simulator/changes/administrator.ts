@@ -1,6 +1,6 @@
 /**
- * An administrator of the simulated cluster (G3), who signs the next configuration and sends it to nodes until the
- * epoch ends. Sometimes there are two changes for one epoch, or one is abandoned for another.
+ * An administrator of the simulated cluster (G3). It signs the next configuration, and resends it to nodes until the
+ * epoch ends. Sometimes it submits two changes in one epoch, or abandons one change for another.
  */
 import type { ConfigurationChange } from '../../../consensus/model/change.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
@@ -27,7 +27,7 @@ export interface SimAdministratorDeps extends ConfigurationChangeDeps {
   readonly isHonest: (node: NodeId) => boolean;
   readonly send: (as: ClientId, to: NodeId, frame: Uint8Array) => void;
   readonly reconnect: (as: ClientId, node: NodeId) => void;
-  /** Null if no disk is ever lost. */
+  /** Wipes a node's disk. Null in runs in which no disk is lost. */
   readonly losesDisk: ((node: NodeId) => void) | null;
   readonly trace: (what: string) => void;
 }
@@ -36,11 +36,11 @@ const RETRY_MS = 300;
 
 export class SimAdministrator {
   readonly #deps: SimAdministratorDeps;
-  /** The pending changes for the epoch that the administrator knows, the newest last. */
+  /** The changes that the administrator has submitted in the current epoch, newest last. */
   #pending: readonly ConfigurationChange[] = [];
   /**
-   * Whether the run is ending. The administrator then makes only its last change, and those that complete a change of
-   * voters.
+   * Whether the run is ending. The administrator then submits only one last change, plus any that are needed to
+   * complete a change of voters.
    */
   #isConcluding = false;
   #last: ConfigurationChanger | null = drawConfigurationChange;
@@ -109,8 +109,8 @@ export class SimAdministrator {
     const fields = choose(present, this.#deps);
     if (fields === null) return;
     const next = { ...present, ...fields, epoch: (present.epoch + 1) as Epoch };
-    // Real clients refuse invalid configurations, too. A draw can be invalid because a key may return under another
-    // name.
+    // Skip an invalid configuration, as a real client would. A random change can be invalid, because it may list a key
+    // again under another name.
     if (checkConfiguration(next) !== null) return;
     const change = this.#sign(next);
     trace(`wants ${change.digest.slice(0, 8)} as epoch ${describe(next)}`);

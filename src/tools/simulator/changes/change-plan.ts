@@ -14,21 +14,21 @@ export interface ReconfigurationPlan {
   readonly losesDisks: boolean;
   /** The traitors among the newcomers. */
   readonly traitors: readonly TraitorPlan[];
-  /** Attacks on epochs that every traitor has, besides its other attacks. */
+  /** Attacks on configuration changes, which every traitor uses in addition to its own attacks. */
   readonly attacks: readonly AttackPlan[];
   /** G10: whether standbys also replace convicted voters. */
   readonly replacesConvicted: boolean;
 }
 
-/** This attack can only gain something where standbys replace convicted voters. */
+/** This attack is used only in runs in which standbys replace convicted voters, because it cannot succeed otherwise. */
 const FORMER_KEY_ATTACK = 'former-key';
 
-/** Some of these names sort before the nodes of the genesis, and some after them. */
+/** The names of nodes that may join later. Some sort before the initial nodes' names, and some after them. */
 const NEWCOMERS = ['m1', 'm2', 'p1', 'p2'] as readonly string[] as readonly NodeId[];
 
 export interface ReconfigurationPlanOptions {
   readonly nodes: number;
-  /** The number of traitors and their attacks, if the caller fixes them; null leaves them to the seed. */
+  /** The number of traitors and their attacks. If a field is null, it is chosen at random. */
   readonly traitors: number | null;
   readonly attacks: readonly string[] | null;
 }

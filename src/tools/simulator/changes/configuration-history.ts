@@ -1,6 +1,6 @@
 /**
- * All configurations of a run, in order, for the checkers and the planner. An honest node that enters an epoch has its
- * proof (G5), and the first one adds it here.
+ * All configurations of a run, in order, for the checkers and the planner. The first honest node that enters an epoch
+ * adds the epoch's proof here (G5).
  */
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
@@ -59,8 +59,8 @@ export class ConfigurationHistory {
   }
 
   /**
-   * Verifies a proof and adds it to `epochs`. New clients are recorded at once, because a traitor may prove an epoch
-   * before any honest node enters it.
+   * Verifies a proof and adds it to `epochs`. It also records the epoch's clients right away, because a traitor may
+   * present the proof before any honest node enters the epoch.
    */
   follow(epochs: EpochHistory, proof: EpochProof): string | null {
     const fault = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
@@ -90,7 +90,7 @@ export class ConfigurationHistory {
     return this.#epochs.proofsAfter(epoch);
   }
 
-  /** E1: the candidate of a term. */
+  /** E1: the designated leader of a term. */
   candidateOf(epoch: Epoch, term: Term): NodeId | null {
     const order = candidateOrder(this.configurationOf(epoch));
     const turn = term - this.entryOf(epoch).header.term - 1;

@@ -1,6 +1,6 @@
 /**
- * The last changes of a run. Afterwards no change of voters is in progress, and the configuration lists every member's
- * current key.
+ * Chooses the configuration changes that end a run, so that no change of voters remains in progress and every member's
+ * current key is listed.
  */
 import { joiningMembers, keyAfterChange } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
@@ -8,13 +8,13 @@ import type { Configuration, Member } from '../../../consensus/model/configurati
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
 import { readmitNodesWithLostDisks, cancelVoterChange, hasLostDisk } from './next-node-change.ts';
 
-/** G7: if a change of voters takes longer than this, the administrator names another first leader. */
+/** G7: if a change of voters takes longer than this, the administrator changes which voter leads first. */
 const READY_MS_MAX = 15_000;
 
 export interface FinalChangeProgress {
   /** How long the present epoch has lasted. */
   readonly sinceMs: number;
-  /** The last change; null once it is in force. */
+  /** The change to submit last, or null once it is in force. */
   readonly last: ConfigurationChanger | null;
 }
 
@@ -22,14 +22,16 @@ const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
   first: random.pick(voters),
 });
 
-/** Returns the next change that is needed to finish the run, or whether to wait. */
+/**
+ * Returns the next change that is needed to finish the run, `wait` while a change of voters is in progress, or `done`.
+ */
 export function nextFinalChange(
   present: Configuration,
   { sinceMs, last }: FinalChangeProgress,
   { candidates }: Pick<ConfigurationChangeDeps, 'candidates'>,
 ): ConfigurationChanger | 'wait' | 'done' {
   if (present.target !== null) {
-    // Only an honest node with the key that will vote can become ready.
+    // A joining node can become ready only if it is honest and holds the key with which it is to vote.
     const canBecomeReady = joiningMembers(present).every((id) => {
       const joins = candidates.find((candidate) => candidate.id === id);
       const key = keyAfterChange(memberOf(present, id) as Member);

@@ -30,10 +30,10 @@ function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
   return [...clients].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** C1: a client that returns gets another id. */
+/** Adds a random client that is not listed. A client that was listed before gets a new id (C1). */
 export const addClient: ConfigurationChanger = ({ epoch, clients }, deps) => {
   const { random, clientKeys } = deps;
-  // Rogue clients never return, because a change may only list keys that are valid points.
+  // Never add a rogue client again, because a change may only list public keys that are valid curve points.
   const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
   const absent = mayCome.filter(({ name }) => clients.every((client) => client.name !== name));
   if (absent.length === 0) return null;
@@ -55,7 +55,7 @@ export function rekeyClient(name: string, by: string): ConfigurationChanger {
   };
 }
 
-/** Never removes a client whose results are checked at the end of the run. */
+/** Removes a random client, but never one whose results are checked at the end of the run. */
 export const removeClient: ConfigurationChanger = (
   { clients, administrators },
   { random, clientKeys },
@@ -73,8 +73,8 @@ export const removeClient: ConfigurationChanger = (
 };
 
 /**
- * P1, Q1: changes roles and space limits, so that nodes start and stop tracking used space. The limits are too high to
- * be reached, because requests would then fail.
+ * P1, Q1: changes a client's role, and adds or removes space quotas, so that nodes start and stop tracking used space.
+ * The quotas are very high, so that no request fails because of them.
  */
 const changeRights: ConfigurationChanger = ({ clients, epoch }, { random, clientKeys }) => {
   const some = clients.filter((client) => clientKeys.of(client).kind === 'rogue');
@@ -104,7 +104,7 @@ const changeAddress: ConfigurationChanger = ({ members, epoch }, { random }) => 
   return { members: members.map((each) => (each.id === moved ? { ...each, address } : each)) };
 };
 
-/** A change that cancels another one may change nothing (G3). */
+/** G3: an unchanged configuration is a valid change, because it can cancel another one. */
 const changeNothing: ConfigurationChanger = () => ({});
 
 const CHANGES: readonly ConfigurationChanger[] = [
@@ -118,7 +118,7 @@ const CHANGES: readonly ConfigurationChanger[] = [
   changeNothing,
 ];
 
-/** Draws a change that applies to the current configuration. */
+/** Picks a random change that applies to the current configuration. */
 export const drawConfigurationChange: ConfigurationChanger = (present, deps) => {
   for (;;) {
     const isOfNodes = deps.movesNodes && deps.random.chance(2, 3);

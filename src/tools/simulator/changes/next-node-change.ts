@@ -1,6 +1,6 @@
 /**
- * The changes of nodes that an administrator may make (G3, G7, G9, G10), within the fault model: at most f of the voters and
- * standbys are traitors, or have lost their disks.
+ * The membership changes that an administrator may make (G3, G7, G9, G10). They keep to the fault model: at most f of
+ * the voters and standbys are traitors or have lost their disks.
  */
 import type { Random } from '../../../base/random.ts';
 import type { Configuration, Member } from '../../../consensus/model/configuration.ts';
@@ -12,8 +12,8 @@ export interface PotentialMember {
   readonly id: NodeId;
   readonly isHonest: boolean;
   /**
-   * Whether a configuration has listed the node's data directory. The node is then a member, or has not yet learned of
-   * its removal.
+   * Whether a configuration has listed the key in the node's data directory. If so, the node is a member, or has not
+   * yet learned of its removal.
    */
   readonly isInstalled: boolean;
   readonly keys: SimNodeKeys;
@@ -58,15 +58,15 @@ function candidateOf({ candidates }: MembershipChangeDeps, id: NodeId): Potentia
 }
 
 /**
- * Whether a voter or standby has lost its disk, and thus its listed key. It may already run with a new key, and wait
- * until that is listed.
+ * Whether a member has lost its disk, and with it the key that the configuration lists. The node may already be running
+ * with a new key that is not listed yet.
  */
 export function hasLostDisk({ members }: Configuration, { id, keys }: PotentialMember): boolean {
   const member = members.find((each) => each.id === id);
   return member !== undefined && keys.pairOf(member.publicKey) === null;
 }
 
-/** G9: whether the fault model holds for these nodes. Standbys count, too. */
+/** G9: whether at most f of these voters and standbys are faulty. */
 function isWithinFaultModel(
   present: Configuration,
   { voters, standbys }: Pick<Configuration, 'voters' | 'standbys'>,
@@ -77,7 +77,10 @@ function isWithinFaultModel(
   return voters.length > 0 && faulty.length <= faultsTolerated(voters.length);
 }
 
-/** The record of a new node. A removed traitor continues to run, and returns with its next key. */
+/**
+ * Builds the member record of a joining node. A traitor that was removed earlier is still running, and rejoins with its
+ * next key.
+ */
 function newMemberRecord(
   { id, keys, isInstalled }: PotentialMember,
   { epoch }: Configuration,
@@ -208,7 +211,7 @@ export const cancelVoterChange: MembershipChanger = (present) =>
 
 /** D1, G4: lists the new keys of nodes that have lost their disks. */
 export const readmitNodesWithLostDisks: MembershipChanger = (present, deps) => {
-  // A node whose addition was cancelled must first learn of that (G8).
+  // Skip nodes that are still installed: a node whose addition was cancelled must first learn of the cancellation (G8).
   const lost = deps.candidates.filter((each) => !each.isInstalled && hasLostDisk(present, each));
   if (lost.length === 0) return null;
   const isVoting = lost.some(({ id }) => present.voters.includes(id));
@@ -237,9 +240,9 @@ const WHILE_NOT_JOINT: readonly MembershipChanger[] = [
   readmitNodesWithLostDisks,
 ];
 
-/** Draws a membership change that is possible now; null if the drawn one does not apply. */
+/** Picks a random membership change. Returns null if that change does not apply now. */
 export const drawMembershipChange: MembershipChanger = (present, deps) => {
-  // A change of voters takes time, and is sometimes cancelled.
+  // While a change of voters is in progress, either wait or occasionally cancel it.
   if (present.target !== null)
     return deps.random.chance(1, 6) ? cancelVoterChange(present, deps) : null;
   const { random, replacesConvicted } = deps;

@@ -21,7 +21,7 @@ export class AgreementChecker implements InvariantChecker {
     this.#highest = Math.max(this.#highest, index);
   }
 
-  /** The log of a restarted node contains only entries of the committed chain. */
+  /** Checks that a restarted node's last committed entry is on the committed chain. */
   started(node: NodeId, { committed }: RecoveredState): void {
     const known = this.#hashes.get(committed.index);
     if (known !== undefined && known.hash !== committed.hash)

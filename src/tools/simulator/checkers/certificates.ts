@@ -1,6 +1,6 @@
 /**
- * Every certificate that an honest node stores can be checked with the genesis alone (N5, E4), because proofs of epochs
- * lead to the keys of the next ones (G5).
+ * Checks that every certificate that an honest node stores is valid (N5, E4). The check needs only the genesis, because
+ * each epoch's proof gives the keys of the next epoch (G5).
  */
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import type { Certificate } from '../../../consensus/model/certificate.ts';
@@ -16,7 +16,7 @@ export class CertificateChecker implements InvariantChecker {
   readonly #verifierOf: (epoch: Epoch) => ProofVerifier;
   checked = 0;
 
-  /** `verifier` has only public keys. Pass one, or a function that returns the verifier of each epoch. */
+  /** Takes one verifier, or a function that returns the verifier of each epoch. Verifiers hold only public keys. */
   constructor(verifier: ProofVerifier | ((epoch: Epoch) => ProofVerifier)) {
     this.#verifierOf = typeof verifier === 'function' ? verifier : () => verifier;
   }
@@ -70,7 +70,7 @@ export class CertificateChecker implements InvariantChecker {
     this.#assertVerified(node, 'bundle', this.#verifierOf(epoch).bundle(bundle));
   }
 
-  /** M4: the proof of the node's term, and E3's certificate for it. */
+  /** Verifies the stored proof of the node's term (M4), and the certificate of its lock (E3). */
   #termProof(
     node: NodeId,
     { epoch, term, proof, lock }: Extract<StoreRecord, { type: 'term' }>['record'],

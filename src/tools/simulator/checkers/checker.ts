@@ -105,13 +105,14 @@ export function classifyStopError(
   const { cause, message } = classifyStartError(node, error);
   // For programming errors, the original stack is more useful than a violation.
   if (cause instanceof TypeError || cause instanceof ReferenceError) return cause;
-  // If a checker threw inside a state machine, the machine's later errors have that violation as their cause.
+  // If a checker threw a violation inside a state machine, later errors carry it in their chain of causes. Report that
+  // violation.
   for (let inner = cause; inner instanceof Error; inner = inner.cause)
     if (inner instanceof InvariantViolation) return inner;
   return hasDiskFailed ? null : new InvariantViolation('running', `${node} stopped: ${message}`);
 }
 
-/** An entry that a node's machine has just applied, and the state after it. */
+/** An entry that a node's state machine has just applied, and the digest of the resulting state. */
 export interface AppliedEntry {
   readonly index: number;
   readonly hash: string;
@@ -131,8 +132,8 @@ export interface NodeLogLine {
 }
 
 /**
- * A checker. Its methods are optional, and are called in the order of events. A checker that does not use the messages
- * `M` of a protocol or the state `S` of its core works with every protocol.
+ * A checker implements only the event methods that it needs, and they are called in the order of events. `M` is the
+ * protocol's message type, and `S` the state of its core. A checker that uses neither works with every protocol.
  */
 export interface InvariantChecker<M = never, S = never> {
   readonly name: CheckerName;
@@ -157,12 +158,12 @@ export interface InvariantChecker<M = never, S = never> {
   diskReplaced?(node: NodeId): void;
   /** G8: a node has stopped permanently, because it is not a member from `epoch` on. */
   left?(node: NodeId, epoch: Epoch): void;
-  /** C7: the machine is about to execute an entry that is prepared, and not committed yet. */
+  /** C7: the state machine is about to execute an entry that is prepared, but not committed yet. */
   prepared?(node: NodeId, entry: MachineEntry): void;
-  /** The machine has executed a committed entry, with these outcomes of its requests. */
+  /** The state machine has executed a committed entry, with these outcomes of its requests. */
   executed?(node: NodeId, entry: MachineEntry, outcomes: readonly RequestOutcome[]): void;
   applied?(node: NodeId, applied: AppliedEntry): void;
-  /** The core is about to take a step. `now`: the time according to the node's clock. */
+  /** The core is about to take a step. `now` is the time on the node's own clock. */
   stepped?(node: NodeId, now: CurrentTime): void;
   /** The core has taken a step, with these effects; `status` is its status afterwards. */
   decided?(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void;
@@ -175,6 +176,6 @@ export interface InvariantChecker<M = never, S = never> {
   reported?(node: NodeId, report: NodeLogLine): void;
   /** Called periodically, with the node's status and the whole state of its core. */
   polled?(node: NodeId, status: HostStatus, state: S): void;
-  /** The run has ended: every request was answered, and all honest nodes are equal. */
+  /** The run has ended: every request was answered, and all honest nodes have the same state. */
   finished?(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Certificates that the traitors assemble from overheard Responses and their own. Honest nodes may have made the same
- * ones.
+ * Certificates that the traitors assemble from overheard Responses and their own. Honest nodes may hold the same
+ * certificates.
  */
 import type { Certificate } from '../../../../consensus/model/certificate.ts';
 import { electionBaseOf, rankOf } from '../../../../consensus/model/certificate.ts';
@@ -27,7 +27,7 @@ function honestResponses(me: Traitor, term: number): readonly Response[] {
   );
 }
 
-/** The entries of a term that end at a hash, ascending. */
+/** Returns the overheard headers of `term` that lead up to `hash`, oldest first. */
 function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly OverheardHeader[] {
   const chain: OverheardHeader[] = [];
   let link = me.coordinator.overheard.links.get(hash);
@@ -42,7 +42,7 @@ function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly OverheardH
 interface AcceptedChain {
   /** The entries from the term's first one to the highest one that an honest voter accepted. */
   readonly chain: readonly OverheardHeader[];
-  /** The highest index that enough honest voters reached. */
+  /** The highest index that enough honest voters accepted to form a quorum with the traitors. */
   readonly index: number;
   readonly responses: readonly Response[];
 }
@@ -80,8 +80,8 @@ function nthHighest(
 }
 
 /**
- * A certificate for `index` of a chain, with Responses of the traitors that name that index. Valid if `index` has the
- * Responses' term.
+ * Builds a prepare certificate for the entry at `index`, adding the traitors' own Responses for that entry. The
+ * certificate is valid if the entry and the Responses have the same term.
  */
 function certify(
   me: Traitor,
@@ -121,7 +121,7 @@ export function availableCertificates(me: Traitor, belowTerm: number): readonly 
   return all.sort((a, b) => compareRank(rankOf(a), rankOf(b)));
 }
 
-/** The lowest available certificate that outranks `rank`, as a base. */
+/** Returns the lowest available certificate that outranks `rank`, as an election base. */
 export function findNextHigherBase(
   me: Traitor,
   rank: CertificateRank,

@@ -1,4 +1,7 @@
-/** Attacks with vote bundles. Voters vote for every base with a sufficient rank, so a term may have several bundles. */
+/**
+ * Attacks with vote bundles (a quorum's votes for one base). A term may have several bundles, because voters vote for
+ * every base whose rank is high enough.
+ */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { AttackKind } from '../attack.ts';
 import type { RankedBase } from '../forge.ts';

@@ -1,7 +1,7 @@
 /**
- * Attacks with certificates that lack a quorum. `test/crypto/certificates.test.ts` covers each kind of invalid
- * certificate. Here, they appear in every message type that carries one, and certify entries that the traitors made up.
- * A node that accepted one would diverge.
+ * Attacks that send certificates without a quorum, in every message type that carries a certificate. They certify
+ * made-up entries, so a node that accepted one would diverge. `test/crypto/certificates.test.ts` covers each kind of
+ * invalid certificate.
  */
 import type {
   Certificate,
@@ -19,7 +19,8 @@ import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
 /**
- * An invalid certificate closes the link. The interval leaves the traitor time to take part in the protocol in between.
+ * The pause between invalid certificates. Each one makes the receiver close the link, so the traitor needs the pause to
+ * take part in the protocol.
  */
 const SHOW_EVERY_MS = 400;
 const ENTRIES_BELOW = 8;
@@ -87,7 +88,7 @@ export function forgeVoteBundle(me: Traitor, term: number, base: RankedBase): Vo
   return { votes: padSignatures(me, own, overheard.votes) };
 }
 
-/** Factories of messages that carry a false proof, some of them for `entry`. */
+/** Each function builds a message with a false proof. Some of these proofs certify the made-up `entry`. */
 const FALSE_PROOF_MESSAGES: readonly ((
   me: Traitor,
   entry: Entry,
@@ -125,7 +126,7 @@ const relabel: AttackKind = {
   tries:
     'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
   make: (me) => {
-    /** The entries that the traitor made up. A node that accepts the false proof fetches them. */
+    /** The made-up entries, kept so that the traitor can serve them to a node that accepts the false proof. */
     const madeUp = new Map<Hash, Entry>();
     let nextMs = 0;
     const show = (to: NodeId, make: (entry: Entry) => PeerMessage | null): boolean => {

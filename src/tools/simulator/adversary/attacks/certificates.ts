@@ -86,7 +86,10 @@ function revealsEntry(message: PeerMessage, hidden: Hash): boolean {
   }
 }
 
-/** Makes certificates that no honest node has, and shows each once and late, perhaps to a single node. */
+/**
+ * Builds certificates that no honest node has. The traitor reveals each one late and only once, sometimes to a single
+ * node.
+ */
 const withheld: AttackKind = {
   name: 'withheld',
   tries:
@@ -143,8 +146,8 @@ const withheld: AttackKind = {
 const TERMS_SEARCHED = 3;
 
 /**
- * Attempts the execution that N5 prevents: it ends terms after an entry is accepted but before it is prepared, and then
- * sends certificates for entries below the base.
+ * Attempts the attack that N5 prevents. The traitor ends its terms after an entry is accepted but before it is
+ * prepared, and then sends certificates for entries below the base.
  */
 const belowBase: AttackKind = {
   name: 'below-base',

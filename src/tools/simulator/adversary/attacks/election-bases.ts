@@ -1,4 +1,6 @@
-/** Candidates that ask for votes with wrong bases, and lead from each one that a quorum votes for (E2, E3, E5). */
+/**
+ * Attacks in which a traitor asks for votes with wrong bases, and leads from a base that wins a quorum (E2, E3, E5).
+ */
 import {
   electionBaseOf,
   certifiedPosition,
@@ -28,8 +30,8 @@ export function provableBases(me: Traitor, term: number): readonly RankedBase[] 
 }
 
 /**
- * Builds bases from the Responses of the latest earlier term, plus forged ones of the traitors. Honest nodes may not
- * know these certificates.
+ * Builds bases from the overheard Responses of the latest term before `term`, plus the traitors' own Responses. Honest
+ * nodes may not know the resulting certificates.
  */
 function assembleBases(me: Traitor, term: number): readonly RankedBase[] {
   const { overheard, traitors, honest } = me.coordinator;
@@ -58,7 +60,10 @@ function baseIn({ signed, certificate }: RequestVote): RankedBase {
   return { rank: baseRank, position: base, certificate };
 }
 
-/** A term whose candidate is a traitor, which may lead from several bases. */
+/**
+ * The attack's state in a term whose designated leader is the traitor. The traitor may lead that term from several
+ * bases.
+ */
 interface Candidacy {
   readonly term: number;
   readonly others: readonly RankedBase[];
@@ -70,9 +75,11 @@ interface Candidacy {
 interface BaseAttackVariant {
   readonly name: string;
   readonly tries: string;
-  /** Whether the honest core's own request is sent. */
+  /** Whether the traitor also sends the RequestVote of its honest core. */
   readonly asksHonestly: boolean;
-  /** Whether all voters get the second chain. Otherwise a random subset gets it, which is redrawn periodically. */
+  /**
+   * Whether all voters get the second chain. If false, a random subset gets it, and that subset changes periodically.
+   */
   readonly everybody: boolean;
   readonly onlyLower: boolean;
 }
@@ -99,8 +106,8 @@ class OtherBases implements Attack {
         position.hash !== own.position.hash &&
         (!this.#variant.onlyLower || compareRank(rank, own.rank) < 0),
     );
-    // An honest voter votes for at most as many bases as there are voters. So the attack asks with the highest bases,
-    // which get votes, and with a random one.
+    // An honest voter votes for at most n bases in a term. So the attack uses only the two highest bases, which are
+    // likely to get votes, and one random base.
     const others = [
       ...bases.slice(0, 2),
       ...(bases.length > 2 ? [me.random.pick(bases.slice(2))] : []),
@@ -164,7 +171,7 @@ class OtherBases implements Attack {
   }
 }
 
-/** Whether this is a message that the honest core sends as the leader of its own chain. */
+/** Whether the message is an AppendEntries or a Response. The honest core sends these to replicate its own chain. */
 export function isReplicationMessage(message: PeerMessage): boolean {
   return message.kind === 'append-entries' || message.kind === 'append-entries-response';
 }
@@ -188,7 +195,7 @@ const VARIANTS: readonly BaseAttackVariant[] = [
   },
 ];
 
-/** Wins the election with one base, and begins the term on another one with the same bundle. */
+/** Wins the election with one base, but begins the term from another base, using the same vote bundle. */
 class OffBase implements Attack {
   readonly #me: Traitor;
   #leader: FalseLeader | null = null;

@@ -8,7 +8,7 @@ import { forgeVoteBundle, forgeSuspicionCertificate } from './certificates-false
 import { provableBases, isReplicationMessage, headerOfBase } from './election-bases.ts';
 import { interceptFetches, FalseLeader } from './false-leader.ts';
 
-/** Each invalid message closes the traitor's links for a while. */
+/** The pause between attempts, which is needed because receivers close the link after each invalid message. */
 const RUSH_EVERY_MS = { min: 300, max: 2_000 };
 
 function highestBase(me: Traitor, term: number): RankedBase {
@@ -16,7 +16,7 @@ function highestBase(me: Traitor, term: number): RankedBase {
   return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : electionBaseOf(known);
 }
 
-/** Draws a future term. Usually the traitor is its candidate, and sometimes another node is. */
+/** Picks a random future term, usually one whose designated leader is this traitor. */
 function rushedTerm(me: Traitor): number {
   const { term } = me.status;
   const next = me.random.chance(1, 4)

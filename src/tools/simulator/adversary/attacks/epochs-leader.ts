@@ -1,6 +1,6 @@
 /**
- * Attacks of leaders at the end of an epoch. They propose a different next epoch to each voter, or one that nothing
- * justifies.
+ * Attacks by a leader at the end of an epoch. The leader proposes different next configurations to different voters, or
+ * a configuration without a valid reason.
  */
 import { configurationAfterJoint } from '../../../../consensus/model/change.ts';
 import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
@@ -17,7 +17,10 @@ import { buildFalseEvidence } from './suspicion-evidence.ts';
 
 type ConfigurationContent = Extract<EntryContent, { kind: 'configuration' }>;
 
-/** Configuration entries built from overheard signed changes, of this epoch or another one. */
+/**
+ * Builds a configuration entry from each overheard change that administrators signed, whichever epoch it was signed
+ * for.
+ */
 function signed(me: Traitor): readonly ConfigurationContent[] {
   return me.coordinator.overheard.changes.map(({ configuration, digest, signatures }) => ({
     kind: 'configuration',
@@ -35,7 +38,10 @@ function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
   return [...new Map(some.map((one) => [one.signer, one])).values()].sort(bySigner);
 }
 
-/** G7, G9: configuration entries that are justified by statements from different times, or from too few nodes. */
+/**
+ * G7, G9: builds configuration entries with an invalid reason: its statements were signed at different times, or by too
+ * few nodes.
+ */
 function fromStaleStatements(me: Traitor): readonly ConfigurationContent[] {
   const { configuration: present, overheard } = me.coordinator;
   const ready = readies(me);
@@ -68,8 +74,8 @@ function fromFalseEvidence(me: Traitor): readonly ConfigurationContent[] {
 }
 
 /**
- * Randomly replaces entries by a configuration entry from `of`. With `isOfEnds` it replaces entries that end the epoch,
- * and otherwise ordinary ones.
+ * Returns a rewrite that randomly replaces entries with one of the configuration entries that `of` returns. If
+ * `isOfEnds` is true, it replaces only entries that end the epoch, and otherwise only ordinary entries.
  */
 function replaceWithEpochEnd(
   of: (me: Traitor) => readonly ConfigurationContent[],
@@ -83,7 +89,7 @@ function replaceWithEpochEnd(
   };
 }
 
-/** Shows some voters another chain, from the first replaced entry on. */
+/** Sends a random subset of the voters a fork, which starts at the first entry that `rewrite` replaces. */
 function twoEnds(rewrite: EntryRewrite): AttackKind['make'] {
   return (one) =>
     new EquivocationAttack(one, (me) => {

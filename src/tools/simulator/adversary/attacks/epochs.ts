@@ -11,7 +11,7 @@ import { formerKeyAttack } from './former-key.ts';
 
 const EVERY_MS = 200;
 
-/** Signs the traitor's Ready again with one false field, drawn separately for each peer. */
+/** Returns a copy of the traitor's Ready with one randomly falsified field and a new signature. */
 function misstated(me: Traitor, { signed }: ReadyMessage): ReadyMessage {
   const { statement } = signed;
   const changes = me.random.pick([

@@ -46,7 +46,10 @@ export function sendFalseEarlyReplies(
       one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, reply));
 }
 
-/** Returns a factory of the false early reply that every traitor sends; null if the message is not an early reply. */
+/**
+ * Returns a function that signs the same falsified early reply for any traitor. Returns null if the message is not an
+ * early reply.
+ */
 export function falsifyEarlyReply(
   message: ReadReply,
   otherResult: (result: Uint8Array) => Uint8Array,
@@ -59,8 +62,8 @@ export function falsifyEarlyReply(
 }
 
 /**
- * Falsifies an early reply in the same way for all traitors. Some replies keep the right results, but are also sent by
- * traitors that have not prepared the entry.
+ * Falsifies an early reply in the same way for all traitors. Some replies stay unchanged; the lie is then that traitors
+ * send them without having prepared the entry.
  */
 function distort(truth: EarlyReply, otherResult: (result: Uint8Array) => Uint8Array): EarlyReply {
   switch (Number.parseInt(truth.requestDigest.slice(2, 4), 16) % 5) {

@@ -19,16 +19,16 @@ import { buildFetchResponse } from './leader-chain.ts';
 export interface FalseLeaderOptions {
   readonly term: number;
   readonly base: OverheardHeader;
-  /** The bundle for the entry of kind `term`. If null, the term begins without such an entry. */
+  /** The vote bundle for the `term` entry that opens the term. If null, the leader omits that entry. */
   readonly bundle: VoteBundle | null;
-  /** The sequence of the last AppendEntries that the traitor's core signed in this term. */
+  /** The sequence number of the last AppendEntries that the traitor's core signed in this term. */
   readonly sequence: number;
   /** Whether the leader only sends heartbeats. */
   readonly ordersNothing?: boolean;
 }
 
 const HEARTBEAT_MS = 100;
-/** These limits leave enough entries and time to expose a bug within one term. */
+/** The most entries and the longest time that a false leader uses. Both are enough to expose a bug within one term. */
 const ENTRIES_MAX = 60;
 const LASTS_MS = 10_000;
 
@@ -106,7 +106,7 @@ export class FalseLeader {
     else this.#sendTo(to, this.#append([]));
   }
 
-  /** Answers a fetch for a head of this chain; null for another head. */
+  /** Answers a fetch request. Returns null if the requested head is not on this leader's chain. */
   answer(body: FetchEntriesBody): PeerMessage | null {
     const leader = this.#statements.get(body.head.hash);
     return leader === undefined ? null : buildFetchResponse(this.#me, body, leader, this.#entries);

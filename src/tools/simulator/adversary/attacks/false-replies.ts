@@ -21,7 +21,7 @@ import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { sendFalseEarlyReplies, falsifyEarlyReply } from './false-early-replies.ts';
 
-/** A wrong result. It is a counter if the right result is one. */
+/** Returns a wrong result: an increment's value plus one, or an error for any other result. */
 function otherResult(bytes: Uint8Array): Uint8Array {
   const decoded = decodeResult(bytes);
   if (!decoded.ok || decoded.value.type !== 'increment')
@@ -58,8 +58,8 @@ function lieAbout(me: Traitor, { signed, results }: ClientReply): ClientReply {
 }
 
 /**
- * C10: falsifies a shared reply, in the same way for all traitors. Some keep the right results under a wrong hash tree
- * path, which closes the link.
+ * C10: falsifies a shared reply in the same way for all traitors. One variant keeps the right results but has a wrong
+ * Merkle path, which makes the client close the link.
  */
 function lieShared(me: Traitor, truth: SharedReply): SharedReply {
   const { digest } = me.coordinator.context;
@@ -74,8 +74,8 @@ function lieShared(me: Traitor, truth: SharedReply): SharedReply {
 }
 
 /**
- * Claims results before anything was executed, and wrong ones afterwards. Some clients get the answers for other
- * clients.
+ * Sends made-up results before a request is executed, and wrong results afterwards. Sometimes a client gets a reply
+ * that was meant for another request.
  */
 const lie: AttackKind = {
   name: 'lie',
@@ -203,7 +203,7 @@ export function falseReplyStatement(
   };
 }
 
-/** Every traitor sends this reply, before any honest voter can answer. */
+/** Makes every traitor send the same made-up reply, before any honest voter can answer. */
 function replyFromAllTraitors(me: Traitor, request: ClientRequest, found: Uint8Array | null): void {
   const { client, first } = request.statement;
   const index = Number(first);
@@ -212,7 +212,7 @@ function replyFromAllTraitors(me: Traitor, request: ClientRequest, found: Uint8A
   for (const one of me.coordinator.allTraitors) one.reply(client, reply(one, statement, results));
 }
 
-/** Executes everything, and sends clients other results. */
+/** Executes requests normally, but sends the clients made-up results. */
 export const wrongResultsAttack: AttackKind['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];

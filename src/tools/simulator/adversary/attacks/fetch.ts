@@ -21,7 +21,10 @@ function junk(me: Traitor, what: string): Hash {
   return me.coordinator.context.digest(utf8(`${me.nowMs} ${what}`));
 }
 
-/** Makes up entries of the current term with real requests. They follow `parent`, or a hash that does not exist. */
+/**
+ * Makes up entries of the current term with real requests. The entries follow `parent`, or a nonexistent hash if
+ * `parent` is null.
+ */
 function madeUp(me: Traitor, from: number, parent: OverheardHeader | null): readonly Entry[] {
   const { requests } = me.coordinator.overheard;
   const { header, hash } = parent ?? me.coordinator.genesis.entry;
@@ -54,8 +57,8 @@ function commits(me: Traitor): readonly CommitCertificate[] {
 }
 
 /**
- * The answer of an honest node with the first `count` entries; null if the traitors have not overheard everything in
- * it.
+ * Builds the answer that an honest node would give, limited to `count` entries. Returns null if the traitors have not
+ * overheard all of its data.
  */
 function honestAnswer(me: Traitor, { from, head }: FetchEntriesBody, count: number): Answer | null {
   const chain = me.coordinator.overheard.chainTo(head.hash, from);
@@ -78,7 +81,10 @@ type Poison = (me: Traitor, asked: FetchEntriesBody) => Answer | null;
 
 const ANSWERS: Readonly<Record<string, Poison>> = {
   'entries on nothing': (me, { from }) => ({ entries: madeUp(me, from, null), headers: [] }),
-  /** E5: entries directly above the receiver's commit index, on another chain, with the leader's own statement. */
+  /**
+   * E5: made-up entries that fork off directly above the receiver's commit index, sent with a real statement of the
+   * leader.
+   */
   'another fork': (me, { from, head }) => {
     const chain = me.coordinator.overheard.chainTo(head.hash, Math.max(1, from - 1));
     const entries = madeUp(me, from, chain?.[0] ?? null);
@@ -93,7 +99,10 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
       ? null
       : { entries: right.entries, headers: headersFrom(me, last) };
   },
-  /** E5: a certificate proves only what the answer's headers lead to. */
+  /**
+   * E5: correct entries with a random commit certificate. The receiver may use the certificate only if the answer's
+   * headers lead to it.
+   */
   'an old certificate': (me, asked) => {
     const right = honestAnswer(me, asked, limits.fetchEntriesMax);
     const known = commits(me);
@@ -113,7 +122,7 @@ const ANSWERS: Readonly<Record<string, Poison>> = {
 const COPIES = 3;
 const HINT_EVERY_MS = 250;
 
-/** Answers fetches with everything that may mislead, and sends Responses for positions that do not exist. */
+/** Gives misleading answers to fetches, and sends Responses for positions that do not exist. */
 const poison: AttackKind = {
   name: 'poison',
   tries:

@@ -6,7 +6,10 @@ import type { AttackKind } from '../attack.ts';
 import { RatePacer } from '../pace.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** The rate for each peer. A single node could sustain it all day over any network. */
+/**
+ * The rate at which each peer receives Suspects. It is low enough for one attacker to sustain indefinitely on any
+ * network.
+ */
 const SUSPECTS_PER_SECOND = 200;
 const CANDIDACIES_PER_SECOND = 50;
 const FAR_PER_SECOND = 20;

@@ -19,7 +19,7 @@ const EVERY_MS = 200;
 function frameHonestVoter({ coordinator }: Traitor): EvidenceBody | null {
   for (const culprit of coordinator.honest) {
     const stolen = coordinator.stealFormerKey(culprit);
-    // Use different statements in each epoch, so that its voters verify them and cache their signatures (M6).
+    // Vary the statements by epoch, so that each epoch's voters must verify and cache new signatures (M6).
     if (stolen !== null) return contradiction(culprit, stolen, (coordinator.epoch + 1) as LogIndex);
   }
   return null;
@@ -38,7 +38,7 @@ function contradiction(
   return { culprit, epoch, index, first: accepting('1'), second: accepting('2') };
 }
 
-/** Replaces a batch by an entry that gives the framed voter's seat to a standby. */
+/** Replaces a batch with a configuration entry that gives the falsely accused voter's seat to a standby. */
 const exchanging: EntryRewrite = (entry, parent, me) => {
   const { configuration: present, overheard } = me.coordinator;
   const evidence =

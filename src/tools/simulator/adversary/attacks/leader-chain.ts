@@ -17,7 +17,7 @@ export type EntryRewrite = (entry: Entry, parent: OverheardHeader, me: Traitor) 
 
 export interface ForkedChainOptions {
   readonly term: number;
-  /** How many entries of the term both chains share. */
+  /** How many entries of the term the fork shares with the honest core's chain. */
   readonly common: number;
   readonly rewrite: EntryRewrite;
 }
@@ -31,11 +31,11 @@ export class ForkedChain {
   readonly #me: Traitor;
   readonly #rewrite: EntryRewrite;
   #common: number;
-  /** The entries of this chain, by the hash of the entry that each replaces. */
+  /** The fork's entries, keyed by the hash of the original entry that each replaces. */
   readonly #others = new Map<Hash, Entry>();
-  /** Every entry of this chain that the attack made. */
+  /** The fork's entries, keyed by their own hash. */
   readonly #own = new Map<Hash, Entry>();
-  /** Pairs of corresponding entries of both chains, ascending from the fork point. */
+  /** Each original entry with its replacement, in log order from the fork point. */
   readonly #pairs: { readonly first: Entry; readonly other: Entry }[] = [];
   readonly #seen = new Set<Hash>();
   readonly #appends = new WeakMap<AppendEntries, AppendEntries>();
@@ -53,13 +53,15 @@ export class ForkedChain {
     return this.#own.size > 0;
   }
 
-  /** The position of this chain that corresponds to `position` of the first one. */
+  /** Translates a position on the honest core's chain to the corresponding position on the fork. */
   at(position: Position): Position {
     const other = this.#others.get(position.hash);
     return other === undefined ? position : positionOf(other);
   }
 
-  /** Translates an AppendEntries to this chain. The sequence and the common entries stay unchanged. */
+  /**
+   * Translates an AppendEntries to the fork. Its sequence number and the entries before the fork point stay unchanged.
+   */
   append(message: AppendEntries): AppendEntries {
     const known = this.#appends.get(message);
     if (known !== undefined) return known;
@@ -103,7 +105,7 @@ export class ForkedChain {
     entries: readonly Entry[],
   ): AppendEntries {
     const { term, sequence } = signed.statement;
-    // Drop a certificate for the first chain, because it would reveal the fork.
+    // Omit a commit certificate for a replaced entry, because it would reveal the fork.
     const proof = commit === null || this.#others.has(commit.hash) ? null : commit;
     const fields = { term, previous, head, sequence };
     const message = this.#me.forge.append(this.#me.id, fields, entries, proof);
@@ -127,7 +129,7 @@ export class ForkedChain {
     return made;
   }
 
-  /** Answers a fetch for a head of this chain; null for another head. */
+  /** Answers a fetch request. Returns null if the requested head is not on the fork. */
   answer(body: FetchEntriesBody): PeerMessage | null {
     const leader = this.#statements.get(body.head.hash);
     return leader === undefined ? null : buildFetchResponse(this.#me, body, leader, this.#own);
@@ -135,8 +137,8 @@ export class ForkedChain {
 }
 
 /**
- * Answers a fetch with the entries up to the requested head, taken from `own` and from overheard ones, and with the
- * leader's statement for that head.
+ * Builds the answer to a fetch: the entries up to the requested head, and the leader's statement for that head. It
+ * looks for each entry in `own`, and then among the overheard entries.
  */
 export function buildFetchResponse(
   me: Traitor,

@@ -24,8 +24,8 @@ function prematurely(me: Traitor, head: Position): CommitCertificate | null {
 }
 
 /**
- * A false certificate with Responses of this term for an entry of an earlier term. N5 forbids this, as does figure 8 of
- * the paper on Raft.
+ * Builds a false commit certificate that uses this term's Responses for an entry of an earlier term. N5 forbids this;
+ * compare figure 8 of the Raft paper.
  */
 function ofEarlierEntry(
   me: Traitor,
@@ -41,7 +41,7 @@ function ofEarlierEntry(
   return null;
 }
 
-/** A false certificate with only the traitors' Responses, for everything that the leader has proposed. */
+/** Builds a false commit certificate for the leader's head that contains only the traitors' Responses. */
 function tooFew(
   me: Traitor,
   { term, head }: { term: number; head: Position },

@@ -39,10 +39,8 @@ function otherRequests(
 }
 
 /**
- * How chains are assigned to voters.
- * `drawn`: each voter gets a random chain.
- * `alone`: a single voter gets another chain.
- * `together`: all voters get the same chain, which changes.
+ * How voters are assigned to chains. With `drawn`, each voter gets a random chain. With `alone`, only one voter gets a
+ * fork. With `together`, all voters get the same chain, and switch chains together.
  */
 type ChainAssignment = 'drawn' | 'alone' | 'together';
 
@@ -52,23 +50,23 @@ export interface EquivocationStyle {
   /** How many entries of a term are common to all chains. */
   readonly common: number;
   readonly assignment: ChainAssignment;
-  /** After this time, the voters' chains are drawn again; 0 means never within a term. */
+  /** The interval at which voters are reassigned to chains. With 0, they keep their chains for the whole term. */
   readonly redrawMs: number;
   /**
-   * Which voters learn that the traitor has prepared an entry: all of them, or one on each chain. In the second case,
-   * only that voter may commit.
+   * Which voters learn that the traitor has prepared an entry: all voters, or only one on each chain, so that the
+   * others may be unable to commit.
    */
   readonly prepares: 'all' | 'one';
 }
 
 export interface EquivocationPlan {
-  /** A description of how the other chains differ, for the trace. */
+  /** Describes for the trace how the forks differ from the original chain. */
   readonly what?: string;
   /** How many entries of the term all chains share. */
   readonly common: number;
-  /** One rewrite for each fork, which derives it from the chain of the honest core. */
+  /** One function for each fork, which derives the fork's entries from those of the honest core. */
   readonly rewrites: readonly EntryRewrite[];
-  /** Draws a chain for each voter; 0 is the chain of the honest core. */
+  /** Assigns a chain to each voter. Chain 0 is that of the honest core. */
   readonly draw: (draws: number) => ReadonlyMap<NodeId, number>;
   readonly redrawMs: number;
   readonly prepares: EquivocationStyle['prepares'];
@@ -109,7 +107,7 @@ export class EquivocationAttack implements Attack {
   #chains: readonly ForkedChain[] = [];
   /** The chain of each voter; 0 is the chain of the honest core. */
   #sides: ReadonlyMap<NodeId, number> = new Map();
-  /** The chain of each voter when it last got a message. */
+  /** The chain that each voter was on when the traitor last sent it an AppendEntries. */
   readonly #before = new Map<NodeId, number>();
   #preparedRecipients: ReadonlySet<NodeId> = new Set();
   #redrawAtMs = 0;
@@ -164,13 +162,14 @@ export class EquivocationAttack implements Attack {
     switch (message.kind) {
       case 'append-entries':
         this.#enter(message.signed.statement.term);
-        // All chains grow with the first, even if no voter is on them now.
+        // Extend every fork along with the original chain, even if no voter is on that fork now.
         for (const chain of this.#chains) chain.append(message);
         return this.#append(to, message);
       case 'append-entries-response':
         return message.signed.statement.term === this.#term ? this.#response(to, message) : message;
       case 'entries':
-        // Serving the first chain to a voter on a fork would convict the traitor.
+        // Do not serve the original chain to a voter that is on a fork, because the voter could then convict the
+        // traitor.
         return message.body.leader?.signer === this.#me.id && this.#chainOf(to)?.hasForked === true
           ? null
           : message;
@@ -179,7 +178,10 @@ export class EquivocationAttack implements Attack {
     }
   }
 
-  /** A voter that was moved to another chain gets all of it at once, because a fetch would take too long. */
+  /**
+   * Translates an AppendEntries to the voter's chain. A voter that has just switched chains gets all entries from the
+   * fork point at once, because fetching them would take too long.
+   */
   #append(to: NodeId, message: AppendEntries): AppendEntries {
     const side = this.#sides.get(to) ?? 0;
     const before = this.#before.get(to) ?? side;
@@ -267,7 +269,10 @@ const equivocate: AttackKind = {
   make: (me) => new EquivocationAttack(me, () => planIn(drawStyle(me), me)),
 };
 
-/** This is long enough for the replaced entries to be committed, and short enough to show the whole other chain. */
+/**
+ * The time between chain switches. It is long enough for entries to commit before they are replaced, and short enough
+ * for the traitor to send the whole other chain.
+ */
 const REWRITE_MS = 400;
 
 const rewrite: AttackKind = {

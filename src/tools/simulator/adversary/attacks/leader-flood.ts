@@ -13,13 +13,13 @@ const FLOOD_EACH = 50;
 /** An upper bound for the overhead of one entry in a message, including its header. */
 const ENTRY_BYTES = 1_024;
 
-/** Endless entries, far beyond N1's window, in valid messages. */
+/** Proposes far more entries than N1's window allows, in otherwise valid messages. */
 class Flood implements Attack {
   readonly #me: Traitor;
   #leader: FalseLeader | null = null;
-  /** The sequence of the last message that the core may send in this term. */
+  /** The sequence number after which the traitor drops its core's AppendEntries in this term. */
   #after = 0;
-  /** How many of the core's messages with requests pass before the next flood. */
+  /** How many more of the core's batches the traitor lets through before the next flood. */
   #waits = 0;
 
   constructor(me: Traitor) {
@@ -69,7 +69,9 @@ const flood: AttackKind = {
 
 const PHANTOM_EVERY_MS = 400;
 
-/** Heartbeats with heads that do not exist, a little or very far ahead. A node that fetches them waits for ever. */
+/**
+ * Sends heartbeats that name nonexistent heads, slightly or very far ahead. A fetch for such a head never completes.
+ */
 const phantom: AttackKind = {
   name: 'phantom',
   tries:

@@ -1,4 +1,7 @@
-/** A leader that signs invalid entries (N2, S1 `rogue`), and continues after them. */
+/**
+ * A leader that signs invalid entries and appends further entries after them. Voters must reject them (N2) and suspect
+ * the leader as `rogue` (S1).
+ */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';

@@ -1,4 +1,7 @@
-/** Invalid entries that a leader may propose. Each breaks one rule of N2, or of the machine (C2). */
+/**
+ * Invalid entries that a leader may propose. Each fails one check of N2, or one of the state machine's checks of
+ * requests (C2).
+ */
 import { utf8 } from '../../../../base/bytes.ts';
 import { headerKindOf } from '../../../../consensus/model/entry.ts';
 import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
@@ -184,7 +187,10 @@ export const FIRST_ENTRY_DEFECTS: readonly string[] = [
   'other epoch',
 ];
 
-/** Forged requests would do the most harm, so they are listed several times and drawn more often. */
+/**
+ * The defects for entries after a term's first one. Forged requests would do the most harm, so they are listed several
+ * times to be picked more often.
+ */
 export const LATER_ENTRY_DEFECTS: readonly string[] = [
   ...INVALID_ENTRY_REWRITES.keys(),
   'forged request',
@@ -193,7 +199,10 @@ export const LATER_ENTRY_DEFECTS: readonly string[] = [
   'executed request',
 ];
 
-/** Replaces the first possible entry and some later ones. The remaining entries follow the replaced ones unchanged. */
+/**
+ * Applies `rewrite` to the first entry that it can change, and at random to later ones. All other later entries keep
+ * their content, and only get a new parent.
+ */
 export function rewriteSomeEntries(rewrite: EntryRewrite): EntryRewrite {
   let done = false;
   return (entry, parent, me) => {

@@ -9,8 +9,8 @@ function leads(me: Traitor): boolean {
 }
 
 /**
- * Delays requests by a fraction of the request timeout, including the backoff of S3. The attack `starve` covers longer
- * delays.
+ * Delays requests by a fraction of the request timeout, as extended by the backoff of S3. The attack `starve` covers
+ * longer delays.
  */
 export function stallAttack(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
@@ -107,7 +107,7 @@ const censor: AttackKind = {
   make: censorAttack((me) => me.random.pick(me.coordinator.configuration.clients).id),
 };
 
-/** Ignores as many voters as may be faulty, so that the others still form a quorum. */
+/** As leader, sends nothing to up to f honest voters. The remaining voters still form a quorum. */
 function ignoreVotersAttack(drawCount: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
     let term = -1;

@@ -5,7 +5,7 @@ import { throttle } from '../pace.ts';
 
 const RESIGN_EVERY_MS = 150;
 
-/** Draws a term beyond the next one: from two terms ahead up to values that no quorum may ever ask for. */
+/** Picks a random term from two terms ahead up to 2^40. A resignation may only name the next term. */
 function absurdTerm(me: Traitor, term: number): number {
   const { length } = me.coordinator.order;
   return me.random.pick([term + 2, term + length - 1, term + length, term + 1_000, 2 ** 40]);
@@ -17,8 +17,8 @@ function absurdTerm(me: Traitor, term: number): number {
  */
 function inflating(drawTraitors: (me: Traitor) => boolean): AttackKind['make'] {
   return (me) => {
-    // In this variant the traitor names the next traitor's term, and orders nothing. If nodes obeyed, only traitors
-    // would lead.
+    // In this variant the traitor orders nothing, and resigns in favour of a later term that a traitor would lead. If
+    // nodes obeyed, only traitors would ever lead.
     const choosesTraitors = drawTraitors(me);
     return {
       onInput: (input) => {
@@ -44,11 +44,11 @@ const inflate: AttackKind = {
   make: inflating((me) => me.random.chance(1, 2)),
 };
 
-/** The variant of `inflate` that names only absurd terms, and never the term of another traitor on purpose. */
+/** The variant of `inflate` that always names an absurdly high term, instead of aiming for another traitor's term. */
 export const inflateTermsAttack: AttackKind['make'] = inflating(() => false);
 
 /**
- * Resigns in each term in which the traitor is the candidate. Each such term is wasted, and increases the backoff of
+ * Resigns in each term whose designated leader is the traitor. Each such term is wasted, and increases the backoff of
  * S3.
  */
 function quitting(drawWaitsMs: (me: Traitor) => number): AttackKind['make'] {

@@ -11,10 +11,10 @@ import { decodeHostResult, encodeHostResult } from '../../../../machine/host-que
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** More revisions than a run has. */
+/** How far a false reply raises the revision. No run reaches this many revisions. */
 const AHEAD = 1_000;
 const REPEAT_OLD_MS = 1_000;
-/** Honest nodes answer the same query within this time. */
+/** The longest time that the traitor waits for the honest nodes' replies to the same query. */
 const LATE_MS = 8;
 
 type Change = (result: Uint8Array) => Uint8Array;
@@ -87,7 +87,10 @@ function readReplyAttack(
   };
 }
 
-/** Waits for the honest nodes, and replies with the result of the one that lags most, modified by `change`. */
+/**
+ * Waits for the honest nodes' replies, takes the result with the lowest applied index, and sends it after applying
+ * `change`.
+ */
 function copySlowestReply(
   me: Traitor,
   change: Change,

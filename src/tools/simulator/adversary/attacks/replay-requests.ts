@@ -7,13 +7,13 @@ import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** Forgeries are rare, because each one closes the link. */
+/** The traitor rarely forges a request, because each forgery makes the receiver close the link. */
 const FORGE_EVERY_MS = 500;
 const REPEAT_EVERY_MS = 100;
-/** The size of an occasional request that is as large as possible. */
+/** The size of the value in an occasional forged request, close to the largest allowed request. */
 const LARGE_BYTES = 1_000_000;
 
-/** The same client and numbers, with other commands under the old signature. */
+/** Replaces a request's commands, but keeps its client, its sequence numbers and its now invalid signature. */
 function altered(me: Traitor, real: ClientRequest, valueBytes: number): ClientRequest {
   const { statement, signature } = real;
   const value = new Uint8Array(valueBytes);
@@ -28,7 +28,7 @@ function altered(me: Traitor, real: ClientRequest, valueBytes: number): ClientRe
   return makeRequest({ ...statement, commandsDigest }, signature, commands, me.coordinator.context);
 }
 
-/** The original signature, with an unknown client or other numbers. */
+/** Changes a request's client or sequence numbers, but keeps its now invalid signature. */
 function relabelled(me: Traitor, { statement, signature, commands }: ClientRequest): ClientRequest {
   const client = me.coordinator.context.digest(utf8('nobody')) as string as ClientId;
   const first = statement.first + BigInt(me.random.between(1, 200));

@@ -12,7 +12,7 @@ interface RecordedMessage {
   readonly message: PeerMessage;
 }
 
-/** How many messages of each kind are kept: the first ones, and a sample of all later ones. */
+/** The size of the random sample (reservoir) that is kept for each kind of message. */
 const KEPT_PER_KIND = 40;
 
 class MessageSample {
@@ -35,7 +35,7 @@ class MessageSample {
       kept[this.#me.random.below(KEPT_PER_KIND)] = recorded;
   }
 
-  /** An old message; every kind is equally likely. */
+  /** Picks a recorded message at random. Every kind of message is equally likely. */
   draw(): RecordedMessage | null {
     const kinds = [...this.#byKind.values()];
     return kinds.length === 0 ? null : this.#me.random.pick(this.#me.random.pick(kinds));

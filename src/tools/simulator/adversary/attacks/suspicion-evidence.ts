@@ -17,7 +17,7 @@ import { throttle } from '../pace.ts';
 
 type LogStatement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
 
-/** Accusations are rare, because invalid evidence closes the link. */
+/** The traitor rarely accuses, because invalid evidence makes the receiver close the link. */
 const ACCUSE_EVERY_MS = 400;
 
 /** The two positions in a statement, the higher one first. Index 0 means no entry, and its hash proves nothing. */
@@ -28,10 +28,9 @@ function positionsIn({ statement }: LogStatement): readonly [Position, Position]
 }
 
 /**
- * Makes an accusation from two real statements of an honest signer, for an index that the first one names. The
- * statements belong to one chain, to two terms, or to a voter that a certificate moved to another chain (V3, N2). The
- * headers below the second statement are right, incomplete or altered. Now and then the second statement is a
- * traitor's.
+ * Builds invalid evidence against an honest node from two of its real statements. The statements do not conflict: they
+ * are on one chain, of different terms, or separated by a certificate that moved the voter to another chain (V3, N2).
+ * The attached headers may be correct, incomplete or altered. Sometimes a traitor signs the second statement instead.
  */
 export function buildFalseEvidence(me: Traitor): EvidenceBody | null {
   const { overheard, genesis } = me.coordinator;

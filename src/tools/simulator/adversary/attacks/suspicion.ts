@@ -8,7 +8,7 @@ import { throttle } from '../pace.ts';
 
 const WANT_EVERY_MS = 75;
 
-/** Draws a term that is too far ahead. Terms never decrease, so a node that entered it could not return. */
+/** Picks a random term that is too far ahead. Terms never decrease, so a node that entered it could not return. */
 function absurdTerm(me: Traitor): number {
   const { term } = me.status;
   return me.random.pick([term + 2, term + 5, term + 64, 1_000_000, 2 ** 40, limits.termMax]);

@@ -48,7 +48,7 @@ const echo: AttackKind = {
       me.send(who, me.forge.response(me.id, term, position, position));
     };
     return {
-      // The core's own Responses are dropped, because those of the attack claim more.
+      // Drop the core's own Responses, because the attack sends Responses that claim more.
       onSend: (message) => (message.kind === 'append-entries-response' ? [] : [message]),
       onOverhear: (from, to, message) => {
         const named = namedIn(message, me);
@@ -63,7 +63,7 @@ const echo: AttackKind = {
         const who = recipient(from, to as NodeId);
         for (const position of named) {
           claim(position, who);
-          // A peer that gets a chain from the leader is also on it.
+          // The receiver of an AppendEntries is on the same chain as its sender, so it gets the Response too.
           if (audience === 'chain' && message.kind === 'append-entries')
             claim(position, to as NodeId);
         }
@@ -83,8 +83,8 @@ function otherHash(me: Traitor, { index, hash }: Position): Hash {
 }
 
 /**
- * Names two entries at the same index: first each entry to a different peer, and later both entries to both peers,
- * which convicts the traitor.
+ * Signs Responses for two different entries at one index. Two peers first get one Response each. Later each peer gets
+ * both, and can convict the traitor.
  */
 const contradict: AttackKind = {
   name: 'contradict',
@@ -127,7 +127,7 @@ function pickTwo(me: Traitor): readonly [NodeId, NodeId] {
 const VOTE_EVERY_MS = 50;
 const REPEATS = 3;
 
-/** Bases that a candidate may accept: those of certificates, and the genesis. */
+/** Picks a random base for a vote: the genesis, or the entry of an overheard certificate. */
 function anyBase(me: Traitor, belowTerm: number): RankedBase {
   const { overheard } = me.coordinator;
   const known = overheard.certificates.filter(({ headers }) => (headers[0]?.term ?? 0) < belowTerm);

@@ -4,7 +4,7 @@ import { decodeWatchNotification, encodeWatchNotification } from '../../../../wi
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
-/** The indexes of all queries in a subscription. No subscription in these runs has more. */
+/** The indexes of all queries in a subscription. Simulated subscriptions have at most eight queries. */
 const ALL: readonly number[] = Array.from({ length: 8 }, (_, index) => index);
 const FALSE_PER_TRUE = 20;
 const EVERY_MS = 50;
