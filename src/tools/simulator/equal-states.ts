@@ -25,7 +25,7 @@ export async function assertEqualStates({ honestNodes, checkers }: SimCluster): 
   }
 }
 
-/** The records of a node's state, without its local index entries. */
+/** The records of a node's state, without the index entries that only this node keeps. */
 async function recordsOf({ directory }: SimNode): Promise<DiskImage> {
   const image = await directory.state.image();
   return image.filter(([key]) => compareBytes(key, STATE_RECORDS_RANGE.gte) >= 0);

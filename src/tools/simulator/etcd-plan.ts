@@ -1,4 +1,4 @@
-/** The etcd servers and clients of a seed (rules W). */
+/** Plans the etcd servers and etcd clients of a run. The rules W1, W2, … are in docs/etcd-service.md. */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
@@ -9,15 +9,15 @@ export interface SimEtcdPlan {
   readonly servers: readonly NodeId[];
   /** How many gateways there are, which are servers without a node (W19). */
   readonly gateways: number;
-  /** How many programs write and read, besides those that watch or hold leases. */
+  /** How many etcd clients write and read, besides those that watch or hold leases. */
   readonly programs: number;
-  /** A program's longest pause between two calls. */
+  /** An etcd client's longest pause between two calls. */
   readonly thinkMsMax: number;
   /** Whether some values are so large that a range response takes several pages. */
   readonly hasLargeValues: boolean;
   /** The attacks on read replies that every traitor runs, besides its other attacks. */
   readonly attacks: readonly AttackPlan[];
-  /** Whether traitors have only these attacks. Then the cluster answers more calls. */
+  /** Whether traitors run only `attacks`, and none of their other attacks, so that the cluster answers more calls. */
   readonly liesAlone: boolean;
   /** W21: whether the servers seal all values. */
   readonly seals: boolean;

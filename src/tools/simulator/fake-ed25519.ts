@@ -43,7 +43,7 @@ export const fakeEd25519: Ed25519 = {
   },
 };
 
-/** A secret key made of `seed`, which anybody can guess. */
+/** Derives a secret key from `seed`. Anybody can guess it, so it is only for tests. */
 export function testSecretKey(seed: number): Uint8Array {
   const key = new Uint8Array(32).fill(7);
   new DataView(key.buffer).setUint32(0, seed);

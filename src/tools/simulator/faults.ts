@@ -105,20 +105,20 @@ export class FaultInjector {
   }
 
   /**
-   * Crashes a node and deletes its state. The first honest node may also lose its snapshot parts, if other voters have
-   * them.
+   * Crashes a node and deletes its state machine's data. The first honest node may also lose its snapshot parts, if
+   * other voters have them.
    */
   #loseState(node: SimNode): void {
     const { honestNodes, scheduler, history } = this.#world;
     if (!node.up) return;
     node.crash(this.#random);
-    // A single voter has the only copy, so it must not lose it.
+    // A sole voter keeps its snapshot parts, because no other node has a copy.
     const isFirstOfMany = node === honestNodes[0] && history.configuration.voters.length > 1;
     node.loseState(isFirstOfMany && this.#random.chance(1, 2));
     scheduler.after(this.#random.pick([100, 4_000]), () => node.start());
   }
 
-  /** Damages the log of a node. The other nodes still have the lost entries, unless the node is the only voter. */
+  /** Crashes a node and damages its log. A sole voter is spared, because no other node could supply the lost entry. */
   #damageLog(node: SimNode): void {
     if (!node.up || this.#world.history.configuration.voters.length === 1) return;
     node.crash(this.#random);
@@ -126,7 +126,7 @@ export class FaultInjector {
     this.#world.scheduler.after(this.#random.pick([100, 4_000]), () => node.start());
   }
 
-  /** Asks a node to resign. If it is not the leader, it resigns when it leads. */
+  /** Asks a random node to resign, usually a leader. Any other node resigns once it becomes leader. */
   #resign(): void {
     const { nodes } = this.#world;
     const leaders = nodes.filter(({ status }) => status.role === 'leader');
@@ -154,7 +154,10 @@ export class FaultInjector {
     scheduler.after(forMs, () => network.partition(new Set()));
   }
 
-  /** All links between inside and outside, or one direction of them. */
+  /**
+   * Returns the links between the nodes in `inside` and all others. With `isOneWay`, each direction of a link is
+   * included at random.
+   */
   #between(inside: ReadonlySet<ProcessAddress>, isOneWay: boolean): ReadonlySet<string> {
     const cut = new Set<string>();
     for (const { address: a } of this.#world.nodes)

@@ -1,13 +1,16 @@
-/** The features of a run that its seed draws: `npm run sim -- --list` names them. */
+/** The optional features that a seed may turn on for its run. `npm run sim -- --list` lists them. */
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
 import type { SimPlan } from './plan.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 
-/** A part of a plan that can be removed. The seed still draws it, so the rest of the plan stays the same. */
+/**
+ * A part of a run's plan that can be turned off. It is removed after the plan is generated, so the rest of the plan
+ * stays the same.
+ */
 export interface SimFeature {
   /** A description for `--list`. */
   readonly what: string;
-  /** The only protocol that has it; null if both have. */
+  /** The only protocol that has this feature, or null if both have it. */
   readonly protocol: ProtocolName | null;
   readonly isOn: (plan: SimPlan) => boolean;
   readonly off: (plan: SimPlan) => SimPlan;
@@ -98,8 +101,8 @@ function ofSnapshots(
 }
 
 /**
- * The longest delay after healing: in a normal network, and in one that stays slow. The slow one exceeds the base
- * timeouts.
+ * The longest network delay after the fault phase, normally and in a network that stays slow. The slow delay exceeds
+ * the protocol's timeouts before any backoff.
  */
 export const HEALED_DELAY_MS = 20;
 export const SLOW_NETWORK_DELAY_MS = 1_000;

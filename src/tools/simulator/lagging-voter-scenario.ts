@@ -1,7 +1,7 @@
 /**
- * A scripted final scenario for seeds with snapshots and configuration changes (K4, K6). A healed cluster never needs a
- * lagging voter, so this scenario makes it need one. That voter misses a log truncation and an epoch. Then f voters
- * stop permanently, the others restart, and the cluster must commit again.
+ * A final scenario for runs with snapshots and configuration changes (K4, K6), in which the quorum depends on a lagging
+ * voter. That voter misses a log truncation and an epoch. Then f voters stop permanently, the others restart, and the
+ * cluster must commit again.
  */
 import type { Random } from '../../base/random.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
@@ -41,13 +41,17 @@ export async function runLaggingVoterScenario(world: SimCluster, random: Random)
   if (!(await scenario.enterNextEpoch())) return false;
   const reached = roles.staying.filter(() => random.chance(1, 2));
   await scenario.stopWhileResponding(random.between(1, 5), reached);
-  // A node that restarts at once has not stored its last commit certificate (D4).
+  // Vary the wait before the restart, because a node that restarts right away has not yet stored its last commit
+  // certificate (D4).
   await world.run(world.scheduler.nowMs + random.pick([200, 3_000]));
   scenario.restart({ losesWrites: random.chance(1, 2), losesParts: random.chance(1, 3) });
   return scenario.assertProgress();
 }
 
-/** Assigns the roles. All traitors are among the nodes that leave. Returns null if the voters tolerate no fault. */
+/**
+ * Randomly chooses the lagging voter, the nodes that stop and those that stay. All traitors stop. Returns null if the
+ * voters cannot tolerate any fault.
+ */
 function drawRoles(world: SimCluster, random: Random): LaggingVoterRoles | null {
   const { voters } = world.history.configuration;
   const traitors = world.nodes.filter(({ isHonest }) => !isHonest);
@@ -127,7 +131,7 @@ export class LaggingVoterScenario {
   restart({ losesWrites, losesParts }: Record<'losesWrites' | 'losesParts', boolean>): void {
     const { behind, leaving, staying } = this.#roles;
     this.#world.network.splits = (from, to) => this.#isLeaving(from) || this.#isLeaving(to);
-    // If only the process ends, the disk keeps what was not synced.
+    // Without `losesWrites`, only the process crashes, so the disk keeps its unsynced writes.
     const loss = losesWrites
       ? this.#random
       : Object.assign(this.#random.fork(), { below: () => 0 });

@@ -11,16 +11,15 @@ import type { SimNode } from './node/node.ts';
 import type { EtcdWorkload } from './runtime.ts';
 import type { SimCluster } from './world.ts';
 
-/** How often each peer is asked while a traitor withholds entries (F2). */
+/** How many times the bound allows a node to ask each peer for entries that a traitor withholds (F2). */
 const ROUNDS_OF_FETCHING = 2;
 
 /**
- * How long a healed cluster may take, computed from its timeouts and state.
- * Let D be the longest duration of a bad term. It ends because no proven leader appears within the election timeout, or
- * because a request waits for the request timeout. S3 doubles D with each term, from the lowest exponent of an honest
- * node to the highest. Then a rotation leads to an honest candidate after at most f traitors.
- * Missing entries are fetched before and during that term. The nodes ask one peer after another, with timeouts that
- * also double (F1). The margin for messages and disks is one D.
+ * How long the cluster may take to answer everything after the faults end. A failed term lasts at most D, the election
+ * timeout plus the request timeout, and S3 doubles D with each term. The bound is the sum of four parts. First come the
+ * terms until the lowest backoff of an honest node reaches the maximum. Then come f+1 terms at that maximum, because at
+ * most f traitors lead before an honest node does. Fetching missing entries from one peer after another adds timeouts
+ * that also double (F1). One more D is the margin for messages and disks.
  */
 export function tangaroaLivenessBoundMs(
   { electionTimeoutMs, requestTimeoutMs, heartbeatIntervalMs }: ProtocolParameters,

@@ -35,9 +35,9 @@ export interface FrameInFlight {
 }
 
 export interface LatencyModel {
-  /** Returns the delay of a frame, which replaces the drawn `delayMs`. */
+  /** Returns the delay of a frame. `delayMs` is the random delay that the frame would have without this model. */
   delayMs(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, delayMs: number): number;
-  /** S5: the round trip as `from` has measured it. */
+  /** S5: the round-trip time to `to`, as `from` would measure it. */
   roundTripMs(from: ProcessAddress, to: ProcessAddress): number | undefined;
 }
 
@@ -61,9 +61,12 @@ export class SimNetwork {
   readonly #addresses: readonly ProcessAddress[];
   readonly #addressesOf = new Map<NodeId, readonly ProcessAddress[]>();
   readonly #receivers = new Map<ProcessAddress, FrameReceiver>();
-  /** Directed pairs `from>to` that a partition cut. */
+  /** The directed links, written `from>to`, that the current partition cuts. */
   #cut: ReadonlySet<string> = new Set();
-  /** Links `from>to` that one end has closed (L2), and when they can be used again. Both directions are listed. */
+  /**
+   * For each link `from>to` that one end has closed (L2), the time at which it works again. Both directions have an
+   * entry.
+   */
   readonly #closed = new Map<string, number>();
   /**
    * For each link `from>to`, when it last worked in both directions. This stands in for the keep-alives of real links.
@@ -71,7 +74,7 @@ export class SimNetwork {
   readonly #lastLinkedMs = new Map<string, number>();
   faults: NetworkFaults = NO_NETWORK_FAULTS;
   frames = 0;
-  /** A fingerprint of what was delivered where, in order. */
+  /** A running hash of all deliveries in order, used to tell whether two runs delivered frames identically. */
   schedule = 0;
   /** Called for every sent frame, once for each receiving address. Traitors use it to overhear the network. */
   tap: ((from: ProcessAddress, to: ProcessAddress, frame: Uint8Array) => void) | null = null;
@@ -104,7 +107,7 @@ export class SimNetwork {
     return this.#receivers.has(to) && !this.#isCut(from, to);
   }
 
-  /** The other nodes, whether frames pass in both directions, and when they last did. */
+  /** Returns for each peer whether its link works in both directions, when it last did, and its round-trip time. */
   peersOf(address: ProcessAddress): ReturnType<Links['peers']> {
     const others = [...this.#addressesOf].filter(([id]) => id !== nodeIdOfAddress(address));
     return new Map(
@@ -174,8 +177,8 @@ export class SimNetwork {
   }
 
   /**
-   * Whether a frame is lost. Frames about snapshots are only lost with their link, as over TCP, because each checkpoint
-   * is sent only once on a link (K2).
+   * Decides at random whether a frame is lost. Snapshot frames are exempt: each checkpoint is sent only once per
+   * connection (K2), so, as over TCP, they are lost only when the link fails.
    */
   #loses(frame: Uint8Array): boolean {
     return !isSnapshotFrame(frame) && this.#chance(this.faults.lossPerMille);
@@ -208,7 +211,7 @@ export class SimNetwork {
     });
   }
 
-  /** Cuts the directed pairs in `cut`. All other pairs are connected again. */
+  /** Cuts the directed links in `cut`, and restores all others. */
   partition(cut: ReadonlySet<string>): void {
     const before = this.#cut;
     this.#cut = new Set(cut);

@@ -1,4 +1,7 @@
-/** Draws the plan of a seed: its nodes, clients, faults and traitors. Each seed has its own mix (swarm testing). */
+/**
+ * Generates a run's plan from its seed: the nodes, clients, faults and traitors. Each seed enables its own mix of
+ * features (swarm testing).
+ */
 import { ENTRY_CACHE_LIMITS } from '../../consensus/raft/log.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { Random } from '../../base/random.ts';
@@ -24,14 +27,14 @@ export interface SimPlan {
   readonly thinkMsMax: number;
   /** C2: several processes may use the key of one client. */
   readonly sharesKeys: boolean;
-  /** C7: whether these processes ask for early replies. */
+  /** C7: whether clients with their own sessions ask for early replies. */
   readonly repliesEarly: boolean;
   /** N3: whether each client belongs to a node, like the client of a node's etcd server. */
   readonly areBesideNodes: boolean;
   /** The duration of the fault phase. */
   readonly stormMs: number;
   readonly network: NetworkFaults;
-  /** The longest delay after the faults. A slow network stays slow, which S3 and F1 must handle. */
+  /** The longest network delay after the fault phase. In some runs it stays high, to test the backoff of S3 and F1. */
   readonly healedDelayMsMax: number;
   readonly crashes: boolean;
   readonly partitions: boolean;
@@ -40,11 +43,17 @@ export interface SimPlan {
   readonly flapping: boolean;
   /** Whether leaders of plain Raft are isolated for about as long as an election takes. */
   readonly isolations: boolean;
-  /** Plain Raft: all nodes get and count Responses, and do not use the leader's commit index. */
+  /**
+   * Plain Raft only: whether every node receives and counts Responses itself, instead of using the leader's commit
+   * index.
+   */
   readonly allHear: boolean;
   /** Plain Raft: how many committed entries stay in memory. Followers further behind get entries from the store. */
   readonly cacheEntries: number;
-  /** N1: whether leaders delay small batches, as by default. Otherwise they fill the window, where more goes wrong. */
+  /**
+   * N1: whether leaders delay small batches, as they do by default. If false, leaders fill their window of entries in
+   * flight, which exposes more bugs.
+   */
   readonly batchesWait: boolean;
   /** The longest sync in milliseconds, and whether single disks are slow for a while. */
   readonly syncMsMax: number;
@@ -65,9 +74,9 @@ export interface SimPlan {
   readonly receipts: boolean;
   /** How many rogue clients there are, besides the others. */
   readonly rogueClients: number;
-  /** Configuration changes (section 8); null for none. */
+  /** The configuration changes (protocol.md section 8), or null for none. */
   readonly changes: ReconfigurationPlan | null;
-  /** Snapshots and shortened logs (K1 to K7); null if logs keep everything. */
+  /** The plan for snapshots and log truncation (K1 to K7), or null if logs keep everything. */
   readonly snapshots: SimSnapshotPlan | null;
   /** The etcd servers and clients; null for none. */
   readonly etcd: SimEtcdPlan | null;
@@ -81,7 +90,7 @@ export interface SimPlan {
 export interface SimPlanOverrides {
   readonly protocol: ProtocolName;
   readonly nodes: number | null;
-  /** How many traitors. With more than f, nothing is guaranteed. */
+  /** The number of traitors. With more than f, nothing is guaranteed. */
   readonly traitors: number | null;
   /** Names of attacks that every traitor has. */
   readonly attacks: readonly string[] | null;
@@ -95,7 +104,7 @@ export interface SimPlanOverrides {
   readonly etcd: boolean;
   /** Whether every seed watches keys whose values expire. Otherwise only some do. */
   readonly watches: boolean;
-  /** The names of features and attacks that are removed from the drawn plan. */
+  /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }
 
@@ -117,7 +126,7 @@ export function genesisNodeNames(count: number): readonly NodeId[] {
   return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId);
 }
 
-/** Draws the plan of a seed, and applies the overrides. */
+/** Generates the plan of a seed, and applies the overrides. */
 export function drawSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
@@ -158,8 +167,8 @@ function leaveOut(plan: SimPlan, name: string): SimPlan {
 }
 
 /**
- * A seed has a feature with a probability of one in this many, independently of other features. Features that slow a
- * run down are rarer.
+ * A seed turns on a feature with a probability of 1 in `OFTEN`, independently of other features. Features that slow a
+ * run down use 1 in `RARELY`.
  */
 const OFTEN = 2;
 const RARELY = 4;

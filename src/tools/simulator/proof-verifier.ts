@@ -1,4 +1,7 @@
-/** Verifies single proofs with public keys alone. Nodes only verify them as parts of messages. */
+/**
+ * Verifies certificates and other proofs on their own, for checkers and tests. Nodes verify them only as parts of
+ * messages.
+ */
 import type {
   ElectionBase,
   Certificate,

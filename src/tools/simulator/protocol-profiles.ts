@@ -1,5 +1,6 @@
 /**
- * The ranges from which a seed draws, for each protocol: the sizes of its clusters, and the faults that it tolerates.
+ * For each protocol, the ranges from which a run's plan is chosen: cluster sizes, timings, attacks and tolerated
+ * faults.
  */
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
@@ -19,13 +20,13 @@ import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from './raft/adversary/catalogue.ts'
 
 export interface ProtocolProfile {
   readonly title: string;
-  /** The cluster sizes to draw from. A size that is listed several times is more likely. */
+  /** The cluster sizes to pick from. A size that is listed several times is more likely. */
   readonly sizes: readonly number[];
   readonly catalogue: AttackCatalogue;
   readonly parameters: ProtocolParameters;
-  /** The upper limits for the fault phase in seconds, of which one is drawn. */
+  /** The choices for the longest duration of the fault phase, in seconds. */
   readonly storms: readonly number[];
-  /** The longest pauses of a client between two requests, of which one is drawn. */
+  /** The choices for a client's longest pause between two requests. */
   readonly thinksMsMax: readonly number[];
   readonly toleratedFaults: FaultModel;
   /** Whether the protocol tolerates rogue clients. */

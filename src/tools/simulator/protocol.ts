@@ -1,4 +1,4 @@
-/** Everything that the simulator needs to run a certain protocol. Each run has one such object. */
+/** The interface through which the simulator runs either Tangaroa or plain Raft. Each run has one `SimProtocol`. */
 import type { Random } from '../../base/random.ts';
 import type { CoreStatus, InspectableCore } from '../../consensus/core.ts';
 import type { RecoveredState } from '../../consensus/model/record.ts';
@@ -92,11 +92,11 @@ export interface SimProtocol {
   snapshotLinks(address: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'>;
   /** C3: how many of these voters must give the same answer before a client accepts it. */
   repliesNeeded(voters: number): number;
-  /** Makes a verifier for the nodes' messages to clients in the epoch that this entry began. */
+  /** Makes a verifier for the nodes' messages to clients in the epoch whose first entry is `entry`. */
   makeVerifier(entry: Entry): MessageVerifier;
   /**
-   * How long a healed cluster may take until it has answered everything and all nodes are equal. `honest`: the status
-   * of the honest nodes.
+   * How long the cluster may take after the faults end to answer every request and bring all nodes to the same state.
+   * `honest` has the status of each honest node.
    */
   livenessBoundMs(honest: readonly CoreStatus[]): number;
   makeClientSigner(client: ClientId): (statement: ClientStatement) => Signature;

@@ -1,4 +1,7 @@
-/** Queries of the state and their answers, for the key-value service and for the host. */
+/**
+ * Encodes and decodes queries and their results, both those of the key-value store and the built-in ones that the
+ * executor answers.
+ */
 import type { DecodeResult } from '../../base/binary.ts';
 import { decodeCommand, encodeCommand } from '../../key-value/command.ts';
 import type { GetCommand, ScanCommand } from '../../key-value/command.ts';
@@ -17,7 +20,7 @@ import type { HostQuery, HostQueryResult } from '../../machine/host-query.ts';
 export type KeyValueOrHostQuery = GetCommand | ScanCommand | HostQuery;
 export type KeyValueOrHostResult = GetResult | ScanResult | ErrorResult | HostQueryResult;
 
-/** A command that only reads is also a query. */
+/** Encodes a query. A `get` or `scan` has the same encoding as the command of that name. */
 export function encodeQuery(query: KeyValueOrHostQuery): Uint8Array {
   return query.type === 'get' || query.type === 'scan'
     ? encodeCommand(query)

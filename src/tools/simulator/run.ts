@@ -22,29 +22,34 @@ export interface SimRunResult {
   readonly faults: Readonly<Record<string, number>>;
   readonly attacks: Readonly<Record<string, number>>;
   readonly answered: number;
-  /** The highest term of an honest node, the terms with a leader, and those without. */
+  /**
+   * The highest term of an honest node, the number of terms that elected a leader, and the number of terms that did
+   * not.
+   */
   readonly terms: number;
   readonly elections: number;
   readonly viewLosses: number;
   readonly entries: number;
   /** Counts of what the checkers have checked. */
   readonly tallies: Readonly<Record<string, number>>;
-  /** How long after healing everything was answered and equal, in virtual milliseconds, and the limit. */
+  /** How many virtual milliseconds the cluster took to converge after the faults ended, and the bound for that time. */
   readonly healedMs: number;
   readonly boundMs: number;
   readonly simulatedMs: number;
   /** How many events the scheduler ran. */
   readonly steps: number;
-  /** A fingerprint of the order in which frames were delivered. If it differs, the schedule was different. */
+  /** A hash of the order in which frames were delivered, to tell whether two runs were identical. */
   readonly schedule: number;
 }
 
-/** A failed seed: the violation, the command that replays it, and the actions of each node. */
+/**
+ * The error of a failed run. Its message has the violation, the command that replays the run, and the end of the trace.
+ */
 export class SimFailure extends Error {
   override readonly name = 'SimFailure';
   /** The checker that found the violation; `error` for any other exception. */
   readonly checker: string;
-  /** What the checker observed. */
+  /** The violation's message, or the stack trace of any other exception. */
   readonly broken: string;
   readonly replay: string;
   readonly steps: number;
@@ -150,8 +155,8 @@ async function runWorld(
   await world.run(plan.stormMs);
   healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
-  // The healed cluster first works under some load. Then every client's last request must be answered, and all nodes
-  // must be equal.
+  // After the faults end, keep the load running briefly. Then stop the clients: all their requests must be answered,
+  // and all nodes must reach the same state.
   await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
   clients.pause();
   programs?.pause();

@@ -14,10 +14,10 @@ export interface EtcdWorkload {
 export interface SimRuntime {
   /** The fastest available SHA-256. */
   readonly digest: HashFunction;
-  /** Resolves after all microtasks, including those that they start. */
+  /** Resolves once the microtask queue is empty. */
   readonly settled: () => Promise<void>;
   /** Opens the etcd servers and clients; null if the plan has none. A browser cannot run them. */
   readonly openPrograms: (world: SimCluster) => EtcdWorkload | null;
-  /** Attack scripts, by the paths with which the plan names them. */
+  /** The user's attack scripts, keyed by the file path that the plan uses as the attack's name. */
   readonly scripts?: ReadonlyMap<string, ScriptAttacksByProtocol>;
 }

@@ -8,7 +8,7 @@ import type { AttackPlan } from './adversary/attack.ts';
 export interface SimSnapshotPlan {
   /** Small sizes, so that logs are truncated often and snapshots have many parts. */
   readonly sizes: SnapshotSizes;
-  /** Whether disks lose the state of honest nodes, and one of these also its parts of snapshots. */
+  /** Whether honest nodes sometimes lose their state machine's data. One of them may also lose its snapshot parts. */
   readonly losesStates: boolean;
   /** Whether an honest node's disk loses committed entries (D6). */
   readonly damagesLogs: boolean;
@@ -19,8 +19,8 @@ export interface SimSnapshotPlan {
   /** Attacks on snapshots that every traitor has. */
   readonly attacks: readonly AttackPlan[];
   /**
-   * Whether traitors have only these attacks. Then more entries are committed, and absent nodes have more to catch up
-   * with.
+   * Whether traitors run only `attacks`, and none of their other attacks. More entries then commit, so stopped nodes
+   * fall further behind.
    */
   readonly liesAlone: boolean;
 }
@@ -32,7 +32,8 @@ export function drawSnapshotPlan(
   { isSlow, ...fixed }: { readonly attacks: readonly string[] | null; readonly isSlow: boolean },
   { onSnapshots }: AttackCatalogue,
 ): SimSnapshotPlan {
-  // K6: with these sizes, a state arrives before two later snapshots have replaced it, as with the sizes of real nodes.
+  // K6: choose the sizes so that a node can download a snapshot before two newer ones have replaced it, as is true with
+  // production sizes.
   const partBytesMin = random.pick([64, 256, 1_024]) * (isSlow ? 16 : 1);
   const sizes = {
     spacingBytesMin: random.pick([256, 512, 2_048]) * (isSlow ? 64 : 1),

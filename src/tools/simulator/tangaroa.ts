@@ -44,14 +44,14 @@ import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from './
 import { observeCore } from './node/observed.ts';
 
 /**
- * How many epochs the end of a run may take: to complete a change in progress, to replace lost disks, and for one last
- * change. Each epoch begins with the shortest timeouts.
+ * How many epochs the end of a run may need to complete a change in progress, replace lost disks, and apply one last
+ * change. Each epoch begins without backoff.
  */
 const EPOCHS_TO_END = 6;
 
 /**
- * C10: the number of requests from which an entry gets shared replies. It is low, because simulated entries have few
- * requests.
+ * C10: an entry with at least this many requests gets shared replies. The threshold is low, because simulated entries
+ * have few requests.
  */
 const SHARED_REPLY_REQUESTS_MIN = 2;
 
@@ -117,8 +117,8 @@ export class SimTangaroa implements SimProtocol {
     const { isChecked } = this.#sim;
     const eagerEntries = this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window;
     const { self, configuration } = options;
-    // B6: traitors do not halt when they detect a rollback. In the playground no node does, because any node may become
-    // a traitor later and must behave identically until then.
+    // B6: only honest nodes halt when they detect that their disk was rolled back. In the playground no node halts,
+    // because any node may become a traitor later and must behave identically until then.
     const isHonest = !this.adversary.ids.has(self);
     const noticesCopies = isChecked && isHonest;
     const { epochs, linkKeys } = deps;

@@ -1,6 +1,6 @@
 /**
- * Records the recent actions of each node in order. If a seed fails, the last ones are printed, and all that were kept
- * are written to a file.
+ * Records the nodes' recent actions in order. If a run fails, the last `SHOWN` lines are printed, and all retained
+ * lines are written to a file.
  */
 const KEPT = 20_000;
 const SHOWN = 120;

@@ -1,6 +1,6 @@
 /**
- * A state machine with both services, for runs with etcd clients and key-value clients. The first byte of a command or
- * of a record's key selects the service.
+ * A state machine that combines the key-value service and the etcd service, for runs with clients of both. The first
+ * byte of a command or of a record's key selects the service.
  */
 import { etcdMachine } from '../../etcd/machine/machine.ts';
 import { RECORD_PREFIX } from '../../etcd/machine/records.ts';
@@ -12,7 +12,7 @@ import type { RawContext, RawMachine } from '../../machine/raw.ts';
 
 export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 3;
 
-/** Whether the etcd service has written a key. The simulated clients of the other service use no such keys. */
+/** Whether a record's key belongs to the etcd service. Simulated key-value clients never use such keys. */
 function isOfEtcd(key: Uint8Array): boolean {
   const isState = key[0] === RECORD_PREFIX.state;
   return isState ? key.length === 1 : (Object.values(RECORD_PREFIX) as unknown[]).includes(key[0]);
@@ -36,8 +36,8 @@ class TwoServices implements RawMachine {
   }
 
   /**
-   * Hides the etcd service's writes from the key-value service. The latter numbers its writes, and the model of
-   * `LinearizabilityChecker` counts only those.
+   * Returns a context whose count of writes excludes those of the etcd service. The key-value service derives revisions
+   * from that count, and they must match the model in `LinearizabilityChecker`, which sees only key-value writes.
    */
   #numbered(context: RawContext): RawContext {
     const { state, client, budget, scanReads, findMark, isPast, index, now, sealed } = context;

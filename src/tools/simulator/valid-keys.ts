@@ -1,6 +1,6 @@
 /**
- * Secret keys whose fake public keys are valid points (G4), because nodes check the keys in a change. Only one in
- * sixteen is valid, so the valid ones are cached.
+ * Finds secret keys whose fake public keys are valid curve points, because nodes check the keys in a configuration
+ * change (G4). Only one key in sixteen is valid, so the results are cached.
  */
 import { publicKeyProblem } from '../../crypto/key.ts';
 import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';

@@ -40,7 +40,10 @@ const EPOCH_2026_MS = 1_790_000_000_000;
 interface SimClusterOptions {
   /** Whether violations end the run; default true. */
   readonly isChecked?: boolean;
-  /** A separate generator for traitors. With it, a run is the same as one without traitors until they begin to lie. */
+  /**
+   * A separate random generator for traitors, so that a run is identical to one without traitors until they begin to
+   * lie.
+   */
   readonly traitorRandom?: Random;
   readonly makeClient?: (id: ClientId, deps: SimClientDeps) => HonestClient;
   /** Creates the state machine, to run a service other than the plan's default. */
@@ -200,8 +203,8 @@ export class SimCluster implements SimNodeEnvironment {
   }
 
   /**
-   * Runs until the virtual time `untilMs`, or until `done` returns true. Everything that an event begins ends before
-   * the next event.
+   * Runs until the virtual time `untilMs`, or until `done` returns true. All microtasks that an event starts finish
+   * before the next event runs.
    */
   async run(untilMs: number, done: () => boolean = () => false): Promise<void> {
     for (;;) {

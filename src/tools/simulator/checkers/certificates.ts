@@ -56,7 +56,7 @@ export class CertificateChecker implements InvariantChecker {
       case 'drop':
       case 'vote':
       case 'halt':
-      // `SuccessionChecker` verifies the proofs of epochs.
+      // `EpochChecker` verifies the proofs of epochs.
       case 'epoch':
     }
   }

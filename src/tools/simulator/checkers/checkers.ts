@@ -13,7 +13,7 @@ type ProtocolSpecificEvent = 'received' | 'decided' | 'polled';
 /** The events that occur under every protocol. */
 type Events = Required<Omit<InvariantChecker, 'name' | 'tallies' | ProtocolSpecificEvent>>;
 
-/** The checkers for code that is independent of a protocol's messages. */
+/** A `CheckerSet` without the events that depend on a protocol, for code that serves both protocols. */
 export type CommonCheckerSet = Omit<CheckerSet<never, never>, ProtocolSpecificEvent>;
 
 /** Combines the protocol-independent checkers with those for one protocol's messages `M` and core state `S`. */
@@ -72,7 +72,10 @@ export class CheckerSet<M, S> {
     this.notify('finished');
   }
 
-  /** Keeps the first violation for `finished`, because the node that caused it may catch the error and go on. */
+  /**
+   * Runs `check` on each checker. It saves the first violation for `finished` to rethrow, because the node that caused
+   * it may catch the error and go on.
+   */
   #each(check: (checker: InvariantChecker<M, S>) => void): void {
     try {
       for (const checker of this.#all) check(checker);

@@ -1,6 +1,6 @@
 /**
- * N2: an entry's timestamp is at most the allowed drift ahead of some honest voter's clock, or equals its parent's. So
- * the log's time cannot run ahead, whichever node leads.
+ * N2: checks that an entry's timestamp is at most the allowed drift ahead of some honest voter's clock, or equals its
+ * parent's timestamp. This keeps any leader from pushing the log's time ahead.
  */
 import type { CurrentTime } from '../../../consensus/core.ts';
 import type { RecoveredState } from '../../../consensus/model/record.ts';
@@ -14,7 +14,10 @@ export class TimestampChecker implements InvariantChecker {
   readonly #clockDriftMs: number;
   /** The latest time that any honest clock has shown. Clocks may have been set back since. */
   #latestMs = -Infinity;
-  /** The latest time in the log, which an entry may repeat. All clocks may be behind it, even behind the genesis. */
+  /**
+   * The latest timestamp in the log, starting with that of the genesis. An entry may repeat it even if it is ahead of
+   * all clocks.
+   */
   #logMs = -Infinity;
 
   constructor(options: { readonly clockDriftMs: number }) {

@@ -1,4 +1,7 @@
-/** V1, V3: there is no evidence against an honest node unless its key was stolen, and no honest node calls it rogue (S1). */
+/**
+ * Checks that no honest node stores evidence against another honest node, unless that node's key was stolen (V1, V3),
+ * or suspects it for the reason `rogue` (S1).
+ */
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { InvariantChecker, NodeLogLine } from './checker.ts';
@@ -38,7 +41,7 @@ export class ConvictionChecker implements InvariantChecker {
     if (code === 'rogue') this.accused(node, detail['culprit'] as NodeId, text);
   }
 
-  /** S1 `rogue`: called when a node accuses another one. */
+  /** S1: called when a node accuses `culprit` of violating the protocol (the reason `rogue`). */
   accused(node: NodeId, culprit: NodeId, text: string): void {
     if (this.#isHonest(culprit))
       throw new InvariantViolation(this.name, `${node} calls honest ${culprit} rogue: ${text}`);

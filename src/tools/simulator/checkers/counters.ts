@@ -1,7 +1,7 @@
 /**
- * C5: checks that reads and writes agree with real time, with counters that clients only ever increment by one. An
- * answer must count all increments that were confirmed to any client before the call began. It must not count more than
- * were requested before the answer came.
+ * C5: checks linearizability with counters that clients only increment by one. A returned value must include every
+ * increment that was confirmed to any client before the call began. It must not exceed the number of increments
+ * requested before the call returned.
  */
 import { InvariantViolation } from './checker.ts';
 
@@ -10,7 +10,7 @@ interface Counter {
   requested: bigint;
 }
 
-/** Checks the result of a call. Create it when the call begins. */
+/** Checks the result of one call. The caller must obtain this function when the call begins. */
 type Check = (value: bigint) => void;
 
 export class CounterLinearizabilityChecker {

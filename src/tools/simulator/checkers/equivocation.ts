@@ -1,6 +1,6 @@
 /**
- * V1: once an honest node has accepted two contradicting statements of one signer and (epoch, term), it holds evidence
- * against that signer. This checker finds the contradictions independently, from the messages alone.
+ * V1: checks that an honest node holds evidence against a signer once it has accepted two contradicting statements from
+ * that signer in one epoch and term. The checker finds the contradictions itself, from the messages alone.
  */
 import { limits } from '../../../base/limits.ts';
 import type { CoreStatus } from '../../../consensus/core.ts';
@@ -15,18 +15,21 @@ import type {
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
-/** The checker remembers half as many indexes as a node, because a node also fills its memory from certificates. */
+/**
+ * The checker remembers only half as many indexes as a node does. A node also records positions from certificates, and
+ * so may forget an index sooner.
+ */
 const REMEMBERED: number = limits.witnessedIndexesMax / 2;
 
 type Statement = Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
 
-/** A statement with all positions that it implies, in the order in which they are remembered. */
+/** A statement with all log positions that it implies, in the order in which the checker records them. */
 interface ReceivedStatement {
   readonly signed: Statement;
   readonly positions: readonly Position[];
 }
 
-/** E1: the candidate of a term, honest or not. */
+/** E1: returns the designated leader of a term. */
 type CandidateOf = (epoch: Epoch, term: Term) => NodeId | null;
 
 /** The positions that a process has received in its current term, by kind and signer, the newest last. */
@@ -75,8 +78,8 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   }
 
   /**
-   * Whether a statement counts. It must have this (epoch, term) and come from another node, and only candidates may
-   * send AppendEntries.
+   * Whether the statement is checked for contradictions. It must come from another node, and be of the current epoch
+   * and term. An AppendEntries must also come from the term's designated leader.
    */
   #counts(node: NodeId, { signer, statement }: Statement, record: TermRecord): boolean {
     const { epoch, term, kind } = statement;
@@ -86,7 +89,10 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
   }
 }
 
-/** Fetched entries may come with a leader's statement, which counts if the node was in that term already. */
+/**
+ * Returns the signed log statement in a message, or null. A leader's statement in a fetch answer counts only if the
+ * node was already in that term.
+ */
 function extractStatement(message: PeerMessage, isSameTerm: boolean): ReceivedStatement | null {
   switch (message.kind) {
     case 'append-entries': {
@@ -109,7 +115,10 @@ function extractStatement(message: PeerMessage, isSameTerm: boolean): ReceivedSt
   }
 }
 
-/** Index 0 means no entry. If a statement names an index twice, the first hash counts. */
+/**
+ * Pairs a statement with its positions. It skips index 0, which means no entry, and keeps only the first hash for each
+ * index.
+ */
 function withPositions(signed: Statement, all: readonly Position[]): ReceivedStatement {
   const byIndex = new Map<LogIndex, Position>();
   for (const position of all)

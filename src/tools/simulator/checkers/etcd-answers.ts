@@ -14,7 +14,7 @@ import {
 
 export interface ObservedEtcdServer {
   readonly name: string;
-  /** W13: whether the server reads a single node's state, which that node may later replace. */
+  /** W13: whether the server reads from its own node's state, which the node may later replace with a snapshot. */
   readonly mayReplaceState: boolean;
   highestRevision: number;
 }
@@ -107,7 +107,8 @@ export class EtcdResponseChecker {
     const { name, model } = this.history;
     const { states, events } = model;
     const actual = toComparableJson(shown);
-    // Either the call created this revision, or it wrote nothing.
+    // A correct response either belongs to the write that created this revision, or to a call that wrote nothing. Try
+    // the write first.
     const made = runModelOperation(step, states[header - 1] ?? new Map(), header);
     const hasWritten =
       made.events.length > 0 && toComparableJson(made.events) === toComparableJson(events[header]);

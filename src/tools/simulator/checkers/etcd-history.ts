@@ -14,7 +14,7 @@ import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
 import { toComparableJson, EtcdModel, EtcdModelRefusal } from './etcd-model.ts';
 
-/** Null for queries, and for the commands of another service. */
+/** Decodes an etcd command. Returns null for a query, and for a command of another state machine. */
 function commandIn(bytes: Uint8Array): EtcdCommand | null {
   if (!isFramedCommand(bytes)) return null;
   const framed = decodeFramedCommand(bytes);
@@ -29,15 +29,15 @@ export class EtcdHistoryChecker implements InvariantChecker {
   readonly nowMs: () => number;
   readonly #open: (command: EtcdCommand) => EtcdCommand;
   #highest = 0;
-  /** Checks that wait until the model reaches a revision, by that revision. */
+  /** Checks that wait for the model to reach a revision, keyed by that revision. */
   readonly #waiting = new Map<number, (() => void)[]>();
   /** The revision at which each value was written. Clients write each value only once. */
   readonly #written = new Map<string, number>();
-  /** The values that must never be written, with the reason. */
+  /** Values whose write was reported as failed, each with that report. They must never be written. */
   readonly #refused = new Map<string, string>();
   readonly #renewedMs = new Map<bigint, number>();
   readonly #revoked = new Set<bigint>();
-  /** The highest revision up to which a prepared entry compacts. */
+  /** The highest revision that a compaction in any prepared entry names. */
   #compacting = 0;
   /** Responses that reported a revision as compacted before the model had executed the compaction. */
   readonly #calledCompacted: { readonly revision: number; readonly is: string }[] = [];
@@ -68,7 +68,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
     const seen = new Set<string>();
     for (const [i, { commands }] of requests.entries()) {
       const { digest, index: at, results } = outcomes[i] as RequestOutcome;
-      // C2: a repeated request has the result of the first one.
+      // C2: skip a repeated request, which is not executed again.
       if (at !== index || results === null || seen.has(digest)) continue;
       seen.add(digest);
       for (const [j, command] of commands.map(commandIn).entries())
@@ -78,7 +78,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
 
   #execute(node: NodeId, ordered: EtcdCommand, result: Uint8Array, index: number): void {
     const made = decodeFramedResult(result);
-    // A command that exceeds its entry's budget has no effect, and is ordered again.
+    // Skip a command that exceeded its entry's budget. It had no effect, and is ordered again.
     if (!made.ok || made.value.type === 'error') return;
     const command = this.#open(ordered);
     const isRefused = made.value.type === 'rejected';
@@ -165,7 +165,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
     this.#revoked.add(lease);
   }
 
-  /** W6: a server ends a lease only when its time is over. */
+  /** W6: checks that a server does not expire a lease before its TTL has passed. */
   #checkLease(command: EtcdCommand): void {
     if (command.type !== 'end' || this.#revoked.has(command.lease)) return;
     const { lease, renewed } = command;

@@ -16,7 +16,7 @@ import { selectsKey, NO_LEASE, type KeySelector } from '../../../etcd/machine/wr
 /** Longer values are abbreviated. Clients give each value a unique prefix, so that it stays identifiable. */
 const LONG_BYTES = 64;
 
-/** A key with its value, or an event of a watch. Keys and values are texts. */
+/** A key with its value, or an event of a watch. Keys and values are strings. */
 export interface EtcdModelItem {
   readonly key: string;
   /** Null for a deletion, in which only `key` and `modified` are meaningful. */
@@ -32,7 +32,7 @@ export type EtcdModelState = ReadonlyMap<string, EtcdModelItem>;
 export interface EtcdModelRange {
   readonly type: 'range';
   readonly keys: KeySelector;
-  /** 0 for all keys. */
+  /** The most keys to return; 0 means no limit. */
   readonly limit: number;
 }
 
@@ -73,7 +73,7 @@ export interface EtcdModelEffect {
   readonly shown: EtcdModelResponse;
 }
 
-/** The service refuses a command, which then has no effect. */
+/** Thrown for a command that the etcd service must refuse. Such a command has no effect. */
 export class EtcdModelRefusal extends Error {}
 
 function within(items: EtcdModelState, keys: KeySelector): readonly EtcdModelItem[] {
@@ -236,7 +236,10 @@ export class EtcdModel {
     return found;
   }
 
-  /** A server names the last renewal that it knows. If there was a later one, the lease stays (W6). */
+  /**
+   * Ends a lease and deletes its keys. An expiry names the last renewal that its server knew of, and is ignored if the
+   * lease was renewed since (W6).
+   */
   #end({ lease, renewed }: Extract<EtcdCommand, { readonly type: 'end' }>): void {
     if (renewed !== null && this.leases.get(lease)?.renewed !== renewed) return;
     this.#lease({ lease });

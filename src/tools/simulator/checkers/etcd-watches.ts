@@ -46,7 +46,10 @@ export class EtcdWatchChecker {
     });
   }
 
-  /** The server has ended the watch, because the history up to `compacted` is gone. */
+  /**
+   * Called when the server cancels the watch because the history up to `compacted` is gone. Throws if the events that
+   * the watch needs were not in fact compacted.
+   */
   ends(compacted: number): void {
     const { who, at } = this.#watch;
     const { model } = this.#answers.history;

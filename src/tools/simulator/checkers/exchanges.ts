@@ -16,7 +16,7 @@ interface Options {
 export class VoterReplacementChecker implements InvariantChecker {
   readonly name = 'exchanges';
   readonly #options: Options;
-  /** The epochs that began with such a replacement. */
+  /** The epochs that began with the replacement of a convicted voter. */
   readonly #begun = new Set<number>();
 
   constructor(options: Options) {

@@ -1,6 +1,6 @@
 /**
- * C5 `local`: the answers of an honest node about its own state do not go back in time while its process runs, and
- * match the state at their index.
+ * C5: checks local reads, which one node answers from its own state. An honest node's answers must match the state at
+ * their index, and must not go back in time while its process runs.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { KeyValueOrHostResult } from '../queries.ts';
@@ -24,7 +24,7 @@ export class LocalReadChecker implements InvariantChecker {
     this.#states.set(applied.index, applied);
   }
 
-  /** After a restart the node's state may be older than its last answers. */
+  /** Resets the node's highest index, because after a restart its state may be older than its last answers. */
   ended(node: NodeId): void {
     this.#lives.set(node, { life: this.#lifeOf(node).life + 1, highest: 0 });
   }

@@ -12,8 +12,8 @@ export interface MemoryBoundOptions {
 }
 
 /**
- * The most entries above the commit index. Entries that open a term may exceed the window, and after a restart
- * committed entries may count as uncommitted again.
+ * The most entries that a node holds above its commit index. This exceeds `heldEntriesMax`, because entries that open a
+ * term may go beyond the window, and committed entries may count as uncommitted after a restart.
  */
 function heldMax(voters: number): number {
   return limits.heldEntriesMax + voters + 1 + limits.certificateSpacing;
@@ -22,7 +22,10 @@ function heldMax(voters: number): number {
 const HELD_BYTES_MAX: number =
   limits.heldBytesMax + limits.certificateSpacingBytes + 2 * limits.batchBytesMax;
 
-/** Bounds by the path from the core's state. A class with private fields reports their sizes in `sizes`. */
+/**
+ * The bound of each container in the core's state, keyed by its property path. A class with private fields reports
+ * their sizes in `sizes`.
+ */
 function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): ContainerSizeBounds {
   const held = heldMax(voters);
   return {
@@ -33,7 +36,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     silent: voters,
     activity: voters,
     'silent[]': voters,
-    // Effects only wait between a start and the first input: a term, or a resignation.
+    // The core buffers effects only between its start and its first input, and only those that begin or resign a term.
     effects: 4,
     'effects[].records': 4,
     evidence: voters * limits.evidencePerCulpritMax,
@@ -42,8 +45,8 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'evidence[].second.headers': limits.fetchHeadersMax,
     suspects: voters,
     committable: 16,
-    // A node that fetches may join three lists of headers: those of the answer's entries that it could not hold, the
-    // answer's further headers, and those of an epoch's proof (G5).
+    // A fetching node may concatenate three lists of headers: those of fetched entries that it could not hold, the
+    // remaining headers of the answer, and those of an epoch's proof (G5).
     'committable[].headers': limits.fetchEntriesMax + 2 * limits.fetchHeadersMax,
     lastActionMs: 5 * voters,
     'history.named': 64,
@@ -53,7 +56,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'fetching.starts': (2 * voters + 1) * voters,
     'acceptance.accepted': held,
     'acceptance.prepared': held,
-    // E3: a candidate asks with at most |order| + 1 bases.
+    // E3: a candidate asks for votes with at most n + 1 different bases.
     'role.votes': voters + 1,
     'role.votes[]': voters,
     'role.refusals': voters,
@@ -67,9 +70,10 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'chain.pathBytes': HELD_BYTES_MAX,
     'chain.recent': 2 * limits.recentHeaders,
     'tally.voters': voters,
-    // When a voter changes chains, its two Responses that were matched to entries become unmatched again.
+    // The 2 allows for a voter that changes chains: its two Responses that were matched to entries become unmatched
+    // again.
     'tally.responses': limits.unplacedPerVoterMax + 2,
-    // Each voter's Responses, and the leader's AppendEntries.
+    // One for each voter's Responses, and one for the leader's AppendEntries.
     'detector.signers': voters + 1,
     'detector.indexes': limits.witnessedIndexesMax,
     'batches.recent': 4,
@@ -86,10 +90,10 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
   };
 }
 
-/** The smallest request: its statement and its signature. */
+/** The size of the smallest request, which has only a statement and a signature. */
 export const REQUEST_BYTES_MIN: number = 82 + 64;
 
-/** Bounds for fields inside received or created values, by the name of the field. */
+/** Bounds for fields of messages and other values that may appear anywhere in the state, keyed by field name. */
 function valueBounds({ voters, clients }: MemoryBoundOptions): ContainerSizeBounds {
   return {
     // The fields of a configuration that administrators have proposed (G3).
@@ -128,7 +132,7 @@ export function hostQueueBounds({
     clientFrames: clientBytes / FRAME_COST_BYTES,
     lookups: clients * limits.readsPerClientMax,
     reads: clients * limits.readsPerClientMax,
-    // Records of entries, of accepted and prepared positions, and of dropped entries, for this term and the next.
+    // Four kinds of records (entry, accepted, prepared, drop) for each held entry, for two terms.
     records: 2 * 4 * heldMax(voters),
     sends: (voters + 1) * limits.heldSendsMax,
     entries: limits.applyLagMax + heldMax(voters) + limits.fetchEntriesMax,

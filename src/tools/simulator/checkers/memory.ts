@@ -8,20 +8,25 @@ import type { QueueSizes } from '../../../wire/report.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
-/** The bound of each container by its path; `[]` is an element of a list, a map or a set. */
+/**
+ * The maximum size of each container, keyed by its property path. In a path, `[]` stands for any element of an array,
+ * map or set.
+ */
 export type ContainerSizeBounds = Readonly<Record<string, number>>;
 
 export interface MemoryBounds {
-  /** Bounds by the path from the state. A class with private fields reports their sizes in `sizes`. */
+  /**
+   * Bounds for the core's state, keyed by property path. A class with private fields reports their sizes in `sizes`.
+   */
   readonly state: ContainerSizeBounds;
-  /** Bounds for fields in received or created values, by field name. */
+  /** Bounds for fields of messages and other values that may appear anywhere in the state, keyed by field name. */
   readonly values: ContainerSizeBounds;
   readonly queues: Readonly<Record<keyof QueueSizes, number>>;
   /** Fields of the state that never change after creation. */
   readonly fixed: readonly string[];
 }
 
-/** The content of an entry is decoded from its payload, which has its own bound. */
+/** The walk skips this field of an entry, because it is decoded from the payload, which is already bounded. */
 const INSIDE_PAYLOAD = 'content';
 
 /**
@@ -52,7 +57,7 @@ export class MemoryBoundChecker<S extends object> implements InvariantChecker<ne
       if (!this.#bounds.fixed.includes(name)) this.#walk(node, name, name, value, seen);
   }
 
-  /** `field`: the last name in the path. */
+  /** Recursively checks the size of every container in `value`. `field` is the last name in `path`. */
   #walk(node: NodeId, path: string, field: string, value: unknown, seen: Set<unknown>): void {
     if (typeof value !== 'object' || value === null || seen.has(value)) return;
     seen.add(value);
@@ -97,7 +102,7 @@ export class MemoryBoundChecker<S extends object> implements InvariantChecker<ne
   }
 }
 
-/** The number of elements or bytes; null if it is no container. */
+/** The number of elements or bytes, or null if the value is not a container. */
 function sizeOf(value: object): number | null {
   if (value instanceof Uint8Array || Array.isArray(value)) return value.length;
   return value instanceof Map || value instanceof Set ? value.size : null;

@@ -1,6 +1,6 @@
 /**
- * A reference model of the key-value machine, built from plain maps. Tests compare the machine with it, and
- * `LinearizabilityChecker` does so in every seed.
+ * A reference model of the key-value state machine, built from plain maps. Tests compare the real state machine with
+ * it, and so does `LinearizabilityChecker` in every simulated run.
  */
 import { toHex, fromHex, compareBytes } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
@@ -39,8 +39,8 @@ export interface KeyValueModelRequest {
 
 export interface KeyValueModelOutcome {
   /**
-   * The index of the entry that executed the request. For a repeated request this is an earlier entry. 0 if the request
-   * is void.
+   * The index of the entry that executed the request, which is an earlier entry if the request is a repeat. It is 0 if
+   * the request was rejected without being executed.
    */
   readonly index: number;
   readonly results: readonly KeyValueResult[];
@@ -63,9 +63,9 @@ const below = (a: Value, b: Value): boolean =>
 const earlier = (a: Revision, b: Revision): boolean =>
   a.index < b.index || (a.index === b.index && a.order < b.order);
 
-/** C2: a session. */
+/** C2: the executed requests of one client session, kept to detect repeats. */
 class Session {
-  /** The requests whose results a client may still ask for, by each of their numbers. */
+  /** The requests whose results a client may still ask for, keyed by each of their sequence numbers. */
   readonly used: Map<bigint, ExecutedRequest> = new Map<bigint, ExecutedRequest>();
   highest = 0n;
   floor: bigint;
@@ -84,15 +84,18 @@ class Session {
   }
 }
 
-/** The sessions of one client: the key's own session under the empty name, and one for each process. */
+/**
+ * The sessions of one client: a default session under the empty name, and one session for each process that uses the
+ * client's key.
+ */
 class Client {
   readonly sessions: Map<string, Session> = new Map([['', new Session(0n)]]);
-  /** When the client's newest process began. */
+  /** The sequence number at which the client's newest process began. */
   newest = 0n;
-  /** The highest number in a session that was completely forgotten. */
+  /** The highest sequence number of any session that has been evicted. */
   forgotten = 0n;
 
-  /** The highest acknowledged number, and the highest executed number of any session. */
+  /** The acknowledged sequence number of the default session, and the highest executed one of any session. */
   get numbers(): { readonly acknowledged: bigint; readonly executed: bigint } {
     const sessions = [...this.sessions.values()];
     const all = [this.newest, this.forgotten, ...sessions.map(({ highest }) => highest)];
@@ -121,14 +124,17 @@ class Client {
 
 export class KeyValueModel {
   cells: Map<string, KeyValueModelItem> = new Map<string, KeyValueModelItem>();
-  /** What commands of the last entry wrote and deleted, in their order. */
+  /** The writes and deletions of the last entry's commands, in order. */
   written: (readonly [key: string, cell: KeyValueModelItem | null])[] = [];
   readonly clients: Map<string, Client> = new Map<string, Client>();
   #index = 0;
   #order = 0;
   #nowMs = 0;
 
-  /** `forgotten`: clients that the entry removes. `nowMs`: the entry's timestamp. */
+  /**
+   * Executes the requests of one entry. `forgotten` lists the clients that the entry removes, and `nowMs` is the
+   * entry's timestamp.
+   */
   applyEntry(
     requests: readonly KeyValueModelRequest[],
     forgotten: readonly string[] = [],

@@ -35,7 +35,8 @@ export class QuorumReadChecker implements InvariantChecker {
   }
 
   /**
-   * A reader may ask voters to wait for an existing entry, or for the next one. A later entry might never be written.
+   * Checks that a read asks voters to wait only for an existing entry or the next one, because a later entry might
+   * never be written.
    */
   asked({ query }: Pick<ReadRequest, 'query'>): void {
     const awaited = decodeAwaitedQuery(query);

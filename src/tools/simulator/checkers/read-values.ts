@@ -1,7 +1,7 @@
 /**
- * C5, C9, X1: checks the values that the client library returns for some keys. Each result names an entry, and must
- * have the value after that entry. That entry must be at least as new as any that an honest node had executed when the
- * read began. So no result has a replaced or expired value.
+ * C5, C9, X1: checks the values that the client library returns for the keys in `WATCHED_KEYS`. Each result names an
+ * entry, and must have the key's value after that entry. The entry must be at least as new as any that an honest node
+ * had executed when the read began. This rules out overwritten and expired values.
  */
 import { toHex, utf8 } from '../../../base/bytes.ts';
 import type { GetAnswer } from '../../../client/api.ts';
@@ -18,7 +18,7 @@ interface Version {
   readonly cells: readonly (KeyValueModelItem | null)[];
 }
 
-/** Checks the result of a read. Create it when the read begins. */
+/** Checks the result of one read. The caller must obtain this function when the read begins. */
 export type ReadResultCheck = (answer: GetAnswer) => void;
 
 export class ReadValueChecker {
@@ -26,7 +26,10 @@ export class ReadValueChecker {
   readonly #versions = new Map<string, Version[]>(
     WATCHED_KEYS.map((key) => [key, [{ index: 0, cells: [null] }]]),
   );
-  /** The checks of answers that are ahead of all nodes (C7), by the entry that they name. */
+  /**
+   * Deferred checks of answers that name an entry that no honest node has executed yet (C7), keyed by that entry's
+   * index.
+   */
   readonly #waiting = new Map<number, (() => void)[]>();
   #highest = 0;
   #checked = 0;

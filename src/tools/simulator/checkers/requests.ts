@@ -1,7 +1,7 @@
 /**
- * Checks that clients get the true results of their requests, as if these were executed one after another in the order
- * of the log (C2, C3). To find out, a plain model executes the log, too. The order must agree with real time: a request
- * that was sent after the answer to another one must come later in the log.
+ * Checks that clients get the results of executing their requests one after another in log order (C2, C3). A reference
+ * model executes the log to compute the expected results. The log order must also agree with real time: a request that
+ * was sent after another was answered must come later in the log.
  */
 import { equalBytes, fromUtf8, toHex } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
@@ -40,15 +40,15 @@ export class LinearizabilityChecker implements InvariantChecker {
   #moments = 0;
 
   /**
-   * Called when a client has signed a request. `name` identifies it in messages. If a rogue client signs the same
-   * request again, the first time counts.
+   * Called when a client has signed a request. `name` identifies the request in error messages. If a rogue client signs
+   * the same request again, only the first call is recorded.
    */
   asked(digest: string, name: string): void {
     if (this.#asked.has(digest)) return;
     this.#asked.set(digest, { name, moment: this.#moments++, answer: null });
   }
 
-  /** A client accepts an answer. */
+  /** Called when a client accepts an answer. */
   answered(digest: string, answer: RequestResult): void {
     const asked = this.#asked.get(digest) as SignedRequest;
     asked.answer = { ...answer, moment: this.#moments++ };
@@ -103,7 +103,10 @@ export class LinearizabilityChecker implements InvariantChecker {
     return this.shown.tallies;
   }
 
-  /** An honest node has replied to a client. Index 0 means that the request is void. */
+  /**
+   * Checks an honest node's reply to a client. Replies with index 0 are skipped, because their request was not
+   * executed.
+   */
   replied(node: NodeId, { signed: { statement }, results }: ClientReply): void {
     const { index, requestDigest, client, first } = statement;
     if (index === 0) return;
@@ -133,8 +136,8 @@ export class LinearizabilityChecker implements InvariantChecker {
     for (const [digest, { name, answer }] of this.#asked) {
       if (answer === null) continue;
       const made = this.#executed.get(digest);
-      // C7: a client may learn that an entry is committed before any node does, but only as far ahead as voters may
-      // accept entries.
+      // C7: a client may learn that an entry is committed before any node does. Allow that for at most `acceptAheadMax`
+      // entries above the last executed one.
       const ahead = answer.index - this.#highest;
       if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
       if (made !== undefined && isSame(made, answer)) continue;

@@ -1,7 +1,7 @@
 /**
- * K2 to K4: a state that an honest node signs is on its disk. At every write, the disk alone can bring a peer up to
- * date: it has a whole snapshot that an honest node signed, all committed entries above the deleted ones, and the proof
- * of the snapshot's checkpoint entry.
+ * K2 to K4: checks that every snapshot that an honest node signs is on its disk. It also checks at every write that the
+ * disk alone could bring a peer up to date. The disk needs a complete snapshot that an honest node signed, the proof of
+ * that snapshot's checkpoint entry, and all committed entries above the truncated ones.
  */
 import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
 import { checkpointOf, endsEpoch, positionOf } from '../../../consensus/model/entry.ts';
@@ -19,9 +19,12 @@ import { InvariantViolation } from './checker.ts';
 
 interface Disk {
   readonly data: DiskContents;
-  /** The log's base record, set as soon as its write starts; null for the genesis. */
+  /** The log's newest compaction record, set as soon as its write starts. Null if the log was never compacted. */
   base: CompactionRecord | null;
-  /** The log's durable base record. Null for the genesis, and after the disk has lost parts of its snapshot. */
+  /**
+   * The log's newest durable compaction record. Null if the log was never compacted, or if the disk has lost parts of
+   * the record's snapshot.
+   */
   whole: CompactionRecord | null;
   /** The commit index of the node; 0 until it has read its log, and repaired it (D6). */
   committed: number;
@@ -83,7 +86,8 @@ export class SnapshotChecker implements InvariantChecker {
   }
 
   /**
-   * Entries below a new base record may be deleted as soon as its write starts, so the check cannot wait for `stored`.
+   * Checks a compaction record when its write starts, and not in `stored`, because the entries below it may be deleted
+   * from that moment.
    */
   storing(node: NodeId, records: readonly StoreRecord[]): void {
     for (const record of records) if (record.type === 'base') this.#begins(node, record.record);
@@ -102,7 +106,7 @@ export class SnapshotChecker implements InvariantChecker {
     disk.base = base;
   }
 
-  /** Returns why this disk could not prove its snapshot with the new base record, or null. */
+  /** Returns why this disk could not prove the snapshot in the new compaction record, or null if it could. */
   #proofFault(
     { header, checkpoints, commit }: CompactionRecord,
     { committed }: Disk,
@@ -118,7 +122,7 @@ export class SnapshotChecker implements InvariantChecker {
         : certifiedPosition(certificate).index;
     if (commit.index <= index || anchor < commit.index)
       return `a checkpoint entry at ${commit.index} that is proven up to ${anchor}`;
-    // A node that installs a state has the entries of the proof only once it has caught up.
+    // Exempt a node that installs a peer's snapshot, because it gets the entries of the proof only while it catches up.
     const isInstalled = header.index === index;
     return isInstalled || anchor <= committed ? null : 'a proof above its commit index';
   }
@@ -132,7 +136,7 @@ export class SnapshotChecker implements InvariantChecker {
     this.partsDeleted(node);
   }
 
-  /** Checks the disk after a write, or after some of its parts were deleted. */
+  /** Checks the disk after a write, or after snapshot parts were deleted. */
   partsDeleted(node: NodeId): void {
     const disk = this.#disks.get(node);
     if (disk === undefined || disk.base === null) return;
@@ -176,7 +180,7 @@ function isEntryOf({ checkpoints }: CompactionRecord, { content }: Entry): boole
   return content.kind === 'checkpoint' && checkpointOf(content.checkpoints).snapshot === snapshot;
 }
 
-/** What is missing from the snapshot that a log names, or null. */
+/** Describes what the disk lacks of the snapshot in a compaction record. Returns null if the snapshot is complete. */
 function faultOf(base: CompactionRecord, data: DiskContents): string | null {
   const { snapshot, index } = checkpointOf(base.checkpoints);
   return index < base.header.index ? 'nothing is needed' : describeMissingParts(snapshot, data);

@@ -1,7 +1,6 @@
 /**
- * Checks that the rules allow each signature and each commit of an honest node (`specification/rules.ts`). It also
- * checks that voters remember: a message may only leave a node when everything that it promises is durable (N3, N4, E3,
- * E6).
+ * Checks that `specification/rules.ts` allows each signature and each commit of an honest node. It also checks that a
+ * node sends a message only after everything that the message promises is durable (N3, N4, E3, E6).
  */
 import type {
   CompactionRecord,
@@ -54,7 +53,10 @@ export class SpecificationChecker implements InvariantChecker {
     return disk;
   }
 
-  /** The last write of the earlier process may have become durable after it ended. */
+  /**
+   * Records everything that the node recovered as durable, because the previous process's last write may have completed
+   * after that process ended.
+   */
   started(node: NodeId, { genesis, recent, tail, term, prepared, commit }: RecoveredState): void {
     const entries = [genesis, ...recent, ...tail];
     this.#tracker.learn(entries);
@@ -64,12 +66,13 @@ export class SpecificationChecker implements InvariantChecker {
       disk.has.add(`certificate ${certificate?.hash}`);
     disk.restarted = term === null ? null : termOf(term);
     if (disk.restarted !== null) disk.has.add(disk.restarted);
-    // A sole voter begins a term with its own Suspect, which it may never have sent.
+    // Record the Suspects in the term's proof, because a sole voter begins a term with its own Suspect, which it may
+    // never have sent.
     if (term?.proof.type === 'suspicion')
       this.#assertNoViolation(this.#tracker.signed(term.proof.certificate.suspects));
   }
 
-  /** K4: the snapshot at the log's base covers all entries up to the base. */
+  /** K4: counts all entries that the node's snapshot covers as durable. */
   opened(node: NodeId, base: CompactionRecord | null): void {
     const { has } = this.#diskOf(node);
     for (const { statement } of base?.checkpoints ?? [])
@@ -88,13 +91,13 @@ export class SpecificationChecker implements InvariantChecker {
       if (record.type === 'term') has.add(termOf(record.record));
       if (record.type === 'base') this.opened(node, record.record);
       if (record.type !== 'epoch') continue;
-      // G5: an epoch's first entry is its first base.
+      // G5: an epoch's first entry needs no further certificate to serve as a base, so record both as durable.
       const { hash } = record.proof.entry;
       has.add(`entry ${hash}`).add(`certificate ${hash}`);
     }
   }
 
-  /** The node's next key has not promised anything yet. */
+  /** Forgets the old disk, because the node's new key has not promised anything yet. */
   diskReplaced(node: NodeId): void {
     this.#disks.delete(node);
   }
@@ -115,7 +118,10 @@ export class SpecificationChecker implements InvariantChecker {
     if (last !== undefined) this.#committed.set(node, this.#tracker.entryOf(last.hash));
   }
 
-  /** N3: a node counts its own Response for a commit before it has sent that to others. */
+  /**
+   * Checks a commit. The node's newest Response is recorded first, because a node may count it for a commit before
+   * sending it (N3).
+   */
   applied(node: NodeId, { hash }: AppliedEntry): void {
     const own = this.#responses.get(node);
     if (own !== undefined) this.#assertNoViolation(this.#tracker.sent(own));
@@ -123,8 +129,8 @@ export class SpecificationChecker implements InvariantChecker {
   }
 
   /**
-   * An honest node sends a message. `isWatched`: false if the node runs with an old copy of its disk, and so has
-   * forgotten what it signed (B6).
+   * Called when an honest node sends a message. `isWatched` is false if the node runs on an old copy of its disk and
+   * has forgotten what it signed (B6). The message is then recorded, but not checked.
    */
   sent(node: NodeId, message: PeerMessage, isWatched = true): void {
     const { signer, statement } = message.signed;

@@ -1,5 +1,5 @@
 /**
- * Checks that honest nodes have equal states at equal indexes. It compares the machine's digest of all writes,
+ * Checks that honest nodes have equal states at equal indexes. It compares the state machine's digest of all writes,
  * including sessions, and the signed snapshots (K2), which cover every record.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';

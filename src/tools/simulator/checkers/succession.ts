@@ -1,6 +1,6 @@
 /**
- * Epochs (G2, G5, G6): each has one configuration, whichever node proves it. An honest node stores the proof before it
- * sends anything in an epoch, and then sends nothing in an older one, also after crashes.
+ * G2, G5, G6: checks that each epoch has exactly one configuration. It also checks that an honest node stores an
+ * epoch's proof before it sends anything in that epoch, and never returns to an older epoch, even after a crash.
  */
 import type { CompactionRecord, StoreRecord } from '../../../consensus/model/record.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
@@ -26,8 +26,8 @@ export class SuccessionChecker implements InvariantChecker {
   }
 
   /**
-   * The epoch may have advanced, because the previous process's last write can become durable after it ended. The epoch
-   * is needed before `started`, because a node signs snapshots (K2) while it starts.
+   * Records the epoch on the node's disk. It may be newer than last seen, because a write can become durable after its
+   * process ended. This cannot wait for `started`, because a node already signs snapshots while it starts (K2).
    */
   opened(node: NodeId, _base: CompactionRecord | null, _data: DiskContents, epoch: Epoch): void {
     const before = this.#entered.get(node) ?? epoch;

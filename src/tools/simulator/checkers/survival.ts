@@ -1,7 +1,7 @@
 /**
- * Checks that committed entries survive (section 6, N3, E3). As soon as an honest node has committed an entry, every
- * quorum must contain an honest voter that holds it durably. This must remain true whatever the voters drop, and
- * however they restart.
+ * Checks that committed entries survive (protocol.md section 6, N3, E3). As soon as an honest node has committed an
+ * entry, every quorum must contain an honest voter that holds it durably. This must remain true when voters drop
+ * entries or restart.
  */
 import type {
   CompactionRecord,
@@ -18,7 +18,7 @@ export interface DurabilityCheckerOptions {
   /** All voters, including traitors. */
   readonly voters: readonly NodeId[];
   readonly quorum: number;
-  /** How many of them are traitors, whose disks do not count. */
+  /** How many of the voters are traitors, whose disks do not count. */
   readonly traitors: number;
 }
 
@@ -31,12 +31,12 @@ export class DurabilityChecker implements InvariantChecker {
   /** The newest epoch in which an entry was committed. */
   #newest = 0 as Epoch;
   /**
-   * Nodes that have lost a disk or left the cluster. They count as holders, since the protocol is not responsible for
-   * that loss.
+   * Nodes whose disk was replaced, after a failure or after they left the cluster. They still count as holding every
+   * entry, because the protocol is not responsible for that loss.
    */
   readonly #erased = new Set<NodeId>();
 
-  /** `options`: the voters of each epoch, or of the only one. */
+  /** Takes fixed options, or a function that returns the options for each epoch. */
   constructor(options: DurabilityCheckerOptions | ((epoch: Epoch) => DurabilityCheckerOptions)) {
     this.#optionsOf = typeof options === 'function' ? options : () => options;
   }
@@ -46,7 +46,10 @@ export class DurabilityChecker implements InvariantChecker {
     this.#erased.add(node);
   }
 
-  /** G8: the voters of the present epoch hold everything that was committed before it. Earlier voters may be gone. */
+  /**
+   * G8: when a node leaves, checks that the newest epoch's voters hold everything that was committed in earlier epochs,
+   * because the earlier voters may be gone.
+   */
   left(node: NodeId, settled: Epoch): void {
     const epoch = settled > this.#newest ? settled : this.#newest;
     for (const [index, { epoch: of }] of this.#committed)
@@ -93,7 +96,10 @@ export class DurabilityChecker implements InvariantChecker {
     }
   }
 
-  /** Throws unless enough voters hold the entry. It counts the voters of the entry's epoch, or of the epoch `later`. */
+  /**
+   * Throws unless enough voters hold the entry. It counts the voters of the epoch `later` if that is given, and
+   * otherwise those of the entry's own epoch.
+   */
   #assertEnoughHolders(
     node: NodeId,
     does: string,

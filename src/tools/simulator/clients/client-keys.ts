@@ -21,7 +21,7 @@ export interface SimClientIdentity {
   readonly publicKey: PublicKey;
 }
 
-/** Secret keys are derived from these seeds. */
+/** The first seed of each kind of client. Secret keys are derived from consecutive seeds. */
 const FIRST_KEYS: Readonly<Record<SimClientKind, number>> = {
   honest: 1_000,
   program: 1_500,
@@ -38,8 +38,8 @@ const ADMINISTRATORS = 3;
 function keyHolder(kind: SimClientKind, number: number, name?: string): SimClientIdentity {
   const isClient = kind === 'honest' || kind === 'rogue';
   const first = FIRST_KEYS[kind];
-  // Nodes validate the keys in a change, but not those in the genesis. So a client that a change may add needs a valid
-  // key.
+  // A client that a configuration change may add needs a valid Ed25519 key, because nodes validate the keys in a
+  // change, though not those in the genesis.
   const secretKey = isClient ? testSecretKey(first + number) : nthValidSecretKey(first, number);
   return {
     kind,

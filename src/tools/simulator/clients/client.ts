@@ -38,23 +38,23 @@ export interface SimClientDeps {
   readonly thinkMsMax: number;
   readonly profile: WorkloadProfile;
   /**
-   * C2: whether the client uses the session of a process. A key may have several of these. Otherwise the client uses
-   * the session of the key.
+   * C2: whether the client opens its own session, as one of several processes that may share a key. If false, it uses
+   * the key's default session.
    */
   readonly isProcess: boolean;
-  /** C7: whether the process asks for early replies. */
+  /** C7: whether the client asks for early replies, which voters send once they have prepared the entry. */
   readonly repliesEarly: boolean;
   readonly cluster: ClientEpochTracker;
   readonly digest: HashFunction;
   readonly isHonest: (node: NodeId) => boolean;
-  /** L1: connects to a node again. The handshake proves the epochs that this client does not know. */
+  /** L1: reconnects to a node. The handshake delivers the proofs of epochs that this client does not know yet. */
   readonly reconnect: (node: NodeId) => void;
   /** Makes and signs a request with these commands. */
   readonly makeRequest: (
     numbers: SimRequestNumbers,
     commands: readonly Uint8Array[],
   ) => ClientRequest;
-  /** Makes and signs a read. By default it has its own nonce. */
+  /** Makes and signs a read. If `nonce` is omitted, the read gets a new one. */
   readonly makeRead: (query: Uint8Array, nonce?: string) => ReadRequest;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /** Whether an honest node may refuse the client with this code. */
@@ -154,8 +154,8 @@ export class SimClient implements HonestClient {
   }
 
   /**
-   * C7, C10: asks every node for early replies. Under load, some sessions want them from only f+1 nodes. These queries
-   * may get lost.
+   * C7, C10: tells every node which replies this session wants. All sessions want early replies, but some want them
+   * from only f+1 nodes under load. The simulated network may lose these queries.
    */
   #askForEarlyReplies(): void {
     const { session } = this.#numbering;
@@ -184,7 +184,7 @@ export class SimClient implements HonestClient {
     return true;
   }
 
-  /** The lowest number that is still outstanding. */
+  /** The first sequence number of the oldest request in flight. */
   get #oldest(): bigint | undefined {
     const [oldest] = this.#inFlight.values();
     return oldest?.request.statement.first;
@@ -233,8 +233,8 @@ export class SimClient implements HonestClient {
   }
 
   /**
-   * C3: learns later epochs from their proofs. Replies of earlier epochs do not count any more, and unanswered requests
-   * are sent again.
+   * C3: applies the proofs of later epochs. If the epoch advances, the client discards the replies that it has
+   * collected, and resends its unanswered requests.
    */
   follow(proofs: readonly EpochProof[]): void {
     const { cluster, send } = this.#deps;
@@ -305,13 +305,14 @@ export class SimClient implements HonestClient {
   #replied(from: NodeId, message: CountedReply): void {
     const { statement } = message.signed;
     const isHonest = this.#deps.isHonest(from);
-    // An entry that is only prepared may never be committed, and another entry may execute the request.
+    // Do not check early replies against the log: a prepared entry may never commit, and another entry may then execute
+    // the request.
     if (isHonest && message.preparedIn === undefined)
       this.#deps.checkers.requests.replied(from, message);
     const flight = this.#inFlight.get(statement.requestDigest);
     if (flight === undefined) return;
-    // C2: this client never reuses or abandons a sequence number. So only another process with the same key can make
-    // its requests void.
+    // C2: index 0 means that the request was rejected. This client never reuses or abandons a sequence number, so the
+    // only valid reason is that another process with the same key superseded it.
     const wasSuperseded = this.#deps.isProcess && isSuperseded(message);
     if (isHonest && statement.index === 0 && !wasSuperseded)
       throw new InvariantViolation(
@@ -345,7 +346,7 @@ export class SimClient implements HonestClient {
       this.#workload.saw(call, result.value);
     }
     this.answered++;
-    // C2: a repeated request gets the first reply again, or is too old.
+    // C2: sometimes resend the answered request later. Nodes must repeat the first reply, or answer `too-old`.
     if (random.chance(1, 6))
       scheduler.after(random.below(REPEAT_DELAY_MS_MAX), () =>
         send(random.pick(cluster.nodes), frame),
@@ -354,7 +355,10 @@ export class SimClient implements HonestClient {
   }
 }
 
-/** Whether the request was not executed and never will be. Then the client may sign its commands again. */
+/**
+ * Whether a newer process with the same key superseded the request. Such a request is never executed, so the client may
+ * sign its commands again.
+ */
 function isSuperseded({ results: [result] }: ClientReply): boolean {
   const decoded = decodeResult(result ?? new Uint8Array());
   return decoded.ok && decoded.value.type === 'error' && decoded.value.code === 'superseded';

@@ -16,7 +16,7 @@ import { LibraryWorkloadClient } from './program.ts';
 import { drawWorkloadProfile } from './workload.ts';
 import type { SimCluster } from '../world.ts';
 
-/** The secret keys of clients are derived from the seeds from this number on. */
+/** The first of the consecutive seeds from which clients' secret keys are derived. */
 const FIRST_CLIENT_KEY = 1_000;
 
 export function simClientSecretKey(number: number): Uint8Array {
@@ -56,7 +56,7 @@ export class SimClients {
     world.history.onEpoch((configuration) => this.#startGuests(configuration));
   }
 
-  /** The clients begin to send requests, until they are paused. */
+  /** Makes the clients send requests until `pause` is called. */
   resume(): void {
     this.#areActive = true;
     for (const client of this.honest) client.resume();
@@ -67,7 +67,10 @@ export class SimClients {
     for (const client of this.honest) client.pause();
   }
 
-  /** Starts guests that a configuration lists for the first time, or again (C1: under another id). */
+  /**
+   * Starts the `guest` clients that a new configuration adds. A guest that is listed again has a new id (C1), and
+   * starts as a new client.
+   */
   #startGuests({ clients }: Configuration): void {
     const world = this.#world;
     const { scheduler, network, history } = world;
@@ -93,8 +96,8 @@ export class SimClients {
   }
 
   /**
-   * C2: creates the honest clients that share a key. One may use the key's own session, as earlier releases do, and the
-   * others use process sessions.
+   * C2: creates the honest clients that share one key. At most one uses the key's default session, as earlier releases
+   * do, and each of the others has its own session.
    */
   #makeAll(id: ClientId): readonly HonestClient[] {
     const { plan, random } = this.#world;
@@ -180,7 +183,10 @@ export class SimClients {
     return administrator;
   }
 
-  /** L1: the handshake brings the proofs of epochs that a client does not know. A traitor sends none. */
+  /**
+   * L1: simulates a new handshake, in which the node sends the proofs of epochs that the client does not know. A
+   * traitor sends none.
+   */
   #reconnect(
     id: ClientId,
     to: NodeId,
@@ -194,7 +200,8 @@ export class SimClients {
     scheduler.after(2 * network.delayMs(), () => {
       this.#connecting.delete(id);
       if (!world.isHonest(to)) return;
-      // G5: if all nodes that the client knows are gone, it gets the same proofs as a new client.
+      // G5: if the node is no longer in the cluster, give the client the proofs directly, as a new client would get
+      // them. All nodes that it knows may be gone.
       const { isInstalled } = world.node(to);
       learn(isInstalled ? world.node(to).proofsAfter(epoch) : world.history.proofsAfter(epoch));
     });
@@ -226,7 +233,7 @@ export class SimClients {
     });
   }
 
-  /** Routes the nodes' replies for a client of the genesis to `receiver`, which uses that client's key. */
+  /** Routes all replies for `client` to `receiver`. The genesis must list that client. */
   receiveFor(client: ClientId, receiver: Pick<HonestClient, 'receive'>): void {
     this.#receivers.set(client, receiver);
   }
@@ -239,7 +246,7 @@ export class SimClients {
       const decoded = decodeNodeToClientMessage(frame, world.context);
       if (!decoded.ok && world.isHonest(from))
         throw new Error(`${from} sent a client a malformed frame: ${decoded.reason}`);
-      // An epoch that only traitors' nodes have entered may list a client that does not exist yet.
+      // Drop a frame for an unknown client. It may be listed in an epoch that only traitors have entered so far.
       if (!decoded.ok || world.history.client(client) === null) return;
       if (world.kindOf(client) === 'administrator')
         return this.administrator?.receive(from, client, decoded.value);

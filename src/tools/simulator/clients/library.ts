@@ -11,7 +11,7 @@ import { decodeHandshake, encodeHandshake } from '../../../wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
 import type { SimCluster } from '../world.ts';
 
-/** The delay of a frame of a handshake. These frames arrive in order, and none is lost. */
+/** The delay of each handshake frame. These frames arrive in order, and none is lost. */
 const HANDSHAKE_MS = 2;
 
 export function simulatedClientClock(world: SimCluster): ClientClock {
@@ -49,8 +49,8 @@ export function openClientInSimulator(id: ClientId, world: SimCluster): Tangaroa
   };
   const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
     const node = name as NodeId;
-    // `epochs` belongs to the node's current process. If it is replaced, that process has ended and this connection is
-    // closed.
+    // `epochs` identifies the node's current process. If the node later has another `epochs` object, that process has
+    // ended, and this connection closes.
     const { epochs, keys } = world.node(node);
     let isAccepted = false;
     let isOver = false;

@@ -1,6 +1,7 @@
 /**
- * C2: assigns the sequence numbers of a simulated client's requests. In the key's own session, which earlier releases
- * use, they ascend within the window. In a process session, they are readings of a clock that may be wrong.
+ * C2: assigns the sequence numbers of a simulated client's requests. In a key's default session, which earlier releases
+ * use, the numbers count up within the session window. In a process's own session, they come from the process's clock,
+ * which may be wrong.
  */
 import type { Random } from '../../../base/random.ts';
 import { limits } from '../../../base/limits.ts';
@@ -39,8 +40,8 @@ export class RequestNumberAllocator {
   }
 
   /**
-   * Allocates sequence numbers for `count` commands; null if the window is full. `oldest` is the lowest outstanding
-   * number. With `leaps`, it skips as many numbers as allowed.
+   * Allocates sequence numbers for `count` commands, or returns null if the window is full. `oldest` is the lowest
+   * outstanding number. If `leaps` is true, it skips as many numbers as the window allows.
    */
   take(count: number, oldest: bigint = this.#next, leaps: boolean): SimRequestNumbers | null {
     const acknowledged = oldest - 1n;

@@ -15,11 +15,17 @@ import { openClientInSimulator } from './library.ts';
 import { WatchWorkload } from './watch-workload.ts';
 
 const COUNTERS = 2;
-/** The pause between two calls of a program that also watches keys, which have to change often. */
+/**
+ * The mean pause between two calls of a program that also watches keys. It is short so that the watched keys change
+ * often.
+ */
 const WATCHING_MS = 80;
 /** Longer than any run, because every call must be answered. */
 const TIMEOUT_MS = 3_600_000;
-/** R2: the timeout for receipts. A receipt may be impossible if voters lack the entry. */
+/**
+ * R2: the timeout of a call that asks for a receipt. It is short because the call may never succeed if voters lack the
+ * entry.
+ */
 const RECEIPT_MS = 3_000;
 
 export class LibraryWorkloadClient implements HonestClient {

@@ -1,4 +1,4 @@
-/** The part of a program that puts, reads and watches values, some of which expire (C9, X1). */
+/** A workload for the client library that puts, reads and watches values, some of which expire (C9, X1). */
 import type { GetAnswer } from '../../../client/api.ts';
 import type { TangaroaClient } from '../../../client/client.ts';
 import { TangaroaError } from '../../../client/errors.ts';
@@ -42,7 +42,7 @@ export class WatchWorkload {
         check = this.#shown.reads(key);
       }
     } catch (error) {
-      // Only the first read of a watch may fail, in a long outage.
+      // Retry if the first read of a watch fails, which a long outage can cause. Any other error fails the run.
       const isOutage =
         error instanceof TangaroaError && error.retryable && !this.#lastAnswers.has(key);
       scheduler.after(0, () => {

@@ -1,4 +1,4 @@
-/** A client's requests: a random mix, on keys that all clients share. */
+/** Generates a client's requests: a random mix of commands on keys that all clients share. */
 import { utf8 } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
 import type {
@@ -14,7 +14,7 @@ import { COUNTER_MAX } from '../../../key-value/value.ts';
 
 const COUNTERS = 4;
 const SHARED_KEYS = 3;
-/** Some lifetimes are shorter than the time between two entries. */
+/** The TTLs of expiring values. The shortest ones can pass between two consecutive entries. */
 const TTLS_MS = [1, 30, 300, 3_000];
 const RELATIONS: readonly Relation[] = ['equal', 'equal', 'equal', 'not-equal', 'less', 'greater'];
 
@@ -23,13 +23,13 @@ export interface KeyedCommand {
   readonly command: KeyValueOperation | TransactionCommand;
 }
 
-/** Drawn once for each client. */
+/** The mix of requests that one client sends, chosen at random when the client is created. */
 export interface WorkloadProfile {
   readonly inFlightMax: number;
   readonly commandsMax: number;
-  /** How many of eight commands use a counter key, which is only incremented and read. */
+  /** How many of every eight commands use a counter key, which is only incremented and read. */
   readonly countersOfEight: number;
-  /** How many of a hundred requests skip numbers. They skip as many as the window of C2 allows. */
+  /** The percentage of requests that skip as many sequence numbers as the session window allows (C2). */
   readonly leapsOfHundred: number;
   /** X1: whether some of the client's values expire. */
   readonly usesExpiry: boolean;
@@ -49,7 +49,10 @@ export class KeyValueWorkload {
   readonly #name: string;
   readonly #profile: WorkloadProfile;
   readonly #random: Random;
-  /** The last item that this client saw at each shared key, so that its comparisons may hold. */
+  /**
+   * The last value and revision that this client saw for each shared key. Transactions compare against them, so that
+   * some comparisons succeed.
+   */
   readonly #seen = new Map<string, { readonly value: Value; readonly revision: Revision }>();
   #values = 0;
 
@@ -98,7 +101,10 @@ export class KeyValueWorkload {
     }
   }
 
-  /** A value that identifies its writer. Now and then it is a number, and rarely the largest one. */
+  /**
+   * Returns a random value: usually a string that identifies its writer, sometimes a small number, and rarely a number
+   * close to overflow.
+   */
   #value(): Value {
     if (this.#random.chance(1, 12)) return COUNTER_MAX - 1n;
     if (this.#random.chance(1, 3)) return BigInt(this.#random.below(4));
@@ -136,7 +142,7 @@ export class KeyValueWorkload {
     return utf8(`shared ${this.#random.below(SHARED_KEYS)}`);
   }
 
-  /** Remembers what an answer shows of a key. */
+  /** Records the key's value and revision from a result, for later comparisons. */
   saw({ key, command }: KeyedCommand, result: KeyValueResult): void {
     const inner = result.type === 'transaction' ? result.results : [result];
     for (const each of inner) {

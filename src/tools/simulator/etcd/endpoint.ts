@@ -26,7 +26,7 @@ const REACHED = { host: '127.0.0.1', port: 2379, isSecure: false };
 /** A memory budget without a limit, because no response here is large. */
 const SHARE = { add: () => undefined, give: () => undefined, isScarce: false };
 
-/** The messages of the calls that programs make. */
+/** The request and response message types of each call that the simulated clients make. */
 interface Messages {
   readonly 'KV.range': ['RangeRequest', 'RangeResponse'];
   readonly 'KV.put': ['PutRequest', 'PutResponse'];
@@ -94,7 +94,7 @@ export class SimEtcdServer implements ObservedEtcdServer {
   }
 
   /**
-   * `deadline` resolves when the client stops waiting.
+   * Makes a unary call. If `deadline` resolves first, the client gives up and the call is cancelled.
    * @throws EtcdError, ServerGoneError
    */
   async call<N extends Name>(
@@ -155,8 +155,8 @@ export class SimEtcdServer implements ObservedEtcdServer {
   }
 
   /**
-   * Opens a stream, and sends `request` followed by those of `later`. `onResponse` resolves once the client has
-   * consumed the response.
+   * Opens a stream, and sends `request` and then the requests in `later`. The server waits for each promise from
+   * `onResponse`, so a slow client applies backpressure.
    */
   stream<N extends Name>(
     name: N,

@@ -15,7 +15,7 @@ import { singleEtcdKey, keysWithPrefix } from './messages.ts';
 const KEYS = 6;
 export const WORKLOAD_KEY_PREFIX = 'k';
 export const ALL_WORKLOAD_KEYS: KeySelector = keysWithPrefix(WORKLOAD_KEY_PREFIX);
-/** Three values of this size do not fit into one page of a response. */
+/** The size of a large value. Three such values do not fit into one page of a response. */
 const LARGE_BYTES = 400_000;
 const LARGE_KEYS = 3;
 const EARLY_CANCEL_MS_MAX = 100;
@@ -36,7 +36,10 @@ export class EtcdWorkloadClient {
   readonly name: string;
   readonly #profile: EtcdWorkloadProfile;
   readonly #deps: SimEtcdClientDeps;
-  /** The last value that the program saw of each key, so that its comparisons may hold. */
+  /**
+   * The last value that this client saw for each key. Transactions compare against it, so that some comparisons
+   * succeed.
+   */
   readonly #lastSeen = new Map<string, string>();
   #values = 0;
   #isPaused = false;
@@ -67,7 +70,7 @@ export class EtcdWorkloadClient {
     for (;;) {
       const server = this.#deps.servers().find((each) => each.name === name);
       const list = { type: 'range', keys: ALL_WORKLOAD_KEYS, limit: 0 } as const;
-      // The server of a node that was removed has ended.
+      // Stop if the server is gone because its node was removed.
       if (server === undefined || (await tryEtcdCall(this.#call(server, list)))) return;
       await this.#deps.sleep(ETCD_RETRY_MS);
     }
@@ -83,7 +86,7 @@ export class EtcdWorkloadClient {
     if (dice < 19) return this.#call(server, this.#range(), { isSerializable });
     // The header must have the newest revision, even when the call reads an older one.
     if (dice < 21) return this.#call(server, this.#range(), { revision: this.#recent() });
-    // The client may have learned this revision from another server.
+    // Ask for the highest revision that any client has seen, which this server may not have reached yet.
     if (dice < 25)
       return this.#call(server, this.#range(), {
         isSerializable: true,
@@ -150,7 +153,7 @@ export class EtcdWorkloadClient {
     await server.call('KV.compact', { revision, physical: this.#deps.random.chance(1, 2) });
   }
 
-  /** Draws one of the last revisions that clients have seen. */
+  /** Picks one of the last ten revisions that clients have seen. */
   #recent(): number {
     const { random, answers } = this.#deps;
     return Math.max(1, answers.highestRevision - random.below(10));
@@ -160,7 +163,7 @@ export class EtcdWorkloadClient {
     return `${WORKLOAD_KEY_PREFIX}${this.#deps.random.below(KEYS)}`;
   }
 
-  /** Draws a single key, or the range from a key to the last one. */
+  /** Picks a single key, or the range from a random key to the last one. */
   #some(): KeySelector {
     return this.#deps.random.chance(2, 3)
       ? singleEtcdKey(this.#key())
@@ -188,7 +191,7 @@ export class EtcdWorkloadClient {
     return this.#deps.random.chance(1, 2) ? this.#put() : this.#range();
   }
 
-  /** Draws a transaction that compares one key's value. Its branches may contain nested transactions. */
+  /** Builds a random transaction that compares one key's value. Its branches may contain nested transactions. */
   #transaction(operation: () => EtcdModelOperation): EtcdModelTxn {
     const { random } = this.#deps;
     const key = this.#key();

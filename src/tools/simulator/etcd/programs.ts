@@ -18,7 +18,8 @@ const HOLDERS = 1;
 export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
   const { plan, scheduler, random, checkers, trace } = world;
   const { etcd } = plan;
-  // In a network that stays slow, many calls time out, and the end of a lease takes long.
+  // If the network stays slow, many calls time out and leases take long to expire. Such runs skip the lease holders and
+  // the final calls.
   const isSlow = plan.healedDelayMsMax > HEALED_DELAY_MS;
   if (etcd === null) return null;
   const sealer = etcd.seals ? simulatedSealer() : null;
@@ -36,7 +37,7 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
     ...nodes.flatMap(({ endpoint }) => endpoint ?? []),
     ...gateways,
   ];
-  // When a process ends, `servers()` closes the etcd server of its node.
+  // When a node's process ends, call `servers()` for its side effect: it closes that node's etcd server.
   checkers.add({ name: history.name, ended: () => void servers() });
   const deps = (): SimEtcdClientDeps => ({
     answers,

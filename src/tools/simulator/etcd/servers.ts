@@ -20,7 +20,7 @@ import type { SimCluster } from '../world.ts';
 import { SimEtcdServer } from './endpoint.ts';
 import { simulatedServerClock } from './time.ts';
 
-/** The client of a server, by its name in the configuration. */
+/** Opens the Tangaroa client that an etcd server uses. `name` is that client's name in the configuration. */
 function libraryOf(name: string, world: SimCluster): TangaroaClient {
   const { clients } = world.genesis.configuration;
   return openClientInSimulator(
@@ -52,7 +52,7 @@ function servicesOf(
   });
 }
 
-/** `progress` belongs to the node's current process. */
+/** Opens the etcd server of a node. `progress` is the progress feed of the node's current process. */
 function openNodeServer(
   id: NodeId,
   progress: NodeProgressFeed,

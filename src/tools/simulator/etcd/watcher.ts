@@ -62,7 +62,7 @@ export class EtcdWatchClient {
     };
     const onResponse = async (response: EtcdMethodResponse<'Watch.watch'>): Promise<void> => {
       if (response.canceled) {
-        // The program may have missed changes, so it lists the keys again.
+        // The server cancelled the watch, so the client may have missed changes and must list the keys again.
         checker.ends(response.compact_revision.toNumber());
         this.#checker = null;
         stream.end();

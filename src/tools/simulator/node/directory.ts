@@ -1,4 +1,7 @@
-/** A node's data directory: its log, its machine's state, and the counter of writes outside both. */
+/**
+ * A simulated node's data directory: its log, its state machine's data, its snapshot parts, and a separate counter of
+ * log writes.
+ */
 import type { Random } from '../../../base/random.ts';
 import type { HashFunction, Hash } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
@@ -20,7 +23,10 @@ export class SimDataDirectory {
   readonly log: SimDisk;
   readonly state: SimDisk;
   readonly parts: SimSnapshotDisk;
-  /** The counter of writes never loses data here. A node compares its log with it to detect lost writes. */
+  /**
+   * The counter of log writes, with which a node detects that its log has lost writes. In the simulator, the counter
+   * itself never loses an update.
+   */
   readonly mark: LogWriteCounter & { writes: number } = {
     writes: 0,
     advance(writes: number): void {
@@ -70,7 +76,8 @@ export class SimDataDirectory {
       const position = positionOfKey(key);
       return position !== null && isDamaged(position);
     });
-    // Skip a node that has never written: after damage, it could not prove that it has promised nothing.
+    // Do not damage the log of a node that has never written, because it could then not prove that it has made no
+    // promises.
     if (entries.length === 0 || this.mark.writes === 0) return;
     const [key, value] = random.pick(entries);
     const at = random.below(value.length);

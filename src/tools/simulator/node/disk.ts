@@ -1,6 +1,6 @@
 /**
- * A simulated disk with one database. Synced batches survive a crash, and of the others a prefix. Each batch is atomic,
- * as with LevelDB's log.
+ * A simulated disk with one database. A crash keeps all synced batches, and loses a random number of the newest
+ * unsynced ones. Each batch is atomic, as in LevelDB.
  */
 import { MemoryLevel } from 'memory-level';
 import type { Random } from '../../../base/random.ts';
@@ -21,20 +21,20 @@ type Range = {
   readonly snapshot?: DatabaseSnapshot;
 };
 
-/** The most unsynced batches, which a crash may undo. */
+/** The most unsynced batches that a crash may undo. */
 const UNSYNCED_MAX = 256;
 
-/** How many keys are deleted in a batch. A range takes several batches, and a crash may happen in between. */
+/** How many keys `clear` deletes per batch. Clearing a range takes several batches, so a crash may interrupt it. */
 const CLEARED_AT_ONCE = 8;
 
 export interface SimDiskOptions {
-  /** Draws the duration of a sync. */
+  /** Returns a random duration for one sync. */
   readonly syncMs: () => number;
 }
 
 /**
- * How a disk fails. `full`: nothing is written. `torn`: the disk fails during a write, whose data may exist afterwards
- * or not (LevelDB drops an incomplete batch).
+ * How a disk fails. With `full`, nothing is written. With `torn`, the write fails midway, and its batch may or may not
+ * exist afterwards (LevelDB drops an incomplete batch).
  */
 export type DiskFailure = 'full' | 'torn';
 
@@ -54,7 +54,7 @@ export class SimDisk {
   /** How the next write and all later ones fail; null if they do not. */
   failure: DiskFailure | null = null;
   syncs = 0;
-  /** Whether a write of the present process has failed, which it may notice later. */
+  /** Whether a write of the current process has failed. The process may not have noticed yet. */
   hasFailed = false;
 
   constructor(scheduler: VirtualTimeScheduler, options: SimDiskOptions) {
@@ -78,7 +78,7 @@ export class SimDisk {
     this.#session++;
   }
 
-  /** Undoes a suffix of the unsynced batches. */
+  /** Simulates a power failure: undoes a random number of the newest unsynced batches. */
   crash(random: Random): void {
     this.close();
     this.failure = null;
@@ -137,7 +137,7 @@ export class SimDisk {
   }
 }
 
-/** Implements `LogDatabase` and `MachineDatabase`. */
+/** One process's handle to a `SimDisk`. It implements `LogDatabase` and `MachineDatabase`. */
 export class SimDatabase {
   readonly #disk: SimDisk;
   readonly #session: number;

@@ -26,7 +26,7 @@ export interface SimNodeEnvironment extends SimContext {
   wallMs(): number;
   /** Whether checkers observe the honest nodes. */
   readonly isChecked: boolean;
-  /** With more faulty nodes than it tolerates, the protocol guarantees nothing. */
+  /** Whether the run has more traitors than the protocol tolerates, in which case nothing is guaranteed. */
   readonly hasTooManyTraitors: boolean;
   isHonest(node: NodeId): boolean;
   isHonestClient(client: ClientId): boolean;

@@ -1,6 +1,6 @@
 /**
- * A node's keys, as `NodeKeys` keeps them in a real directory (G4): the listed one, and the next one. Traitors never
- * erase any.
+ * A simulated node's current and next key, as `NodeKeys` keeps them in a real data directory (G4). Former keys are kept
+ * too, so that traitors can use them.
  */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { PublicKey } from '../../../consensus/model/ids.ts';
@@ -8,7 +8,7 @@ import type { KeyPair } from '../../../platform/native-crypto.ts';
 import { fakeEd25519 } from '../fake-ed25519.ts';
 import { nthValidSecretKey } from '../valid-keys.ts';
 
-/** Secret keys for changes are derived from these seeds, a range for each node. */
+/** Keys that are created during a run are derived from seeds starting here. Each node has its own range of seeds. */
 const FIRST_KEY = 100_000;
 const KEYS_PER_NODE = 10_000;
 
@@ -25,7 +25,7 @@ export class SimNodeKeys {
   #next: KeyPair | null = null;
   readonly #history: KeyPair[];
 
-  /** `first`: the key in the genesis; null for a node that joins later. */
+  /** `first` is the secret key that belongs to the node's entry in the genesis, or null for a node that joins later. */
   constructor(node: number, first: Uint8Array | null) {
     this.#node = node;
     this.#history = [];

@@ -41,8 +41,8 @@ export class SimNode {
   readonly isHonest: boolean;
   readonly keys: SimNodeKeys;
   /**
-   * The proofs of epochs in the node's files. Null until a configuration lists one of the node's keys; the node does
-   * not start before that.
+   * The epoch proofs that the node was installed with. Null until a configuration lists one of the node's keys; the
+   * node cannot start before then.
    */
   #proofs: readonly EpochProof[] | null;
   readonly #world: SimNodeEnvironment;
@@ -58,7 +58,7 @@ export class SimNode {
    */
   #isHalted = false;
   #isOldCopy = false;
-  /** The difference between this node's wall clock and the true time, and how much it grows per second. */
+  /** This node's wall clock minus the true time, and the clock's drift in parts per million. */
   skewMs = 0;
   driftPpm = 0;
   /** How many steps the node's cores have taken. A core's state only changes by a step. */
@@ -95,7 +95,7 @@ export class SimNode {
     return this.#process?.isAlive === true;
   }
 
-  /** Whether the node takes part: it has read its log, and has a state. */
+  /** Whether the node is running and has caught up: it has read its log, and restored its state. */
   get isReady(): boolean {
     return this.up && this.#process?.host?.isCatchingUp === false;
   }
@@ -110,7 +110,7 @@ export class SimNode {
     return this.#status;
   }
 
-  /** Whether a configuration lists a key of the node's directory, or did so earlier. */
+  /** Whether any configuration so far has listed a key from the node's current data directory. */
   get isInstalled(): boolean {
     return this.#proofs !== null;
   }
@@ -133,7 +133,7 @@ export class SimNode {
     if (this.#watch.isWatched) this.#world.protocol.checkers.notify('diskReplaced', this.id);
   }
 
-  /** D1, G4: the disk breaks, and the node forgets all of its promises. */
+  /** D1, G4: simulates the loss of the disk. The node gets an empty directory and new keys. */
   loseDisk(): void {
     this.trace('loses its disk');
     this.#renew();
@@ -166,7 +166,7 @@ export class SimNode {
     this.#work(() => this.#directory.loseState(withParts));
   }
 
-  /** D6: damages a committed entry on the disk. `certain`: the index of the entry; default: a random one. */
+  /** D6: damages a committed entry on the disk: the one at index `certain`, or a random one if that is omitted. */
   damageLog(random: Random, certain?: number): void {
     const { agreement } = this.#world.protocol.checkers;
     this.trace('loses an entry');
@@ -183,8 +183,8 @@ export class SimNode {
       proofs: this.#proofs,
       world: this.#world,
       directory: this.#directory,
-      // A node with an old copy of its disk lacks records, which is no violation. Its messages are still checked where
-      // other nodes receive them.
+      // Do not check a node that runs on an old copy of its disk, because it is expected to lack records. Its messages
+      // are still checked at their receivers.
       watch: { ...this.#watch, isWatched: this.#watch.isWatched && !this.#isOldCopy },
       skewMs: () => this.#skewNow(),
       connected: (peer) => this.connected(peer),
@@ -209,7 +209,7 @@ export class SimNode {
     });
   }
 
-  /** Keeps a traitor down that cannot start any more, because it has damaged its own disk. */
+  /** Leaves a traitor stopped if it cannot start because it has damaged its own disk. */
   #stayDown({ message }: Error): void {
     this.trace(`stays away: ${message}`);
     if (this.up) this.#process?.end();
@@ -230,7 +230,7 @@ export class SimNode {
     return this.#process?.logFrom ?? 1;
   }
 
-  /** The epochs that the links of the node's process know; null unless the node is running. */
+  /** The epochs that the node's network layer knows; null unless the node is running. */
   get epochs(): EpochHistory | null {
     return this.up ? (this.#process?.epochs ?? null) : null;
   }
@@ -312,7 +312,7 @@ export class SimNode {
     this.#renew();
   }
 
-  /** Throws errors from asynchronous work or from the host. */
+  /** Rethrows the first error of the node's host or of its asynchronous work, if there was one. */
   check(): void {
     if (this.#failure !== null) throw this.#failure;
   }
@@ -329,8 +329,8 @@ export class SimNode {
   }
 
   /**
-   * L2: closing a link to an honest peer is a violation, unless this node does not know the peer's newest key or epoch
-   * yet. A new link would then prove those.
+   * L2: closes the link to a peer. Doing so to an honest peer is a violation, unless this node does not yet know the
+   * peer's newest key or epoch, which it would learn by reconnecting.
    */
   #closesPeer(peer: NodeId, reason: string): void {
     this.trace(`closes its link to ${peer}: ${reason}`);

@@ -1,5 +1,5 @@
 /**
- * Wraps the core, the store and the machine of a node, so that the checkers can observe them. Their behaviour does not
+ * Wraps a node's core, log store and state machine, so that the checkers can observe them. Their behaviour does not
  * change.
  */
 import type { Core } from '../../../consensus/core.ts';
@@ -14,7 +14,7 @@ import type { SimSnapshotDisk } from './snapshot-disk.ts';
 
 export interface NodeObserverDeps {
   readonly id: NodeId;
-  /** False for a traitor, which may do anything. */
+  /** Whether checkers observe this node. False for a traitor, which may do anything. */
   readonly isWatched: boolean;
   /** Called wherever a crash may happen. */
   readonly touch: () => void;
@@ -83,8 +83,8 @@ export function observeLogStore(
 }
 
 /**
- * Reports signatures that are made outside a replica. No replica would catch a checker's error there, so it goes to
- * `fail`.
+ * Returns a callback that reports to the checkers each signature that is made outside a replica. It passes a checker's
+ * error to `fail`, because no replica is there to catch it.
  */
 export function observeSigner(
   { id, isWatched }: NodeObserverDeps,
@@ -101,7 +101,7 @@ export function observeSigner(
   };
 }
 
-/** The parts of a machine that a simulated node needs, including those for snapshots. */
+/** The public members of `EntryExecutor`, as a structural type that a wrapper can implement. */
 export type SimMachine = Pick<EntryExecutor, keyof EntryExecutor>;
 
 export function observeSnapshotParts(
@@ -119,7 +119,10 @@ export function observeSnapshotParts(
   };
 }
 
-/** `isChecked` returns whether the checkers may see the results. */
+/**
+ * Wraps an executor so that it reports to the checkers. Results of requests are reported only while `isChecked` returns
+ * true.
+ */
 export function observeMachine(
   machine: SimMachine,
   isChecked: () => boolean,

@@ -1,4 +1,4 @@
-/** The clock and the links of a simulated process, which end with it. */
+/** The clock and the network links of a simulated process. Both stop working when the process ends. */
 import type { CurrentTime } from '../../../consensus/core.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { EpochHistory } from '../../../crypto/epochs.ts';
@@ -47,7 +47,9 @@ export function simulatedProcessClock(
   };
 }
 
-/** `known` holds the epochs that the links have proven. */
+/**
+ * Creates the links of a process. `known` holds the epochs whose proofs the links have seen, and `enter` adds to it.
+ */
 export function simulatedProcessLinks(
   { address, world, watch, closesPeer, closesClient }: SimProcessIoDeps,
   known: EpochHistory,
@@ -66,7 +68,7 @@ export function simulatedProcessLinks(
     closePeer: closesPeer,
     closeClient: closesClient,
     enter: (proof) => {
-      // In a run with checkers, `SuccessionChecker` verifies and records the proof instead.
+      // In a run with checkers, `EpochChecker` verifies and records the proof instead.
       if (!world.isChecked && world.isHonest(watch.id)) world.history.note(proof);
       if (configurationIn(proof.entry).epoch > known.configuration.epoch) known.add(proof);
     },

@@ -1,4 +1,4 @@
-/** A process of a simulated node, from its start to its crash. It runs the real host, core, log and machine. */
+/** A process of a simulated node, from its start to its crash. It runs the real host, core, log and state machine. */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { RecoveredState } from '../../../consensus/model/record.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
@@ -59,7 +59,7 @@ export class SimProcess {
   #host: Host | null = null;
   /** The replica of the present epoch. */
   #running: RunningReplica | null = null;
-  /** The epochs that the links know. They may be newer than those in the log (L1). */
+  /** The epochs that the network layer knows. Handshakes can make them newer than those in the log (L1). */
   #known: EpochHistory | null = null;
   #progress: NodeProgressFeed | null = null;
   #store: Pick<CompactableLogStore, 'base'> | null = null;
@@ -223,7 +223,9 @@ export class SimProcess {
     );
   }
 
-  /** Only an honest node stops when it was removed. A traitor goes on with its old keys. */
+  /**
+   * Tells the host whether the node was removed and must stop. A traitor never stops, and goes on with its old keys.
+   */
   readonly #whyRemoved: MakeHostDeps['whyRemoved'] = (epochs, settled) => {
     const { keys, watch, world } = this.#deps;
     const isHonest = world.isHonest(watch.id);
@@ -241,8 +243,8 @@ export class SimProcess {
   }
 
   /**
-   * Whether this process knows the peer's current key. With snapshots it must also know the newest epoch, in which
-   * entries that it needs may have been deleted (K6).
+   * Whether this process knows the peer's current key. In runs with snapshots it must also know the newest epoch,
+   * because peers in that epoch may have deleted entries that it needs (K6).
    */
   hasProven(peer: NodeId): boolean {
     const { world } = this.#deps;
@@ -258,7 +260,7 @@ export class SimProcess {
     return this.#known?.configuration.epoch ?? (0 as Epoch);
   }
 
-  /** L1: the other end of a new link proves the epochs that this node does not know. */
+  /** L1: adds epoch proofs, such as those that a peer sends when a link comes up. */
   learn(proofs: readonly EpochProof[]): void {
     const { history } = this.#deps.world;
     for (const proof of proofs) if (this.#known !== null) history.follow(this.#known, proof);

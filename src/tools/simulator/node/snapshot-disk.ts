@@ -1,6 +1,6 @@
 /**
- * The parts of snapshots on a simulated disk, as files. A part exists once it is durable, and a crash loses those that
- * are being written.
+ * Stores the parts of snapshots as files on a simulated disk. A part becomes visible only once it is durable, and a
+ * crash loses the parts that are still being written.
  */
 import type { HashFunction, Hash } from '../../../consensus/model/ids.ts';
 import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';

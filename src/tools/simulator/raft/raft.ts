@@ -53,8 +53,8 @@ export class SimRaft implements SimProtocol {
   }
 
   /**
-   * The checkers of invariants that plain Raft only keeps without faulty nodes. With a traitor they would fail at once,
-   * before the other checkers can show the harm to users.
+   * The checkers that run only in clusters without traitors. With a traitor they would fail at once, and end the run
+   * before the other checkers could show the harm to users.
    */
   #ofHonestClusters(): readonly InvariantChecker<RaftMessage, RaftState>[] {
     const { genesis, nodeIds: voters } = this.#sim;
@@ -75,7 +75,7 @@ export class SimRaft implements SimProtocol {
         traitors: 0,
         quorum: quorumSize(voters.length, noByzantineFaults),
       }),
-      // The timestamps come from the leader's own clock, and never decrease. No other clock affects the log.
+      // No drift is allowed, because Raft's timestamps come only from the leader's own clock, and never decrease.
       new TimestampChecker({ clockDriftMs: 0 }),
       new MemoryBoundChecker(bounds),
     ];
@@ -152,18 +152,18 @@ export class SimRaft implements SimProtocol {
 }
 
 /**
- * The most successive elections without a winner. A second candidate may split the vote if it starts before the first
- * one's request arrives. That window is three delays and a sync: 110 ms of the 400 ms over which timeouts are spread.
- * Among seven nodes, at most six of seven elections split. So this many in a row occur less than once in a million
- * runs.
+ * The most consecutive split votes that the liveness bound allows. A second candidate may split the vote if it starts
+ * before the first one's request arrives. That window is three delays and a sync: 110 ms of the 400 ms over which
+ * timeouts are spread. With seven nodes, an election splits with a probability of at most 6/7, so 100 splits in a row
+ * occur less than once in a million runs.
  */
 const ELECTIONS = 100;
 /** The number of sequential message delays in an election: a round trip each for pre-vote, vote and first entry. */
 const LEGS = 6;
 
 /**
- * How long a healed cluster may take. For this many elections there is no leader. Then the leader sends missing
- * entries, and clients repeat their requests.
+ * How long the cluster may take to answer everything after the faults end. The bound allows `ELECTIONS` elections, and
+ * then time for the leader to send missing entries and for clients to retry.
  */
 function livenessBoundMs(
   { electionTimeoutMs, requestTimeoutMs }: ProtocolParameters,

@@ -27,7 +27,10 @@ const STAGES: readonly Omit<SpecReadReply, 'voter'>[] = [
   { epoch: 1, prepared: WRITE, applied: END },
   { epoch: 1, prepared: WRITE, applied: WRITE },
 ];
-/** The first stages in which a voter has prepared the end of the epoch, and the write. */
+/**
+ * The index in `STAGES` at which a voter has first prepared the end of the epoch, and the one at which it has first
+ * prepared the write.
+ */
 const END_PREPARED = 1;
 const WRITE_PREPARED = 4;
 const LIES = [0, 1].flatMap((epoch) =>
@@ -45,7 +48,7 @@ export interface ReadModelSize {
 export interface ReadModelCheckResult {
   /** How many states of the voters were tried. */
   readonly states: number;
-  /** The answers by which a read misses the write; null if there are none. */
+  /** A read that the rules allow although it misses the write, or null if there is none. */
   readonly stale: SpecRead | null;
 }
 
@@ -58,7 +61,7 @@ interface Voter {
   readonly stage: number;
 }
 
-/** `without` names a rule to disable. */
+/** Searches for a stale read that the rules allow. `without` names a rule to disable. */
 export function modelCheckReads(
   { voters: n, replaced }: ReadModelSize,
   without: string | null = null,
@@ -95,7 +98,8 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
   let states: readonly (readonly Voter[])[] = [[]];
   for (let at = 0; at < n + replaced; at++) {
     const votes = [at < n, at >= replaced] as const;
-    // The stages in which a node does not vote are equivalent, so only one is tried.
+    // Try only the stages of epochs in which the node votes. Its other stages are equivalent to each other, so one
+    // stands for them all.
     const stages = STAGES.flatMap(({ epoch }, stage) => (votes[epoch] ? [stage] : []));
     const gone = votes[1] ? [] : [STAGES.length];
     const voter = { name: `n${at + 1}`, votes };
@@ -116,8 +120,8 @@ function statesOf(n: number, replaced: number): readonly (readonly Voter[])[] {
 }
 
 /**
- * The candidate reads whose result lacks `entry`. Adding a reply from the same epochs and a recent enough state never
- * makes a rule forbid a read. So it suffices to try the reads that include all such replies.
+ * Lists the possible reads whose result lacks `entry`. It only lists reads that include every reply from the chosen
+ * epochs and a recent enough state. That suffices, because adding such a reply never makes a rule forbid a read.
  */
 function readsWithout(
   entry: number,

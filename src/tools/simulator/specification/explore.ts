@@ -28,7 +28,7 @@ export interface AgreementModelSize {
   readonly variants: number;
   /** Whether leaders may end the epoch (G2). */
   readonly ends?: boolean;
-  /** Overrides the quorum size of section 1. */
+  /** Overrides the quorum size that section 1 of docs/protocol.md defines. */
   readonly quorum?: number;
   readonly traitors?: number;
 }
@@ -57,8 +57,8 @@ const NEW_VOTER: SpecVoter = { isTraitor: false, signed: [] };
 const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 
 /**
- * `without` names a rule to disable. Rules with `isConduct` are always disabled, to show that agreement does not need
- * them.
+ * Searches for a disagreement that the rules allow. `without` names a rule to disable. Rules marked `isConduct` are
+ * always disabled, to show that agreement does not need them.
  */
 export function modelCheckAgreement(
   size: AgreementModelSize,
@@ -76,7 +76,7 @@ class Explorer {
   readonly #rules: readonly SigningRule[];
   /** All entries that leaders can make. */
   readonly #entries: readonly SpecEntry[];
-  /** Everything that voters could sign in the two rounds, even in terms that are over. */
+  /** Every accept step and prepare step that voters could sign, even in terms that are over. */
   readonly #steps: readonly SpecStep[];
   readonly #seen = new Set<string>();
 
@@ -122,7 +122,10 @@ class Explorer {
     return term < this.#size.terms ? [this.#enterTerm(state), ...signed] : signed;
   }
 
-  /** Symmetry reduction: entries that differ only in their letter are equivalent, so `b` is only accepted after `a`. */
+  /**
+   * Symmetry reduction: the variants `a`, `b`, … of an entry are interchangeable, so a voter may accept `b` only after
+   * some voter has signed `a`.
+   */
   #isFirstOfItsKind({ does, entry }: SpecStep, voters: readonly SpecVoter[]): boolean {
     if (does !== 'accept') return true;
     const isSeen = (one: SpecEntry): boolean =>
@@ -164,7 +167,10 @@ class Explorer {
     return { ...state, voters, committed, before: state, event };
   }
 
-  /** Adds the highest part of a prepared log that can be committed now. */
+  /**
+   * Returns the committed entries after a prepare step: `before`, plus the highest entry of the prepared log that the
+   * rules now allow to commit.
+   */
   #commit(
     before: readonly SpecEntry[],
     step: SpecStep,
@@ -197,8 +203,9 @@ class Explorer {
   }
 
   /**
-   * The key of a state. Two states have the same key if the same steps can follow, so voters' names are left out. After
-   * a round, only the entries that a quorum accepted matter. After a term, only the votes of the next term matter.
+   * Returns a key by which equivalent states are deduplicated. States are equivalent if the same steps can follow, so
+   * the key ignores the order of voters. After the accept round it keeps only the entries that a quorum accepted, and
+   * after a term only the votes of the next term.
    */
   #keyOf({ term, round, voters, committed }: State): string {
     const isOver = this.#rules.some(({ rule }) => rule === 'E3 (lower terms)');
@@ -218,7 +225,10 @@ class Explorer {
   }
 }
 
-/** The name of an entry lists the terms of its log, each with a letter: `1a2b` follows `1a`. */
+/**
+ * Builds all entries that leaders could propose. An entry's name lists the term and the variant letter of each entry in
+ * its log: `1a2b` is a child of `1a`.
+ */
 function makeEntries({
   terms,
   indexes,
@@ -251,10 +261,7 @@ function keyOf(steps: readonly SpecStep[]): string {
   return names.sort().join();
 }
 
-/**
- * Whether there are two logs of which neither continues the other, or two entries that each begin a different next
- * epoch.
- */
+/** Whether agreement is violated: two committed logs diverge, or two different committed entries end the epoch. */
 function isForked(committed: readonly SpecEntry[]): boolean {
   const ends = new Set<SpecEntry>();
   for (const one of committed)

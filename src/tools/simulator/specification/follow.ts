@@ -19,12 +19,12 @@ const REPORTED_SIGNATURES_MAX = 6;
 
 const KINDS = { configuration: 'end', term: 'term', batch: 'batch' } as const;
 
-/** A node without a vote can commit, too. */
+/** A placeholder voter for checking the commits of nodes that have no vote. */
 const NOBODY: SpecVoter = { isTraitor: false, signed: [] };
 
 export interface SpecTrackerOptions {
   readonly isHonest: (node: NodeId) => boolean;
-  /** Returns the voters in the order in which they lead (E1); none for an epoch that has not begun. */
+  /** Returns an epoch's voters in the order in which they lead (E1), or an empty list if the epoch has not begun. */
   readonly votersOf: (epoch: Epoch) => readonly NodeId[];
   readonly genesisOf: (epoch: Epoch) => HashedHeader;
 }
@@ -38,7 +38,7 @@ interface HashedEntry extends SpecEntry {
 export interface SpecViolation {
   readonly node: NodeId;
   readonly rule: SigningRule;
-  /** The forbidden step, and what the node had signed before. */
+  /** Describes the forbidden step, and what the node had signed before. */
   readonly text: string;
 }
 
@@ -95,13 +95,16 @@ export class SpecConformanceTracker {
     return all.flatMap(({ signer, statement }) => {
       if (!('epoch' in statement)) return [];
       const voters = this.#votersOf(statement.epoch);
-      // G1: the signature of a learner decides nothing.
+      // G1: skip a learner's signature, because it counts towards no quorum.
       if (!voters.has(signer)) return [];
       return this.#stepsIn(statement).flatMap((step) => this.#take(signer, step, statement.epoch));
     });
   }
 
-  /** A node has committed an entry. Its certificate may be for a later entry, and of a later term. */
+  /**
+   * Checks that a node was allowed to commit an entry. The certificate that commits it may be for a later entry, and of
+   * a later term.
+   */
   committed(node: NodeId, hash: Hash): readonly SpecViolation[] {
     const entry = this.#entries.get(hash);
     if (entry === undefined || this.#committed.has(entry)) return [];
@@ -125,7 +128,8 @@ export class SpecConformanceTracker {
   #take(node: NodeId, step: SpecStep, epoch: Epoch): readonly SpecViolation[] {
     const voters = this.#votersOf(epoch);
     const voter = voters.get(node) as SpecVoter;
-    // M3, B6: old signatures are sent again, also by other nodes.
+    // Skip a step that the voter has already signed, because nodes resend old signatures, including those of others
+    // (M3, B6).
     if (voter.signed.some((one) => isStepImpliedBy(step, one))) return [];
     const violations = this.#check(node, step, voter, this.#worldOf(epoch));
     voters.set(node, withSignedStep(voter, step));
@@ -159,7 +163,7 @@ export class SpecConformanceTracker {
     switch (statement.kind) {
       case 'suspect':
         return step('want', this.#options.genesisOf(statement.epoch).hash, statement.wanted);
-      // A candidate votes for the base with which it asks.
+      // A RequestVote counts as the candidate's own vote for its base.
       case 'request-vote':
       case 'vote':
         return step('vote', statement.base.hash, statement.term, statement.baseRank.term);
@@ -193,7 +197,10 @@ export class SpecConformanceTracker {
   }
 }
 
-/** M5: a Suspect may be sent only inside the proof of a term, so these embedded signatures count, too. */
+/**
+ * Returns the Suspects inside a message's proof of a term. They must be checked too, because a Suspect may never be
+ * sent on its own (M5).
+ */
 function suspectsIn(message: PeerMessage): readonly Signed[] {
   if (message.kind === 'request-vote') return message.suspicion?.suspects ?? [];
   const proof = message.kind === 'proof' ? message.body.term : null;

@@ -26,36 +26,42 @@
  * - The content of entries and snapshots, and the spreading of evidence.
  */
 
-/** An entry identifies the whole log up to it (section 1). Each epoch begins with its genesis entry. */
+/**
+ * An entry of the specification. It identifies the whole log up to it (docs/protocol.md, section 1). Each epoch begins
+ * with its genesis entry.
+ */
 export interface SpecEntry {
   /** The name of the entry in reports. */
   readonly name: string;
   readonly index: number;
   readonly term: number;
-  /** `term` opens a term. `end` contains the next configuration, and ends the epoch. */
+  /** An entry of kind `term` opens a term. One of kind `end` contains the next configuration, and ends the epoch. */
   readonly kind: 'term' | 'batch' | 'end';
   readonly below: SpecEntry | null;
 }
 
 /**
- * What a voter signs in a term:
- * - `want`: the term shall begin;
- * - `vote`: the term may begin above `entry`, its base;
- * - `propose`: as the leader, I propose `entry` as the next one;
- * - `accept`: I hold the log up to `entry`;
- * - `prepare`: I know that a quorum has accepted `entry`.
- * There is no signature for `commit`. A node commits `entry` when a quorum has prepared it.
+ * What a voter does in a term. It signs every step except `commit`.
+ * - `want`: it asks for the term to begin;
+ * - `vote`: it agrees that the term begins with `entry` as its base;
+ * - `propose`: as the leader, it proposes `entry`;
+ * - `accept`: it holds the log up to `entry`;
+ * - `prepare`: it knows that a quorum has accepted `entry`;
+ * - `commit`: it commits `entry`, because a quorum has prepared it.
  */
 export interface SpecStep {
   readonly does: 'want' | 'vote' | 'propose' | 'accept' | 'prepare' | 'commit';
   readonly term: number;
   readonly entry: SpecEntry;
-  /** The term of the certificate that proves `entry`: a lower one for a base, otherwise `term`. */
+  /**
+   * The term of the certificate that proves `entry`. For a vote this is an earlier term, and for all other steps it
+   * equals `term`.
+   */
   readonly certified: number;
 }
 
 export interface SpecVoter {
-  /** A traitor may have signed anything, so it counts wherever its signature could help it. */
+  /** A traitor may sign anything, so every count of signatures includes it. */
   readonly isTraitor: boolean;
   readonly signed: readonly SpecStep[];
 }
@@ -113,7 +119,7 @@ export const SIGNING_RULES: readonly SigningRule[] = [
     allows: ({ term }, { signed }) => !signed.some((one) => one.term > term && one.does !== 'want'),
   },
 
-  // The leader is elected with a base: the highest entry that it can prove.
+  // Rules for electing a leader. The leader is elected with a base: the highest entry that it can prove.
   {
     rule: 'E2',
     says: 'The base is the genesis, or a quorum accepted it in a lower term.',
@@ -154,7 +160,7 @@ export const SIGNING_RULES: readonly SigningRule[] = [
     },
   },
 
-  // In the first round, voters accept what the leader proposes.
+  // Rules for the first round, in which voters accept what the leader proposes.
   {
     rule: 'N1',
     says: 'A leader proposes a single chain, of entries of its own term.',
@@ -191,8 +197,8 @@ export const SIGNING_RULES: readonly SigningRule[] = [
     allows: ({ entry }, _, { genesis }) => entry.kind === 'term' || !hasEnd(entry.below, genesis),
   },
 
-  // In the second round, voters confirm that a quorum has accepted the entry. This ensures that every later leader
-  // learns of the entry.
+  // Rules for the second round, in which voters confirm that a quorum has accepted an entry. This round ensures that
+  // every later leader learns of the entry.
   {
     rule: 'N4 (prepare)',
     says: 'A voter prepares an entry only if a quorum has accepted it.',
@@ -223,7 +229,7 @@ export const SIGNING_RULES: readonly SigningRule[] = [
 
 /** The rule for voters that reply to the requests of a committed entry. */
 export const COMMITTED_REPLY_RULE: Pick<SigningRule, 'rule' | 'says'> & {
-  /** `committed`: the last entry that the voter has committed. */
+  /** `committed` is the last entry that the voter has committed. */
   readonly allows: (
     reply: Pick<SpecEntry, 'index' | 'term'>,
     committed: SpecEntry | null,
@@ -248,11 +254,14 @@ export interface SpecReadReply {
   readonly prepared: number;
 }
 
-/** A linearizable read that the log does not order. */
+/** A linearizable read that is answered from the voters' states, without going through the log. */
 export interface SpecRead {
-  /** The index of a committed entry that is recent enough for this read; null if the reader knows none. */
+  /**
+   * The index of a committed entry that the reader already knows to be recent enough for this read, or null if it knows
+   * none.
+   */
   readonly since: number | null;
-  /** The replies that bound what was committed before the read began. */
+  /** The replies whose prepared indexes give an upper bound for what was committed before the read began. */
   readonly heard: readonly SpecReadReply[];
   /** The replies that carry the result. */
   readonly counted: readonly SpecReadReply[];
@@ -287,9 +296,9 @@ export const QUORUM_READ_RULES: readonly SpecReadRule[] = [
   },
 ];
 
-/** The rule for voters that answer readers. */
+/** The rule for a voter's reply to a read. */
 export const READ_REPLY_RULE: Pick<SigningRule, 'rule' | 'says'> & {
-  /** `end`: the index of the entry that ends the epoch. */
+  /** `end` is the index of the entry that ends the epoch. */
   readonly allows: (answer: SpecReadReply, end: number) => boolean;
 } = {
   rule: 'C5 (end)',
@@ -315,8 +324,8 @@ export function findViolatedRule(
 }
 
 /**
- * Returns the voter with one more signed step. A step about a log implies the same step about each prefix, so those are
- * dropped.
+ * Returns the voter with one more signed step. Earlier steps that the new one implies are dropped, such as the same
+ * step for a prefix of its log.
  */
 export function withSignedStep({ isTraitor, signed }: SpecVoter, step: SpecStep): SpecVoter {
   return { isTraitor, signed: [...signed.filter((one) => !isStepImpliedBy(one, step)), step] };
@@ -340,7 +349,7 @@ export function areOnSameChain(a: SpecEntry, b: SpecEntry): boolean {
   return a.index >= b.index ? logContainsEntry(a, b) : logContainsEntry(b, a);
 }
 
-/** How many voters have signed such a step. Traitors always count. */
+/** Counts the voters that have signed a step for which `has` is true. Traitors always count. */
 function count({ voters }: SpecState, has: (signed: SpecStep) => boolean): number {
   return voters.filter(({ isTraitor, signed }) => isTraitor || signed.some(has)).length;
 }
@@ -370,7 +379,7 @@ function isCertified(
   );
 }
 
-/** Section 1: certificates rank by their term, then by index. */
+/** Certificates rank by their term, then by index (docs/protocol.md, section 1). */
 function ranksBelow(a: SpecStep, b: SpecStep): boolean {
   return a.certified === b.certified ? a.entry.index < b.entry.index : a.certified < b.certified;
 }

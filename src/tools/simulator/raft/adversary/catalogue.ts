@@ -1,6 +1,6 @@
 /**
- * All attacks on plain Raft, by name. A single traitor with any of them breaks a cluster of a size at which Tangaroa
- * tolerates one. Tangaroa's certificates make the difference.
+ * All attacks on plain Raft, by name. One traitor with any of them breaks a Raft cluster, even one large enough that
+ * Tangaroa's certificates would let it tolerate the traitor.
  */
 import { assert } from '../../../../base/assert.ts';
 import { RAFT_CLIENT_ATTACKS } from './attacks/clients.ts';

@@ -18,7 +18,7 @@ export class OverheardRaftTraffic {
   readonly #entryIds = new Map<LogIndex, RaftEntryId>();
   /** The highest leaderCommit that was sent to each node. */
   readonly #commitSent = new Map<NodeId, LogIndex>();
-  /** The highest number that each client has used. */
+  /** The highest sequence number that each client has used. */
   readonly #numbers = new Map<string, bigint>();
   readonly #genesis: RaftEntryId;
 

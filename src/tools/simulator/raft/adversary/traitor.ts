@@ -93,7 +93,7 @@ export class RaftTraitor extends ByzantineHost<RaftMessage, RaftTraitor> {
     return makeRequest(statement, EMPTY_SIGNATURE, encoded, this.context);
   }
 
-  /** A write in the name of some client, different each time. */
+  /** Forges a put of a random value in the name of a random client. */
   anyRequest(): ClientRequest {
     const value = utf8(`forged-${this.random.u32()}`);
     const put = { type: 'put', key: utf8('shared 0'), value } as const;
@@ -102,8 +102,8 @@ export class RaftTraitor extends ByzantineHost<RaftMessage, RaftTraitor> {
 }
 
 /**
- * Decodes a frame; null if it is invalid. This happens after a traitor has named the highest possible term, because
- * honest nodes would enter the next one.
+ * Decodes a frame, or returns null if it is invalid. Even honest nodes send invalid frames after a traitor has named
+ * the highest possible term, because their next term is out of range.
  */
 export function tryDecodeRaftMessage(frame: Uint8Array, context: WireContext): RaftMessage | null {
   const decoded = decodeRaftMessage(frame, context);

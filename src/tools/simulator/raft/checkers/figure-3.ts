@@ -1,4 +1,4 @@
-/** The safety properties of Raft (figure 3), each as a checker. */
+/** One checker for each safety property in figure 3 of the Raft paper. */
 import { equalBytes } from '../../../../base/bytes.ts';
 import type { CoreStatus, Effect } from '../../../../consensus/core.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
@@ -74,7 +74,8 @@ export class LeaderAppendOnlyChecker implements InvariantChecker<RaftMessage> {
 
 /**
  * Log Matching: if two logs contain an entry with the same index and term, then the logs are identical in all entries
- * up through the given index. It is checked entry by entry: one name has one content and one parent.
+ * up through the given index. The checker verifies that entries with the same index and term have the same content and
+ * parent, which implies this by induction.
  */
 export class LogMatchingChecker implements InvariantChecker<RaftMessage> {
   readonly name = 'log matching';
@@ -179,8 +180,8 @@ export class LeaderCompletenessChecker implements InvariantChecker<RaftMessage> 
 
 /**
  * State Machine Safety: if a server has applied a log entry at a given index to its state machine, no other server will
- * ever apply a different log entry for the same index. It compares the entries and not their names, because with a
- * faulty node two entries may have the same name.
+ * ever apply a different log entry for the same index. The checker also compares payloads, because a faulty node can
+ * create different entries with the same index and term.
  */
 export class StateMachineSafetyChecker implements InvariantChecker {
   readonly name = 'state machine safety';
@@ -219,7 +220,8 @@ class Logs {
   }
 
   /**
-   * A restarted node has the log on its disk. Entries older than the remembered ones are committed, and never change.
+   * Resets a restarted node's log to the one on its disk. Entries below the recovered ones are kept, because they are
+   * committed and never change.
    */
   started(node: NodeId, { recent, tail }: RecoveredState): void {
     const log: Hash[] = this.of(node).slice(0, recent[0]?.header.index ?? 0);

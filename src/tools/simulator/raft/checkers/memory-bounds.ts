@@ -22,8 +22,8 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       'role.granted': voters,
       'role.followers': voters,
       'role.waitingForCommit': voters,
-      // The leader sends nothing more after the message that reaches the bound. The smallest message has an entry
-      // without a payload.
+      // The most messages in flight: the byte limit divided by the smallest message (one entry without a payload), plus
+      // the one message that reaches the limit.
       'role.followers[].inFlight': IN_FLIGHT_BYTES_MAX / PROGRESS_ENTRY_BYTES + 1,
       'role.followers[].inFlightBytes':
         IN_FLIGHT_BYTES_MAX + limits.fetchBytesMax + limits.batchBytesMax,

@@ -1,6 +1,7 @@
 /**
- * Raft, figure 2: "updated on stable storage before responding to RPCs". When a message arrives, the sender's disk must
- * already have what the message claims. Terms never decrease, and a node votes once per term, also after restarts.
+ * Checks the rule "updated on stable storage before responding to RPCs" (Raft paper, figure 2). When a message arrives,
+ * the sender's disk must already have what the message claims. Terms must never decrease, and a node may vote only once
+ * per term, even across restarts.
  */
 import type {
   RecoveredState,
@@ -75,7 +76,7 @@ export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, Raf
           `is a candidate in term ${message.term}`,
         );
       case 'vote':
-        // The answer to a granted pre-vote has the candidate's term.
+        // Skip a granted pre-vote, because it carries the candidate's term, which the voter has not stored.
         if (message.isPreVote && message.granted) return;
         if (message.granted)
           return this.#assertVoteDurable(

@@ -1,5 +1,5 @@
 /**
- * Counts events that must happen in some runs. Without them, the seeds would prove little. This checker never reports a
+ * Counts events such as forked logs and handovers, to show that the runs exercise them. This checker never reports a
  * violation.
  */
 import type { Effect } from '../../../../consensus/core.ts';

@@ -62,7 +62,7 @@ export const raftIgnoreFollowerAttack: Make = runAsLeader((me) => {
   };
 });
 
-/** Orders requests only after `perMille` thousandths of the request timeout; with 0 never. */
+/** Delays requests by `perMille` thousandths of the request timeout. With 0, the leader never orders them. */
 export function raftStallAttack(perMille: number): Make {
   return runAsLeader((me) => {
     const { requestTimeoutMs } = me.genesis.configuration.parameters;
@@ -155,7 +155,7 @@ function anotherVersion(me: RaftTraitor, entry: Entry): Entry {
   return createEntry(entry.header, encodeEntryContent(content), content, me.context.naming);
 }
 
-/** Sends every other follower different values than clients wrote. */
+/** Sends every second follower values that differ from those that the clients wrote. */
 const doubleTalk: RaftAttackKind = {
   name: 'double-talk',
   tries:

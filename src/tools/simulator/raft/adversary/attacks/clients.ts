@@ -7,10 +7,10 @@ import { encodeResults } from '../../../../../wire/client.ts';
 import { falseReplyStatement, inventResults } from '../../../adversary/attacks/false-replies.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 
-/** Counters that the clients increment as well. */
+/** The number of counter keys that the attack increments. Honest clients use the same keys. */
 const COUNTERS = 4;
 
-/** The leader orders forwarded requests, and cannot check which client made them. */
+/** Forwards made-up requests to the leader, which orders them because it cannot check who made them. */
 const forger: RaftAttackKind = {
   name: 'forger',
   tries:

@@ -20,8 +20,8 @@ interface FalseLeader {
 }
 
 /**
- * Wins fraudulent elections repeatedly. After each, `lead` sends entries that begin `below` entries under the last
- * known commit index.
+ * Repeatedly wins an election by lying about its log. After each win, `lead` sends entries that follow the index
+ * `below` entries under the last known commit index.
  */
 function repeatedTakeovers(below: number, lead: (leader: FalseLeader) => void): Make {
   return runAsFollower((me) => {
@@ -69,7 +69,7 @@ export const raftDeceiveOneFollowerAttack: Make = repeatedTakeovers(
   },
 );
 
-/** One follower gets an entry as committed that no other node gets. */
+/** Sends an entry to a single follower, and claims that it is committed. */
 export const raftCommitEarlyAttack: Make = repeatedTakeovers(0, ({ me, makeEntry, sendEntry }) =>
   sendEntry(me.random.pick(me.peers), makeEntry()),
 );

@@ -23,7 +23,10 @@ function askForVotes(me: RaftTraitor, term: number): void {
   });
 }
 
-/** Pre-vote and CheckQuorum stop disturbances by honest nodes, but not a false claim that the leader handed over. */
+/**
+ * Forces endless elections by marking each vote request as a leadership transfer, which bypasses Raft's Pre-Vote and
+ * CheckQuorum.
+ */
 const voteFlood: RaftAttackKind = {
   name: 'vote-flood',
   tries:

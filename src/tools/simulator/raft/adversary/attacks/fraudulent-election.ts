@@ -23,8 +23,8 @@ export class RaftFraudulentElection {
   }
 
   /**
-   * Asks for votes in the next term, as in a leadership transfer, so that voters grant them although a leader is
-   * active.
+   * Asks for votes in the next term. The request claims to be a leadership transfer, so that voters grant it although a
+   * leader is active.
    */
   begin(voters: readonly NodeId[]): void {
     const { overheard } = this.#me;

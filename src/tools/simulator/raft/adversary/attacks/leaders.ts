@@ -8,8 +8,8 @@ import { raftEquivocateAttack } from './false-leaders.ts';
 const PAUSE_MS = 400;
 
 /**
- * Waits until an entry is about to be committed, gets the votes of nodes that do not know that yet, and replaces the
- * entry.
+ * Waits until an entry is about to be committed, wins the votes of nodes that have not learned of the commit, and
+ * overwrites the entry.
  */
 const usurp: RaftAttackKind = {
   name: 'usurp',

@@ -13,7 +13,7 @@ export type RaftAttack = Attack<RaftMessage, RaftTraitor>;
 
 /**
  * The traitor campaigns twice in quick succession, because the first campaign may fail for lack of the newest entries.
- * Then it pauses, so that it does not interrupt a slow election on a busy machine.
+ * Then it pauses, so that it does not interrupt a slow election on a busy computer.
  */
 const AGAIN_MS = 400;
 const PAUSE_MS = 1_500;
@@ -22,7 +22,9 @@ export function isTraitorLeading(me: RaftTraitor): boolean {
   return me.status.role === 'leader';
 }
 
-/** Builds a `received` input that replaces a tick. */
+/**
+ * Builds a core input that delivers `message` as if `from` had sent it. Attacks pass it to the core in place of a tick.
+ */
 export function asReceivedInput(
   { now }: CoreInput<RaftMessage>,
   from: NodeId,

@@ -1,4 +1,7 @@
-/** Traitors that only vote and answer: two majorities may share a single node, and that may be a traitor. */
+/**
+ * Attacks in which the traitor only votes and acknowledges entries. They work because two majorities may overlap in a
+ * single node, which may be the traitor.
+ */
 import type { NodeId, Term } from '../../../../../consensus/model/ids.ts';
 import type {
   RaftAppendEntries,
@@ -34,8 +37,8 @@ function agree(
 }
 
 /**
- * The traitor's core gets no messages from the leader, so it would campaign with an outdated log. The attacks drop
- * these messages.
+ * Whether the message is a RequestVote. The attacks drop these, because the traitor's core gets no messages from the
+ * leader and would keep campaigning with an outdated log.
  */
 function isCampaign(message: RaftMessage): boolean {
   return message.kind === 'request-vote';
@@ -50,13 +53,17 @@ const yesMan: RaftAttackKind = {
   }),
 };
 
-/** The shortest time between two attempts, and the delay before a candidate is made to try again. */
+/**
+ * `PAUSE_MS` is the shortest time between two attempts. `AGAIN_MS` is the delay before the traitor tells a candidate to
+ * campaign a second time.
+ */
 const PAUSE_MS = 500;
 const AGAIN_MS = 60;
 
 /**
- * While an entry is in flight, the traitor makes just enough nodes campaign, so that they reject it. The leader commits
- * the entry with the traitor's false acknowledgement. The traitor's vote then elects a node without the entry.
+ * While an entry is in flight, the traitor makes just enough followers campaign, so that they reject the entry. The
+ * leader still commits it, because the traitor falsely acknowledges it. The traitor's vote then elects a node that
+ * lacks the entry.
  */
 const kingmaker: RaftAttackKind = {
   name: 'kingmaker',
