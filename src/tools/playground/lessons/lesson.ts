@@ -73,7 +73,7 @@ export class LessonProgress {
     return this.#seen.has(event);
   }
 
-  /** Whether all expected events of the step have occurred. The simulation then pauses until the reader continues. */
+  /** Whether all expected events of the step have occurred. The simulation then pauses until the user continues. */
   get isDone(): boolean {
     return this.step.expectedEvents.every((event) => this.#seen.has(event));
   }
@@ -119,7 +119,7 @@ export function findNodeView({ nodes }: ClusterScene, id: string): NodeView | un
   return nodes.find((node) => node.id === id);
 }
 
-/** The newest request of a client with this text. */
+/** Finds the client's newest request whose description is `text`. */
 export function findRequestView(
   { clients }: ClusterScene,
   name: ClientName,

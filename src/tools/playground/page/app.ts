@@ -1,4 +1,4 @@
-/** The playground page. It connects the components and handles the reader's input. */
+/** The playground page. It connects the components and handles the user's input. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';
@@ -22,9 +22,9 @@ import { renderSeedForm, renderSeedGuide } from './seed-form.ts';
 import type { PlaybackRun } from './playback-run.ts';
 import { SerialJobQueue } from './job-queue.ts';
 
-/** If the reader prefers reduced motion, the page shows still pictures at this interval. */
+/** If the user prefers reduced motion, the page shows still pictures at this interval. */
 const STILL_MS = 900;
-/** "Skip" simulates at most this much time at once. No step of a lesson takes longer. */
+/** The "Skip" button simulates at most this much time at once. No step of a lesson takes longer. */
 const SKIP_MS = 20_000;
 
 export class PlaygroundApp {
@@ -39,7 +39,7 @@ export class PlaygroundApp {
   readonly #details: MessageDetailsPanel = new MessageDetailsPanel(() => this.#draw());
   readonly #guide: HTMLElement = el('section', { id: 'guide', 'aria-label': 'Lesson' });
   readonly #heartbeats: HTMLInputElement = el('input', { type: 'checkbox' });
-  /** The nodes that the reader has chosen for the next action. */
+  /** The nodes that the user has selected for the next action. */
   readonly #chosen = new Set<string>();
   readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
   #route: PageRoute | null = null;
@@ -47,8 +47,8 @@ export class PlaygroundApp {
   #ended: SimRunResult | SimFailure | null = null;
   #guideShown = '';
   /**
-   * Whether the reader has just played or moved the time line. The page then scrolls the picture into view, which
-   * matters on phones.
+   * Whether the user has just started playback or moved the time slider. The next redraw then scrolls the diagram into
+   * view, which matters on phones.
    */
   #isWatching = false;
   #link = '';
@@ -126,14 +126,14 @@ export class PlaygroundApp {
     this.#details.clear();
     if (playback.type === 'seed') void playback.seed.outcome.then((ended) => (this.#ended = ended));
     this.#player.show(playback, route.type === 'run' ? route.atMs : 0);
-    // A step of a lesson begins only when the reader has read its text.
+    // Open a lesson paused, so that the user can read the step's text first.
     this.#player.isPlaying = playback.type !== 'lesson';
     this.#isWatching = this.#player.isPlaying;
   }
 
   #navigate(route: PageRoute): void {
     const link = formatRoute(route);
-    // The browser fires no `hashchange` event if the URL stays the same.
+    // Show the route directly if the URL stays the same, because the browser then fires no `hashchange` event.
     if (link === location.hash) this.#enqueue(() => this.#show(route));
     else location.hash = link;
   }
@@ -204,7 +204,7 @@ export class PlaygroundApp {
     this.#isWatching = true;
   }
 
-  /** Leaves the lesson, but keeps its clusters, so that the reader can experiment with them. */
+  /** Leaves the lesson, but keeps its clusters, so that the user can experiment with them. */
   #switchToFreePlay(): void {
     const { playback } = this.#player;
     if (playback.type !== 'lesson') return;
@@ -232,7 +232,7 @@ export class PlaygroundApp {
     });
   }
 
-  /** The URL must always reproduce the current run. */
+  /** Writes the run's setup, actions and time to the URL, so that the URL always reproduces the run. */
   #updateUrl(playback: PlaybackRun, atMs: number): void {
     if (playback.type !== 'run') return;
     const { setup, actions } = playback.run;
@@ -244,7 +244,7 @@ export class PlaygroundApp {
   #copyLink(): void {
     const { playback, shownMs } = this.#player;
     this.#updateUrl(playback, Math.round(shownMs));
-    // Browsers offer no clipboard API to pages served over plain HTTP from another machine.
+    // Browsers offer no clipboard API to pages served over plain HTTP from another computer.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
     copied.then(
@@ -259,7 +259,7 @@ export class PlaygroundApp {
     this.#draw();
   }
 
-  /** Plays a step, and stops where the next one begins, even if the reader watches the step again. */
+  /** Advances playback, but pauses at the start of the next lesson step, even when the user replays an earlier step. */
   async #playStep(elapsedMs: number): Promise<void> {
     const { playback, shownMs } = this.#player;
     await this.#play(elapsedMs);
@@ -309,11 +309,11 @@ export class PlaygroundApp {
     );
   }
 
-  /** Redraws the guide only if its content has changed, to keep the reader's scroll position and input. */
+  /** Redraws the lesson guide only if its content has changed, to keep the user's scroll position and input. */
   #drawGuide(playback: PlaybackRun): void {
     const progress = playback.type === 'lesson' ? playback.progress : null;
     const number = progress?.stepIndexAt(this.#player.shownMs) ?? 0;
-    // When the reader replays a step, all of its expected events count as seen.
+    // Only the newest step's events can change. In a replayed earlier step, all events count as seen.
     const seen = progress?.step.expectedEvents.map((event) => progress.hasSeen(event)).join();
     const shown = [
       playback.type,

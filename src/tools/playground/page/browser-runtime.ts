@@ -3,8 +3,8 @@ import { portableDigest } from '../../../crypto/digest.ts';
 import type { SimRuntime } from '../../simulator/runtime.ts';
 
 /**
- * Waits for pending work by posting to a `MessageChannel`. The message arrives after all running tasks, without the
- * minimum delay of a timer.
+ * Creates the browser's `SimRuntime`. Its `settled` posts to a `MessageChannel`, because the message arrives after all
+ * pending microtasks, without the minimum delay of a timer.
  */
 export function browserRuntime(): SimRuntime {
   const { port1, port2 } = new MessageChannel();

@@ -1,4 +1,4 @@
-/** The form with which the reader writes and reads as a client. */
+/** The form in which the user sends writes and reads as one of the simulated clients. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { isValidPlaygroundKey, isValidPlaygroundValue } from '../run/action-text.ts';

@@ -19,14 +19,14 @@ export interface ClusterDiagramDeps {
   readonly chooseNode: (node: NodeId) => void;
 }
 
-/** The settings that both pictures share. */
+/** The display settings for drawing a cluster's diagram. */
 export interface DiagramViewState {
   readonly ms: number;
   readonly showsHeartbeats: boolean;
   /** Whether playback is paused. Only then can messages take the keyboard focus. */
   readonly isStill: boolean;
   readonly chosenNodes: ReadonlySet<string>;
-  /** The number of the chosen message, if it belongs to this cluster. */
+  /** The `number` of the message that the user selected, or null if none in this cluster is selected. */
   readonly chosenFlight: number | null;
 }
 

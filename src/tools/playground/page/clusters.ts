@@ -33,11 +33,14 @@ export class ClusterPanels {
     this.#tabs.show(protocol);
   }
 
-  /** Scrolls to the pictures if they do not lie between the top of the window and `bottom`. */
+  /**
+   * Scrolls the diagrams into view, unless they already lie between the top of the window and the y coordinate
+   * `bottom`.
+   */
   reveal(bottom: number): void {
     const boxes = [...this.element.querySelectorAll('.cluster > svg')]
       .map((picture) => picture.getBoundingClientRect())
-      // On a narrow screen, one cluster is hidden and has no height.
+      // Ignore the cluster that is hidden on a narrow screen, which has no height.
       .filter(({ height }) => height > 0);
     const top = Math.min(...boxes.map((box) => box.top));
     const end = Math.max(...boxes.map((box) => box.bottom));

@@ -1,4 +1,6 @@
-/** Explains the protocol message that the reader clicked, and shows notices of the page. */
+/**
+ * The panel that explains the protocol message that the user clicked. It also shows notices, such as errors in a link.
+ */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { RecordedFrame } from '../run/record.ts';
@@ -28,7 +30,7 @@ export class MessageDetailsPanel {
     this.clear();
   }
 
-  /** The number of the explained message if it belongs to this cluster; otherwise null. */
+  /** The `number` of the selected message, or null if none in this protocol's cluster is selected. */
   chosenOf(protocol: ProtocolName): number | null {
     return this.#chosen?.protocol === protocol ? this.#chosen.flight.number : null;
   }

@@ -1,4 +1,4 @@
-/** The form with which the reader acts on both clusters: on nodes, on links, and as a client. */
+/** The form in which the user acts on both clusters: stops and attacks nodes, cuts links, and sends client requests. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { PlaygroundAction } from '../run/setup.ts';
@@ -9,7 +9,7 @@ import { AttackForm } from './attack-form.ts';
 export interface FreePlayFormDeps {
   readonly act: (action: PlaygroundAction) => void;
   readonly chosen: Set<string>;
-  /** Called when the reader has chosen other nodes. */
+  /** Called when the user changes the selection of nodes. */
   readonly changed: () => void;
   readonly copyLink: () => void;
 }
@@ -123,7 +123,10 @@ export class FreePlayForm {
     for (const action of actions) this.#deps.act(action);
   }
 
-  /** `nodes`: all nodes that run or are members. `spare`: nodes that can still be added. */
+  /**
+   * Updates the form. `nodes` lists all nodes that are running or are members, and `spare` those that can still be
+   * added.
+   */
   draw(nodes: readonly NodeId[], spare: readonly NodeId[], isPast: boolean): void {
     this.#past.hidden = !isPast;
     for (const id of this.#nodes) if (!nodes.includes(id)) this.#deps.chosen.delete(id);
@@ -155,7 +158,10 @@ export class FreePlayForm {
     return el('label', {}, box, ` ${id}`);
   }
 
-  /** `fresh`: the next node that can be added; undefined if all were added. */
+  /**
+   * Builds the buttons for membership changes. `fresh` is the next node that can be added, or undefined if none is
+   * left.
+   */
   #memberButtons(chosen: readonly NodeId[], fresh: NodeId | undefined): readonly HTMLElement[] {
     const button = (text: string, action: PlaygroundAction): HTMLElement =>
       createButton(text, '', () => this.#deps.act(action));

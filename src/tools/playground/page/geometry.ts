@@ -14,7 +14,7 @@ export interface DiagramPoint {
   readonly y: number;
 }
 
-/** The coordinates of a node on the ring. Four nodes form an axis-aligned square. */
+/** The coordinates of node number `at` in a ring with `of` nodes. Four nodes form an axis-aligned square. */
 export function nodeCoordinates(at: number, of: number): DiagramPoint {
   const turn = of === 4 ? -0.375 : -0.25;
   const angle = 2 * Math.PI * (at / of + turn);
@@ -33,8 +33,8 @@ export function hasLabelsAbove({ y }: DiagramPoint): boolean {
 }
 
 /**
- * The coordinates of a message in flight from `from` to `to`. `lane` is above 0 for a message that is drawn beside
- * others.
+ * The coordinates at time `ms` of a message in flight from `from` to `to`. A higher `lane` shifts it sideways, to keep
+ * it clear of other messages on the link.
  */
 export function messageCoordinates(
   { sentMs, arrivesMs }: RecordedFrame,

@@ -1,4 +1,4 @@
-/** Runs jobs one after another, so that no job finds a run in an incomplete state. */
+/** Runs asynchronous jobs one after another, so that no job sees a simulation that another job is still changing. */
 
 /** If a job takes longer than this, the page shows that it is busy. */
 const BUSY_MS = 250;

@@ -20,7 +20,7 @@ export function bindKeyboardShortcuts({ clock, next }: KeyboardShortcutDeps): vo
       ArrowLeft: () => clock.step(-1),
       n: next,
     }[event.key];
-    // A button only uses the space bar, so letters and arrows still control the page.
+    // Leave the space bar to a focused button or link, and all keys to a focused input field.
     const isFree = !isTaken || (event.key !== ' ' && !isInput(event.target));
     if (act === undefined || !isFree) return;
     event.preventDefault();

@@ -1,4 +1,4 @@
-/** The row of links to the lessons at the top, followed by free play. */
+/** The navigation bar at the top of the page, with a link to each lesson and one to free play. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
 import type { PageRoute } from '../run/link.ts';
@@ -6,7 +6,7 @@ import { formatRoute } from '../run/link.ts';
 import { NEW_RUN_ROUTE } from './open-route.ts';
 import type { PlaybackRun } from './playback-run.ts';
 
-/** How many pixels of the previous link stay visible. */
+/** When the bar scrolls to the current link, this many pixels before it stay visible. */
 const SCROLL_MARGIN_PX = 40;
 
 export class LessonLinks {
@@ -16,7 +16,8 @@ export class LessonLinks {
   readonly #links: ReadonlyMap<string, HTMLElement>;
 
   /**
-   * `again` is called when the reader clicks the current route, because the browser fires no `hashchange` event then.
+   * `again` is called when the user clicks the link that is already open, because the browser fires no `hashchange`
+   * event then.
    */
   constructor(again: () => void) {
     this.#links = new Map([

@@ -9,7 +9,9 @@ import { findDivergedIndexes } from '../run/scene.ts';
 
 const COLUMN_WIDTH_PX = 62;
 const COLUMNS_MIN = 4;
-/** Each version of an entry has its own colour up to this number. Further versions share the last colour. */
+/**
+ * How many colours are available for the conflicting entries at one index. Any further entries share the last colour.
+ */
 const VERSIONS = 3;
 
 export class LogTable {
@@ -17,7 +19,7 @@ export class LogTable {
   #scene: ClusterScene | null = null;
   #record: ClusterRecording | null = null;
   #width = 0;
-  /** The versions of each entry by its index, in the order in which they were first seen. */
+  /** For each index, the contents of the different entries seen there, in order of first appearance. */
   readonly #versions = new Map<number, string[]>();
 
   /** A new `record` means a new run, so the known versions of entries are cleared. */
@@ -71,7 +73,7 @@ export class LogTable {
     return el('tr', { class: state }, el('th', { scope: 'row' }, id), ...cells);
   }
 
-  /** `areEqual`: whether all nodes with an entry at this index have the same one. */
+  /** Builds the table cell of an entry. `areEqual` is true if no node has a different entry at this index. */
   #cell({ index, text, name, content, phase }: LogEntryView, areEqual: boolean): HTMLElement {
     const versions = this.#versions.get(index) ?? [];
     if (!versions.includes(content)) versions.push(content);

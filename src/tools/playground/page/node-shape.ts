@@ -1,4 +1,4 @@
-/** A node in the picture: its name, its role, its election timeout, and the voters that it counts. */
+/** Draws a node in the diagram: its name, its role, its election timeout, and its progress towards a quorum. */
 import { svgElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeView, QuorumProgress } from '../run/scene.ts';
 import type { DiagramPoint } from './geometry.ts';
@@ -106,7 +106,7 @@ function badge(x: number, content: string, kind: string): SVGElement {
   );
 }
 
-/** Draws a mark for each voter that is needed, and fills a mark for each one that was counted. */
+/** Draws progress towards a quorum: one dot for each needed voter, of which one is filled for each counted voter. */
 function tallyOf({ what, of, from, needed }: QuorumProgress, y: number): SVGElement {
   const marks = Array.from({ length: needed }, (_, i) =>
     svgElement('circle', {

@@ -48,7 +48,10 @@ export function freePlayPlayback(run: PlaygroundRun): PlaybackRun {
   };
 }
 
-/** A seed is simulated in the background, and the page shows the part that is finished. */
+/**
+ * Wraps a simulator seed for playback. The seed is simulated in the background, so `advance` does nothing, and the page
+ * shows what is finished.
+ */
 export function seedPlayback(seed: RecordedSeedRun): PlaybackRun {
   return {
     type: 'seed',

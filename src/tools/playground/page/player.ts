@@ -1,6 +1,6 @@
 /**
  * Controls playback. Time passes slowly while new messages are in flight, and quickly while the nodes are idle. The
- * reader can seek to any time that was already simulated.
+ * user can seek to any time that was already simulated.
  */
 import type { RecordedCluster, PlaybackRun } from './playback-run.ts';
 
@@ -9,13 +9,16 @@ const PACE = 24;
 /** How much faster time passes while there are no new messages. */
 const IDLE_SPEEDUP = 9;
 /**
- * The most real time that one animation frame counts for. Browsers deliver no frames to a background tab, so playback
- * must not jump afterwards.
+ * The most real time that one animation frame may advance playback by. Browsers deliver no animation frames to a
+ * background tab, and without this limit playback would jump when the user returns.
  */
 const FRAME_MS_MAX = 500;
 
 export const PLAYBACK_SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
-/** How far one step advances while messages are in flight, and how far it searches for the next message. */
+/**
+ * One manual step advances by `STEP_MS`. If no new message is in flight, it skips ahead to the next one, by at most
+ * `STEP_MS_MAX`.
+ */
 const STEP_MS = 8;
 const STEP_MS_MAX = 5_000;
 
@@ -68,11 +71,11 @@ export class RunPlayer {
   async goTo(ms: number): Promise<void> {
     const [playback, seeks] = [this.#playback, this.#seeks];
     if (ms > playback.nowMs()) await playback.advance(ms);
-    // In the meantime, the reader may have chosen another moment or another run.
+    // Do not seek if the user chose another moment or another run during the simulation above.
     if (playback === this.#playback && seeks === this.#seeks) this.seek(ms);
   }
 
-  /** Moves to the next moment at which something is visible. */
+  /** Advances by one step. If the cluster is idle, it skips to the next moment with a new message in flight. */
   async stepForward(): Promise<void> {
     const untilMs = this.#shownMs + STEP_MS_MAX;
     const isWaiting = this.isQuiet;

@@ -1,4 +1,4 @@
-/** The form that shows a run of the simulator by its seed, and reports the result. */
+/** The form in which the user enters a simulator seed to watch, and the panel that reports that run's result. */
 import { el } from '../../../monitoring/dashboard/elements.ts';
 import { SimFailure } from '../../simulator/run.ts';
 import type { SimRunResult } from '../../simulator/run.ts';

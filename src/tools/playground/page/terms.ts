@@ -4,7 +4,7 @@ import type { ClusterRecording } from '../run/record.ts';
 import type { ClusterScene } from '../run/scene.ts';
 import { findLeaderView } from '../run/scene.ts';
 
-/** The width in pixels of a term's number, and of the number with its leader. */
+/** The width in pixels that a term's bar needs to show the term number, and to show the leader's name as well. */
 const TEXT_WIDTH = { term: 20, all: 50 } as const;
 
 interface TermSpan {

@@ -31,7 +31,7 @@ export function formatAction(action: PlaygroundAction): string {
   }
 }
 
-/** Returns null if the text is not an action. `names`: the nodes that may exist. */
+/** Parses an action, or returns null if the text is invalid. `names` lists the node names that the action may use. */
 export function parseAction(text: string, names: readonly NodeId[]): PlaygroundAction | null {
   const [type = '', ...words] = text.split(' ');
   const nodes = words.filter((word): word is NodeId => names.some((name) => name === word));

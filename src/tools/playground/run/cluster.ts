@@ -1,4 +1,4 @@
-/** A cluster of a run: real nodes over simulated links, and the actions on them. */
+/** One of the playground's clusters: real nodes on a simulated network, to which the user's actions are applied. */
 import { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import {
@@ -169,7 +169,7 @@ export class PlaygroundCluster {
     return this.#world.nodes.find((node) => node.id === id);
   }
 
-  /** Changes the membership. Plain Raft does not support this. */
+  /** Changes the membership. This does nothing in the plain Raft cluster, which has no administrator. */
   #change(change: MembershipChanger): void {
     this.#world.clients.administrator?.conclude(change);
   }

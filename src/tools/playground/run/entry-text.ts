@@ -1,4 +1,7 @@
-/** Describes entries, commands and results in a few words. Text from clients is only ever shown as text. */
+/**
+ * Describes entries, commands and results in a few words. The descriptions contain client input, which the page only
+ * ever renders as plain text.
+ */
 import { fromUtf8, toHex } from '../../../base/bytes.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';

@@ -1,4 +1,4 @@
-/** Explains a frame to the reader: its content, its purpose, and the protocol rule that it follows. */
+/** Explains a frame to the user: its content, its purpose, and the protocol rule that it follows. */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';

@@ -34,7 +34,10 @@ export class LogView {
   blocks: readonly LogEntryView[] = [];
   #shown = '';
 
-  /** `texts` caches the description of each entry by its hash, and is shared by all nodes. */
+  /**
+   * Updates the view from the node's core. `texts` caches the description of each entry by its hash, and is shared by
+   * all nodes.
+   */
   update(running: CoreOfEitherProtocol, texts: Map<string, string>): readonly LogEntryView[] {
     const { core, protocol } = running;
     const { accepted, prepared, committed } = core.status();
@@ -65,7 +68,10 @@ export class LogView {
 
 type UnphasedEntry = Omit<LogEntryView, 'phase'> | null;
 
-/** Plain Raft identifies entries only by index and term, so the view also compares their payloads. */
+/**
+ * Caches each Raft entry's payload as hex. The view compares payloads, because two different Raft entries may have the
+ * same index and term.
+ */
 const contents = new WeakMap<Entry, string>();
 
 function raftBlock({ log }: RaftState, index: LogIndex): UnphasedEntry {

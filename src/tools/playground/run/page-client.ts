@@ -1,6 +1,5 @@
 /**
- * A client that sends requests only when the reader says so, and records the answers. It accepts f+1 equal replies
- * (C3).
+ * A client that sends requests only on the user's command, and records the answers. It accepts f+1 equal replies (C3).
  */
 import { utf8 } from '../../../base/bytes.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
@@ -51,7 +50,7 @@ export class PlaygroundClient implements HonestClient {
     return this.answered === this.#asked.size;
   }
 
-  /** `resume` and `pause` do nothing, because this client only sends requests on the reader's command. */
+  /** `resume` and `pause` do nothing, because this client only sends requests on the user's command. */
   resume(): void {}
   pause(): void {}
 
@@ -93,7 +92,10 @@ export class PlaygroundClient implements HonestClient {
     });
   }
 
-  /** C3: replies of an earlier epoch do not count any more. */
+  /**
+   * Applies the proofs of later epochs, and discards the replies collected in the earlier epoch, which no longer count
+   * (C3).
+   */
   follow(proofs: readonly EpochProof[]): void {
     if (!this.#deps.cluster.follow(proofs)) return;
     for (const { replies, answer } of this.#asked.values()) if (answer === null) replies.clear();
@@ -119,7 +121,7 @@ export class PlaygroundClient implements HonestClient {
     if (equal.length >= this.#deps.cluster.repliesNeeded) asked.answer ??= textOf(reply);
   }
 
-  /** The array keeps its identity until a request changes. */
+  /** The client's requests, for display. The same array is returned until a request changes. */
   get requests(): readonly RequestView[] {
     this.#requests ??= this.#view();
     return this.#requests;

@@ -1,4 +1,4 @@
-/** The plan of a cluster without any faults except those that the reader causes. */
+/** Builds the simulator plan for a playground cluster, which has no faults except those that the user causes. */
 import { ENTRY_CACHE_LIMITS } from '../../../consensus/raft/log.ts';
 import { NO_NETWORK_FAULTS } from '../../simulator/network.ts';
 import type { NetworkFaults } from '../../simulator/network.ts';
@@ -10,14 +10,14 @@ import { CLIENT_NAMES, allNodeNames } from './setup.ts';
 /** Longer than any run. */
 const NEVER_MS = 1_000_000_000;
 
-/** The delays are long enough to tell messages apart, and far below every timeout. */
+/** The delays are long enough for the user to follow single messages, and far below every timeout. */
 export const PLAYGROUND_NETWORK: NetworkFaults = {
   ...NO_NETWORK_FAULTS,
   delayMsMin: 20,
   delayMsMax: 30,
 };
 
-/** `isLying` returns whether an attack is active now. */
+/** `lies` lists the attacks that may start in this run, and `isLying` returns whether one of them is active now. */
 export function buildPlaygroundPlan(
   setup: PlaygroundSetup,
   protocol: ProtocolName,

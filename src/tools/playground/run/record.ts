@@ -23,7 +23,7 @@ interface Moment {
 export class ClusterRecording {
   readonly #moments: Moment[] = [];
   readonly #flights: RecordedFrame[] = [];
-  /** The first frame with which each node violated each rule, by node and rule. */
+  /** For each node and rule, the first frame with which that node violated that rule. */
   readonly #firstViolations = new Map<string, RecordedFrame>();
   /** The content of the last frame, by link and kind of message. */
   readonly #lastContent = new Map<string, string>();

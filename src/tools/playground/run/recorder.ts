@@ -10,7 +10,7 @@ import { ClusterRecording } from './record.ts';
 import { RuleViolationDetector } from './violation-detector.ts';
 import type { ClientView, NodeView, ClusterScene } from './scene.ts';
 
-/** The facts about a cluster that its nodes do not know. */
+/** Supplies what the recorder cannot read from the nodes: display names, clients, traitors and the state of links. */
 export interface ClusterRecorderDeps {
   readonly nameOf: (clientOrNode: string) => string;
   readonly clients: () => readonly ClientView[];
@@ -91,14 +91,17 @@ export class ClusterRecorder {
     const viewed = core === null ? null : buildCoreView(core, log.update(core, this.#texts));
     const known = viewed ?? seen?.view ?? UNKNOWN;
     const made: NodeView = { ...known, ...(isUp ? {} : STOPPED), ...now, id };
-    // Most steps change nothing that is visible.
+    // Reuse the old view object if nothing visible changed, which is true of most steps.
     const view = seen !== undefined && areEqual(seen.view, made) ? seen.view : made;
     this.#seen.set(id, { steps, core, log, view });
     return view;
   }
 }
 
-/** Whether a view already has these field values. Logs are compared by identity, which they keep until they change. */
+/**
+ * Whether `view` already has the field values in `part`. Logs are compared by reference, because a log's array is
+ * replaced only when it changes.
+ */
 function areEqual(view: NodeView, part: Partial<NodeView>): boolean {
   for (const name of Object.keys(part) as (keyof NodeView)[]) {
     const [a, b] = [view[name], part[name]];

@@ -1,6 +1,6 @@
 /**
- * A run that the reader watches and changes. Each action happens in both clusters at the same time. If the reader acts
- * at an earlier moment, the run is repeated from its beginning up to this moment, and continues differently from there.
+ * A simulation that the user watches and changes. Each action is applied to both clusters at the same time. If the user
+ * acts at an earlier moment, the simulation is replayed from its start to that moment, and later actions are discarded.
  */
 import type { SimRuntime } from '../../simulator/runtime.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
@@ -52,11 +52,9 @@ export class PlaygroundRun {
     return this.#nowMs;
   }
 
-  /**
-   * Simulates up to `toMs`, or to the first moment at which `isEnough` returns true. Returns true in the second case.
-   */
+  /** Simulates up to `toMs`, or until `isEnough` returns true. Returns whether `isEnough` stopped it. */
   async advance(toMs: number, isEnough: () => boolean = () => false): Promise<boolean> {
-    // New nodes read their disks before anything else happens.
+    // At the start, let the nodes finish reading their disks before any event runs.
     if (this.#nowMs === 0) await this.#options.runtime.settled();
     for (;;) {
       const nextMs = Math.min(...this.#clusters.map((cluster) => cluster.nextMs));

@@ -16,7 +16,7 @@ export interface LogEntryView {
    * index and term.
    */
   readonly name: string;
-  /** Differs if the contents of two entries differ, even if they have the same name. */
+  /** A fingerprint of the entry's content. It tells apart entries that have the same `name`. */
   readonly content: string;
   readonly phase: EntryPhase;
 }
@@ -30,7 +30,7 @@ export interface QuorumProgress {
   readonly needed: number;
 }
 
-/** When the node last received a message from the leader, and how long it waits. */
+/** A node's election timer: when the node last heard from the leader, and how long it waits from then. */
 export interface ElectionTimerView {
   readonly sinceMs: number;
   readonly lastsMs: number;

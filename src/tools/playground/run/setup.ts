@@ -1,4 +1,7 @@
-/** A run is determined by a seed and the actions with their times. Repeating them gives the same run. */
+/**
+ * The inputs that determine a playground run: a seed, a number of nodes, and timed actions. The same inputs always give
+ * the same run.
+ */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 
@@ -16,11 +19,11 @@ export const SPARE_NODES = 3;
 export const CLIENT_NAMES = ['Ana', 'Ben'] as const;
 export type ClientName = (typeof CLIENT_NAMES)[number];
 
-/** The attack of the simulator for each protocol; null if the node stays honest under that protocol. */
+/** The name of the attack to run in each protocol's cluster, or null if the node stays honest in that cluster. */
 export type AttackByProtocol = Readonly<Record<ProtocolName, string | null>>;
 
 export type PlaygroundAction =
-  /** `node`: the node to which the client sends the request; null for the leader. */
+  /** The client sends its request to `node`, or to the leader if `node` is null. */
   | {
       readonly type: 'write';
       readonly client: ClientName;
@@ -43,7 +46,7 @@ export type PlaygroundAction =
   | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: AttackByProtocol }
   | { readonly type: 'honest'; readonly node: NodeId }
   | { readonly type: 'add'; readonly node: NodeId }
-  /** The node follows the log, and replaces a voter that is convicted or silent. */
+  /** Adds the node as a standby, which follows the log and replaces a voter that is convicted or silent. */
   | { readonly type: 'standby'; readonly node: NodeId }
   | { readonly type: 'remove'; readonly node: NodeId }
   | { readonly type: 'replace'; readonly nodes: readonly [NodeId, NodeId] };
@@ -60,5 +63,5 @@ export function allNodeNames({ nodes }: Pick<PlaygroundSetup, 'nodes'>): readonl
   return Array.from({ length: nodes + SPARE_NODES }, (_, i) => `n${i + 1}` as NodeId);
 }
 
-/** The longest texts that fit beside a node. */
+/** The longest key and value that the user may enter, so that they fit in the diagram. */
 export const TEXT_LIMITS = { keyMax: 12, valueMax: 24 } as const;
