@@ -25,7 +25,10 @@ export function formatAddress(address: Address): string {
   return `${host}:${address.port}`;
 }
 
-/** The source that rate limits apply to (L2): a single IPv4 address, or an IPv6 /64, because a /64 has one owner. */
+/**
+ * The source by which rate limits count a remote address (L2): the IPv4 address itself, or its IPv6 /64, because a /64
+ * has one owner.
+ */
 export function sourceAddressOf(remoteAddress = 'unknown'): string {
   const address = remoteAddress.replace(/^::ffff:(?=\d+\.)/iu, '').replace(/%.*$/u, '');
   if (!address.includes(':')) return address;
@@ -41,7 +44,7 @@ export function ipv6Groups(address: string): readonly string[] {
   return [...left, ...zeros, ...right];
 }
 
-/** The IPv4 /24 or IPv6 /48 that contains a source. Its addresses often have one owner. */
+/** The IPv4 /24 or IPv6 /48 that contains a source address. The addresses of such a subnet often have one owner. */
 export function subnetOf(source: string): string {
   return source.endsWith('::/64')
     ? `${source.split(':').slice(0, 3).join(':')}::/48`

@@ -3,9 +3,9 @@
  * Authentication refunds the charge, and other charges decay with time. So unauthenticated connections have a bounded
  * cost, while any number of honest nodes and clients can connect.
  *
- * Addresses that have authenticated before have a separate quota, which a flood from other addresses cannot use up.
- * While a peer is disconnected, its address gets a few more attempts, because other programs at that address may have
- * used up its quota.
+ * Addresses that have authenticated before have a separate quota, which a flood from other addresses cannot use up. The
+ * address of a disconnected peer gets a few extra attempts, because other programs at that address may have used up the
+ * quota.
  */
 import { limits } from '../base/limits.ts';
 import { subnetOf } from './address.ts';
@@ -55,14 +55,14 @@ interface Charge {
 }
 
 /**
- * A shared quota with dynamic thresholds (Choudhury and Hahne, 1998). The charges of an address plus those of its
- * subnet must stay below the unused quota. So a flooding address gets a third, a flooding subnet half, and two subnets
- * two thirds. Some quota always remains for a new address.
+ * A shared quota with dynamic thresholds (Choudhury and Hahne, 1998). An address may connect only while its own charges
+ * plus its subnet's charges are below the unused quota. So one flooding address gets a third of the quota, one flooding
+ * subnet half, and two subnets two thirds. Some quota always remains for a new address.
  */
 class SharedQuota {
   readonly #charges = new Map<string, Charge>();
 
-  /** Returns false if the address has to wait. */
+  /** Charges the address for one connection. Returns false if the address has used up its share. */
   take(address: string): boolean {
     const charge = this.#charges.get(address) ?? { network: subnetOf(address), amount: 0 };
     let unused: number = limits.unauthenticatedMax;

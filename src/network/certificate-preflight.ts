@@ -1,6 +1,7 @@
 /**
- * Tests a node's certificates against its peers before the node starts (L1). A node whose peers trust another authority
- * gets no links. If the next node is restarted in the same way, the cluster loses its quorum.
+ * Tests a node's certificates against its peers before the node starts (L1). A node gets no links if its peers trust
+ * another certificate authority. Without this test, an operator might restart one node after another with such
+ * certificates, until the cluster loses its quorum.
  */
 import { formatList, describeNetworkError } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -24,8 +25,8 @@ const RESETS: readonly (string | null)[] = [
 ];
 
 /**
- * Whether an answer shows that the nodes do not trust each other. Expired certificates do not count, because new ones
- * can come while the node runs.
+ * Whether a probe shows that the two nodes do not trust each other's certificates. Expired certificates do not count,
+ * because they can be renewed while the node runs.
  */
 export function isTrustFailure({
   answer,
@@ -38,15 +39,15 @@ export function isTrustFailure({
 }
 
 /**
- * Explains why the node would have no links to a quorum although its peers run. Null if it would have them, or if too
- * few peers answer to decide.
+ * Explains why the node's certificates would keep it from linking to a quorum of running peers. Returns null if they
+ * would not, or if too few peers answer to decide.
  */
 export async function diagnoseTlsIsolation(
   { credentials, plain }: NodeTls,
   { self, epochs }: Pick<HandshakesOptions, 'self' | 'epochs'>,
   handshakes: Pick<HandshakeFactory, 'initiate'>,
 ): Promise<string | null> {
-  // With `plain`, a node dials links without TLS and accepts both kinds.
+  // With `--plain`, a node dials without TLS and accepts links with or without it, so certificates cannot isolate it.
   if (plain || !isCertificateValidAt(Date.now(), credentials.current)) return null;
   const { members, voters } = epochs.configuration;
   const peers = members.filter(({ id }) => voters.includes(id) && id !== self);
@@ -58,8 +59,8 @@ export async function diagnoseTlsIsolation(
     const node = { kind: 'node', name: id, host: target.host } as const;
     const over = { node, credentials: credentials.current };
     let result = await probeNode(id, target, handshakes, over);
-    // A node without certificates closes a TLS connection, but other causes have the same symptom. An answer without
-    // TLS confirms this cause.
+    // The peer may have closed the TLS connection because it has no certificates. To confirm that, probe it again
+    // without TLS.
     if (RESETS.includes(result.reason)) {
       const { answer } = await probeNode(id, target, handshakes, null);
       if (answer === 'challenge') result = { ...result, reason: NO_TLS_MESSAGE };
@@ -70,7 +71,7 @@ export async function diagnoseTlsIsolation(
   await new Promise<void>((resolve) => {
     const probes = peers.map(async (peer) => {
       await probe(peer);
-      // If enough peers accept the node, it does not wait for machines that are switched off.
+      // Stop as soon as a quorum accepts this node, so as not to wait for peers that are switched off.
       if (isQuorum(voters, accepting)) resolve();
     });
     void Promise.all(probes).then(() => resolve());

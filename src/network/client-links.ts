@@ -1,4 +1,7 @@
-/** The links of clients. A client may have several. At the limit, a new link replaces an old one (L2). */
+/**
+ * The links from clients to this node. A client may have several links. When a limit is reached, a new link replaces an
+ * idle one (L2).
+ */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
@@ -53,8 +56,9 @@ export class ClientLinks {
   }
 
   /**
-   * Sends a frame over every connection of the client, and returns how many of them accepted it. All clients together
-   * queue at most `queuesBytesMax`, plus one frame each, because an empty queue accepts any frame.
+   * Sends a frame over every connection of the client, and returns how many connections queued it. The queues of all
+   * clients together hold at most `queuesBytesMax`, plus one frame per connection, because an empty queue accepts a
+   * frame of any size.
    */
   send(client: ClientId, frame: Uint8Array): number {
     const share = Math.floor(limits.queuesBytesMax / Math.max(1, this.connections));
@@ -95,14 +99,17 @@ export class ClientLinks {
   }
 }
 
-/** The connection that has been idle longest may be half open. */
+/** Ends the connection that has been idle longest, because it may be half open. */
 function evictLongestIdle(connections: ReadonlySet<Connection>): void {
   [...connections]
     .reduce((a, b) => (a.lastHeardMs <= b.lastHeardMs ? a : b))
     .terminate('replaced by a newer connection');
 }
 
-/** How many seconds the received part of an incomplete frame would take to arrive at the last second's rate. */
+/**
+ * Measures how slowly a connection delivers a frame: the bytes of its incomplete frame, divided by the bytes that
+ * arrived in the last second.
+ */
 function secondsHeld({ partialBytes, progressBytes }: Connection): number {
   return partialBytes / (progressBytes + 1);
 }

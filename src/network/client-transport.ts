@@ -1,4 +1,4 @@
-/** What a client needs from Node: WebSockets (`ws`), the system's clock and randomness, and native cryptography. */
+/** What a client needs from Node.js: WebSockets (`ws`), the system's clock and randomness, and native cryptography. */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
@@ -28,11 +28,11 @@ import { describeDialError, dialWebSocket, rawDataToBytes } from './web-socket.t
 /** Certificates and keys in PEM, as text or bytes. */
 export interface ClientTls {
   /**
-   * The authorities that must have signed nodes' certificates, as in the cluster's `ca.pem`. By default those that Node
-   * trusts.
+   * The certificate authorities that must have signed the nodes' certificates, as in the cluster's `ca.pem`. The
+   * default is the authorities that Node.js trusts.
    */
   readonly ca?: string | Uint8Array | undefined;
-  /** This client's certificate, with intermediate ones. Nodes may require it. */
+  /** This client's certificate, followed by any intermediate certificates. Nodes may require it. */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
 }
@@ -58,13 +58,14 @@ export function tlsMigrationClientDeps(tls?: ClientTls): ClientDeps {
   return tls === undefined ? deps : { ...deps, transport: withPlainFallback(deps.transport) };
 }
 
-/** Repeats the last attempt's choice between TLS and plain text, or switches if that attempt was refused. */
+/** A transport that alternates between plain text and TLS for each address, and keeps the one that the node accepts. */
 function withPlainFallback(overTls: Transport): Transport {
   const attempts = new Map<string, { readonly isPlain: boolean; frames: number }>();
   return (address, events, node, isEncrypted) => {
     if (isEncrypted === true) return overTls(address, events, node, isEncrypted);
     const last = attempts.get(address) ?? { isPlain: false, frames: 0 };
-    // A node that refuses this choice sends at most one frame.
+    // A node that refuses the connection sends at most one frame. So more than one frame means that the last attempt
+    // was accepted.
     const attempt = { isPlain: last.frames > 1 ? last.isPlain : !last.isPlain, frames: 0 };
     attempts.set(address, attempt);
     const counted: ConnectionEvents = {
@@ -94,7 +95,8 @@ const nodeClock: ClientClock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   every: systemClock.every,
-  // Runs after the callers that got results have sent their next requests, so that these requests are bundled.
+  // The callback runs after the callers that just got results have made their next requests, so those requests are
+  // bundled.
   defer: systemClock.defer,
 };
 
@@ -102,7 +104,7 @@ const nodeClock: ClientClock = {
 export const nodeTransport: Transport = createNodeTransport();
 
 /**
- * Like `nodeTransport`, but dials from `localAddress`, an address of this machine. By default the system chooses one.
+ * Like `nodeTransport`, but dials from the local address `localAddress`. By default the system chooses that address.
  */
 export function createNodeTransport(localAddress?: string, tls?: ClientTls): Transport {
   const credentials = tls && credentialsOf(tls);
@@ -142,8 +144,8 @@ function credentialsOf({ ca, cert, key }: ClientTls): TlsDialOptions['credential
 }
 
 /**
- * The PEM blocks with this label, in any encoding of the file. A file without any is returned unchanged, so that
- * OpenSSL reports the error.
+ * The PEM blocks whose label ends with `labelSuffix`, whatever the file's text encoding. A file without such blocks is
+ * returned unchanged, so that OpenSSL reports the error.
  */
 function blocksIn(file: string | Uint8Array, labelSuffix: string): string | Buffer {
   const blocks = pemBlocks(typeof file === 'string' ? utf8(file) : file);
@@ -159,7 +161,7 @@ function dial(
   isWaiting: () => boolean,
 ): Connection {
   if (ws === null) {
-    // Deferred, because the caller gets the connection only when this function returns.
+    // The event is deferred, because the caller has no connection object until this function returns.
     setImmediate(() => events.closed('its address cannot be dialed'));
     return NO_CONNECTION;
   }

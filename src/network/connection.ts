@@ -1,7 +1,6 @@
 /**
- * One WebSocket, dialed or accepted. Sending never waits. If the queue is full, a frame is dropped and counted, as on
- * any network, because the protocol repeats the messages that matter (M3, C4). Reading pauses for as long as the
- * handlers ask (L2).
+ * One WebSocket, dialed or accepted. Sending never waits: if the queue is full, the frame is dropped and counted. That
+ * is safe because the protocol repeats the messages that matter (M3, C4). The `read` handler can pause reading (L2).
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -12,9 +11,12 @@ import { errorText } from '../base/text.ts';
 import { sourceAddressOf } from './address.ts';
 import { rawDataToBytes } from './web-socket.ts';
 
-/** Pings are answered only while no more than this is queued, so that pongs cannot fill the memory. */
+/** Pings are answered only while at most this many bytes are queued, so that pongs cannot fill the memory. */
 const PONG_QUEUE_BYTES_MAX = 65_536;
-/** How many more bytes a rejected remote end may send. It may be in the middle of a frame. */
+/**
+ * After a rejection, up to this many further bytes are read and discarded, because the remote end may be in the middle
+ * of a frame.
+ */
 const DISCARDED_BYTES_MAX = 262_144;
 
 export interface ConnectionHandlers {
@@ -22,21 +24,21 @@ export interface ConnectionHandlers {
   /** Called when the remote end has violated the protocol. */
   readonly malformed: (reason: string) => void;
   /**
-   * Called when `bytes` bytes of frames, or a control frame, were read. Returns for how many milliseconds to pause
-   * reading. Meanwhile TCP backpressure holds further data at the sender.
+   * Called after `bytes` bytes of data, or one control frame, were read. Returns how many milliseconds to pause
+   * reading. During the pause, TCP backpressure holds further data at the sender.
    */
   readonly read: (bytes: number, isControl: boolean) => number;
   readonly closed: (reason: string) => void;
   readonly pong?: (payload: Uint8Array) => void;
 }
 
-/** The idle time after which the other end is pinged, and the time that it has to answer. */
+/** The other end is pinged after `pingIntervalMs` of idleness, and then has `silenceMs` to answer. */
 export interface KeepaliveOptions {
   readonly pingIntervalMs: number;
   readonly silenceMs: number;
 }
 
-/** RFC 6455, 7.4.1. */
+/** WebSocket close codes (RFC 6455, 7.4.1). */
 export const CLOSE_CODES = { leaving: 1001, policy: 1008 } as const;
 
 /** A close frame's reason holds 123 bytes of UTF-8. Our reasons are ASCII. */
@@ -65,7 +67,7 @@ export class Connection {
   /** Frames that were dropped because the queue was full. */
   dropped = 0;
   lastHeardMs: number;
-  /** Bytes of incomplete frames that arrived between the last two checks. */
+  /** The data bytes that arrived between the last two checks, whether or not they completed a frame. */
   progressBytes = 0;
   readonly #ws: WebSocket;
   readonly #socket: Socket;
@@ -79,7 +81,7 @@ export class Connection {
   #flushedBytes = 0;
   #flushedMs: number;
   #controlBytes = 0;
-  /** `#dataRead` at the end of the last frame, and at the last check. */
+  /** The value of `#dataRead` at the end of the last frame, and at the last check. */
   #readAtFrame = 0;
   #readAtCheck = 0;
 
@@ -92,7 +94,7 @@ export class Connection {
     this.origin = sourceAddressOf(socket.remoteAddress);
     this.lastHeardMs = nowMs();
     this.#flushedMs = this.lastHeardMs;
-    // This listener runs after that of `ws`, which has then handled the complete frames.
+    // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on('ping', (data) => {
@@ -125,7 +127,10 @@ export class Connection {
     return this.#dataRead - this.#readAtFrame;
   }
 
-  /** How many bytes were read, without control frames, which may come between the parts of another frame. */
+  /**
+   * The bytes read so far. Control frames are not counted, because they may arrive between the fragments of a data
+   * frame.
+   */
   get #dataRead(): number {
     return this.#socket.bytesRead - this.#controlBytes;
   }
@@ -179,7 +184,7 @@ export class Connection {
     const now = this.#nowMs();
     this.progressBytes = this.#dataRead - this.#readAtCheck;
     this.#readAtCheck = this.#dataRead;
-    // On a slow network link, the pong is queued behind the frame that is arriving.
+    // Arriving data counts as an answer to the ping, because on a slow network the pong waits behind that data.
     if (this.progressBytes > 0) this.#pingedMs = null;
     const flushed = this.#flushed;
     if (flushed > this.#flushedBytes || this.#ws.bufferedAmount === 0) {
@@ -194,9 +199,9 @@ export class Connection {
   }
 
   /**
-   * How many bytes the kernel has accepted. All queued data is one write, which may take minutes on a slow network
-   * link, and the socket counts it only on completion. So this reads the progress from the socket's handle, or with TLS
-   * from that of the underlying socket.
+   * How many bytes the kernel has accepted. The socket's own counter advances only when a whole write completes, which
+   * may take minutes on a slow network. So this reads the counter of the socket's handle, or with TLS the handle of the
+   * underlying TCP socket.
    */
   get #flushed(): number {
     const { _handle: own } = this.#socket as { readonly _handle?: SocketHandle | null };
@@ -205,14 +210,15 @@ export class Connection {
   }
 
   #ping(now: number): void {
-    // Behind a long queue, a ping would measure the queue, which is checked separately.
+    // No ping is sent while the send queue is long, because it would only measure the queue. `check` detects a stalled
+    // queue separately.
     if (!this.#isOpen || this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX) return;
     this.#pingedMs = now;
     this.#ws.ping();
   }
 
   #onMessage(data: RawData, isBinary: boolean): void {
-    // The connection is closing. This frame was read together with the one that caused the close.
+    // Ignore a frame that was read together with the frame that caused the close.
     if (!this.#isOpen) return;
     this.#noteActivity();
     this.#readAtFrame = this.#dataRead;
@@ -224,7 +230,8 @@ export class Connection {
     if (!this.#isOpen) return;
     this.#noteActivity();
     this.#controlBytes += MASKED_HEADER_BYTES + length;
-    // If the control frame was read together with the previous frame, `#readAtFrame` includes it.
+    // If this control frame was read together with the previous data frame, `#readAtFrame` wrongly includes it. Correct
+    // that.
     this.#readAtFrame = Math.min(this.#readAtFrame, this.#dataRead);
     this.#charge(0, true);
   }
@@ -244,7 +251,7 @@ export class Connection {
       // Reading was paused, so the pause must not count as idle time of the other end.
       this.#noteActivity();
       this.#ws.resume();
-      // The same client may have used up its share over another connection in the meantime.
+      // Ask again whether to pause: meanwhile the client may have used up its rate limit over another connection.
       this.#charge(0, false);
     }, pauseMs);
   }
@@ -272,9 +279,15 @@ export class Connection {
   }
 }
 
-/** Nodes distinguish the kinds of pongs by their length. The other kinds have one, two or six bytes. */
+/**
+ * Nodes tell the kinds of pongs apart by their length. A pong that measures the round trip has eight bytes, and the
+ * other kinds have one, two or six.
+ */
 const NONCE_BYTES = 8;
-/** A peer with a long send queue drops pongs (L2). So a ping counts as answered after this time. */
+/**
+ * An unanswered ping is given up after this time, which then counts as its round trip. A peer with a long send queue
+ * drops its pongs (L2).
+ */
 const ANSWER_MS_MAX = 1_000;
 
 /** S5: measures the round trip of a link, with one ping at a time. */
@@ -288,7 +301,10 @@ export class RoundTripTimer {
     return Math.max(this.#lastMs, nowMs - this.#unanswered.sentMs);
   }
 
-  /** Returns the payload of a new ping, or null while one is under way. It is random, so nobody can answer early. */
+  /**
+   * Returns the payload of a new ping, or null while a ping is unanswered. The payload is random, so the peer cannot
+   * answer before the ping arrives.
+   */
   ping(nowMs: number): Uint8Array | null {
     if (this.#unanswered !== null) {
       if (nowMs - this.#unanswered.sentMs < ANSWER_MS_MAX) return null;

@@ -1,7 +1,7 @@
 /**
- * Keeps a link to one peer up: dials, authenticates (L1), and dials again when the link ends. The delay doubles with
- * every failure. It is random, so that nodes which lost each other at the same time do not dial at the same time. Only
- * a link that lasted for `REDIAL_BACKOFF.stableMs` resets the delay, because a link to a faulty peer may end at once.
+ * Keeps a link to one peer up: dials, authenticates (L1), and dials again when the link ends. The delay before the next
+ * attempt doubles with every failure, and has jitter so that two nodes do not redial at the same moment. Only a link
+ * that lasted for `REDIAL_BACKOFF.stableMs` resets the delay, because a link to a faulty peer may end at once.
  */
 import { backoffMs } from '../base/backoff.ts';
 import type { Socket } from 'node:net';
@@ -57,8 +57,8 @@ export class Dialer {
   /** Why this attempt failed. Only the first reason is kept. */
   #failure: string | null = null;
   /**
-   * Why the last attempt failed. Null while the link is up, and if the other end dials. The same reason is not logged
-   * again.
+   * Why the last attempt failed; null once a link comes up. A failure is logged only if its reason differs from this
+   * one.
    */
   lastFailure: string | null = null;
   #isStopped = false;
@@ -68,7 +68,7 @@ export class Dialer {
     this.#deps = deps;
   }
 
-  /** Further calls have no effect. */
+  /** Starts to dial. Further calls have no effect. */
   start(): void {
     if (!this.#isStarted) this.#dial();
     this.#isStarted = true;
@@ -99,7 +99,7 @@ export class Dialer {
     );
   }
 
-  /** An established link stays open, because its owner closes it. */
+  /** Stops dialing. An established link stays open, and its owner must close it. */
   stop(): void {
     this.#isStopped = true;
     clearTimeout(this.#timer);

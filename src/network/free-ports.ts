@@ -1,10 +1,11 @@
-/** Finds unused ports on this machine. */
+/** Finds unused local ports. */
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { errorCode } from '../platform/error-code.ts';
 
 /**
- * Systems use ports from 32768 on for outgoing connections, and one of those could take a port before its node starts.
+ * Operating systems use ports from 32768 on for outgoing connections. That range is avoided, because such a connection
+ * could take the chosen port before the node starts.
  */
 const FREE_PORTS = { min: 10_000, below: 32_768 } as const;
 
@@ -19,7 +20,9 @@ export function isPortFree(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** The ports are distinct and random, so that concurrent searches find different ones. */
+/**
+ * Finds `count` distinct free ports. They are chosen at random, so that concurrent searches are unlikely to collide.
+ */
 export async function findFreePorts(host: string, count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {

@@ -18,7 +18,7 @@ import type { Connection, ConnectionHandlers } from './connection.ts';
 export interface HandshakesOptions {
   readonly self: NodeId;
   readonly clusterId: ClusterId;
-  /** The epochs known from handshakes, which may be newer than this node's log (L1). */
+  /** The epochs that this node knows. Handshakes may have proven newer ones than its log contains (L1). */
   readonly epochs: EpochHistory;
 }
 
@@ -29,7 +29,7 @@ export interface HandshakesDeps extends Pick<HandshakeDeps, 'sign'> {
 }
 
 export interface HandshakeFactory {
-  /** `channel`: see `AcceptorOptions`. */
+  /** `channel` is the TLS channel binding, or null if there is none. */
   readonly accept: (channel: string | null) => HandshakeAcceptor;
   readonly initiate: (acceptor: NodeId, channel: string | null) => HandshakeInitiator;
   readonly context: WireContext;
@@ -69,7 +69,7 @@ export function handshakeHandlers(
   return {
     frame: (bytes) => {
       const decoded = decodeHandshake(bytes, side.takesEpochs ? context : null);
-      // The count starts again, because each proof is checked before the next one is read.
+      // An epoch proof resets the byte limit. That is safe because each proof is verified before the next one is read.
       if (decoded.ok && decoded.value.kind === 'epoch') bytesReceived = 0;
       if (decoded.ok) receive(decoded.value);
       else malformed(decoded.reason);
@@ -77,8 +77,8 @@ export function handshakeHandlers(
     read: (bytes, isControl) => {
       bytesReceived += bytes;
       const max = limits.handshakeBytesMax + (side.takesEpochs ? limits.epochProofBytesMax : 0);
-      // Thousands of control frames would fit into the limit, and honest nodes and clients send none during a
-      // handshake.
+      // Control frames are refused outright: honest senders use none during a handshake, and thousands would fit into
+      // the byte limit.
       if (isControl) malformed('a control frame within the handshake');
       else if (bytesReceived > max) malformed(`over ${max} bytes of handshake`);
       return 0;
@@ -89,7 +89,7 @@ export function handshakeHandlers(
 }
 
 /**
- * Sends frames in order. If the queue cannot hold all epochs, the other end learns the first ones now, and the rest
+ * Sends handshake frames in order, and stops when the queue is full. The other end then gets the remaining epoch proofs
  * when it dials again.
  */
 export function sendHandshakeFrames(

@@ -11,8 +11,9 @@ async function resolveName(host: string): Promise<readonly string[]> {
 }
 
 /**
- * Listens on every address of a host. A name such as localhost has an IPv4 and an IPv6 address, and programs dial
- * either. `server` binds the first address, and extra listeners pass it the connections to the other local addresses.
+ * Listens on every address of a host. A name such as localhost has an IPv4 and an IPv6 address, and programs may dial
+ * either. `server` binds the first address. Each further address gets its own listener, which passes its connections to
+ * `server`.
  *
  * @throws the error of the operating system
  */
@@ -32,7 +33,7 @@ export async function listenOnAllAddresses(
       await once(more, 'listening');
       server.once('close', () => more.close());
     } catch (error) {
-      // On many machines a name resolves to an IPv6 address that no interface has.
+      // Skip this address: a name often resolves to an IPv6 address that no interface has.
       if (errorCode(error) === 'EADDRNOTAVAIL') continue;
       server.close();
       throw error;

@@ -1,6 +1,6 @@
 /**
  * Detects clocks that differ by more than the allowed drift (N2). Once a second, each node sends its time in an
- * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases do not send such pongs, and ignore them.
+ * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases neither send nor read such pongs.
  */
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew } from '../replica/clocks.ts';
@@ -11,12 +11,15 @@ import type { HandshakesOptions } from './handshakes.ts';
 /** Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const TIME_BYTES = 6;
 
-/** A reading that is processed late makes the peer's clock look slow. So the maximum of this many readings is used. */
+/**
+ * A time that is processed late makes the peer's clock look slow. So the offset of a peer's clock is the maximum of
+ * this many readings.
+ */
 const READINGS = 5;
 
 /**
- * How many checks must find a difference before it is logged. Peers connect one after the other, so the result of the
- * first few may soon change.
+ * A clock difference is logged only after this many successive checks have found it, because the result may still
+ * change while peers are connecting.
  */
 const CHECKS_BEFORE_LOG = 3;
 
@@ -30,7 +33,7 @@ export class PeerClocks {
   readonly #deps: PeerClocksDeps;
   /** How far each peer's clock was ahead of this node's, the newest reading last. */
   readonly #readings = new Map<NodeId, readonly number[]>();
-  /** In how many successive checks a node's clock was wrong, or the clocks of a group differed. */
+  /** For each node or group of nodes whose clocks differ, how many successive checks have found the difference. */
   #checks: ReadonlyMap<string, number> = new Map();
 
   constructor(options: HandshakesOptions, deps: PeerClocksDeps) {
@@ -53,7 +56,7 @@ export class PeerClocks {
     return true;
   }
 
-  /** Logs each difference once while it lasts. */
+  /** Compares the clocks, and logs each difference once for as long as it lasts. */
   check(): void {
     const { self, epochs } = this.#options;
     const { voters, parameters } = epochs.configuration;

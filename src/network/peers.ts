@@ -1,7 +1,7 @@
 /**
- * The peers to which a node keeps links (L1): the members of the newest configuration that it can prove. The node with
- * the lower id dials first. The other one also dials once it has had no link for an election timeout, because the first
- * may know only an outdated address.
+ * The peers to which a node keeps links (L1): the members of the newest configuration that it can prove. Of two nodes,
+ * the one with the lower id dials. The node with the higher id also dials after an election timeout without a link,
+ * because its peer may have an outdated address for it.
  */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
@@ -30,7 +30,7 @@ export interface PeerLinkState {
   lastHeardMs: number | null;
   /** The features that the peer has announced over this link. */
   knows: Set<PeerFeature>;
-  /** The admin port that the peer has announced for its listed host. */
+  /** The port of the peer's admin server, as the peer has announced it. */
   adminPort?: number | undefined;
 }
 
@@ -67,15 +67,15 @@ export class PeerTable {
   }
 
   /**
-   * Updates the set of peers after a new epoch or the end of a link. A removed node keeps its link as long as it needs
-   * it, and must redial on its own (G8), so that no node dials a machine that may be switched off.
+   * Updates the set of peers after a new epoch or the end of a link. A removed node may keep its link, but is never
+   * dialed again, because it may be switched off. It must redial on its own (G8).
    */
   refresh(): void {
     const { self, epochs } = this.#options;
     const listed = new Set(epochs.configuration.members.map(({ id }) => id));
     listed.delete(self);
     for (const [id, { connection, dialer, key }] of this.all) {
-      // L1: the owner of the new key dials again with it.
+      // L1: close a link whose key was replaced. The peer must dial again with its new key.
       if (key !== null && !epochs.isLatestKey(id, key))
         connection?.close(CLOSE_CODES.policy, describeReplacedKey(id));
       if (listed.has(id) || connection !== null) continue;
@@ -88,7 +88,10 @@ export class PeerTable {
     }
   }
 
-  /** Creates the record if necessary. A peer that is not listed must have authenticated. */
+  /**
+   * Returns the peer's link state, and creates it if necessary. The peer must be in the configuration, or have
+   * authenticated.
+   */
   of(id: NodeId): PeerLinkState {
     const peer = this.all.get(id) ?? this.#make(id);
     this.all.set(id, peer);
@@ -108,8 +111,9 @@ export class PeerTable {
   }
 
   /**
-   * L1: whether both ends dialed before either had a link. Then both keep the link that the lower id dialed. Otherwise
-   * the present link may be half open, and the new one replaces it.
+   * L1: whether the new link should be dropped because both ends dialed at about the same time. In that case both ends
+   * keep the link that the lower id dialed. In any other case the new link replaces the present one, which may be half
+   * open.
    */
   isCrossed(id: NodeId, key: PublicKey, dialedBy: NodeId): boolean {
     const { connection, key: currentKey, ...last } = this.of(id);

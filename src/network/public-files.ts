@@ -1,7 +1,7 @@
 /**
- * G5: any node serves `genesis.json` and `epochs.json` to a caller that has their fingerprint. The fingerprint covers
- * the genesis and every epoch. The cluster id would not suffice, because former voters can forge other epochs for the
- * same genesis.
+ * G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. The fingerprint is a
+ * hash over the genesis and every epoch. The cluster id alone could not authenticate the files, because former voters
+ * can forge other epochs for the same genesis.
  */
 import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
@@ -26,8 +26,8 @@ export interface PublicFiles {
 
 /** One fingerprint for each epoch, the newest last. */
 function fingerprintsOf(genesis: Genesis, proofs: readonly EpochProof[]): readonly string[] {
-  // A handshake reveals the cluster id before authentication, but never the nonce. So the id alone gives no access to
-  // the files.
+  // The genesis nonce is hashed in, because a handshake reveals the cluster id to anyone, but never the nonce. So the
+  // id alone gives no access to the files.
   let last = genesis.document.nonce;
   const hashes = [genesis.clusterId, ...proofs.map(({ entry }) => entry.hash)];
   return hashes.map((hash) => (last = digest(utf8(`tangaroa fingerprint\n${last}\n${hash}`))));
@@ -37,7 +37,10 @@ export function clusterFingerprint(genesis: Genesis, proofs: readonly EpochProof
   return fingerprintsOf(genesis, proofs).at(-1) as string;
 }
 
-/** The server side. It serves the epochs that the fingerprint covers; the handshake proves later ones (L1). */
+/**
+ * Returns a function that finds the files for a fingerprint. The files hold only the epochs that the fingerprint
+ * covers; the handshake proves later ones (L1).
+ */
 export function servePublicFiles(
   genesis: Genesis,
   epochs: EpochHistory,
@@ -60,7 +63,8 @@ export function servePublicFiles(
 }
 
 /**
- * The joining side, which trusts only the fingerprint. Returns the files, or an error message. @throws network errors
+ * Downloads the files for a joining node or client, and checks them against the fingerprint. Returns the files, or an
+ * error message. @throws network errors
  */
 export async function fetchPublicFiles(
   address: Address,

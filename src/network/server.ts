@@ -41,13 +41,13 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   readonly ownerOf: TlsDemultiplexerDeps['ownerOf'];
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
-  /** G5: the public files of the cluster that have this fingerprint; null for any other text. */
+  /** G5: returns the genesis and epoch files that have this fingerprint, or null if the fingerprint is unknown. */
   readonly filesFor?: ((fingerprint: string) => Uint8Array | null) | undefined;
   /** Whether a disconnected peer last connected from this source address. */
   readonly isPeerMissing: (origin: string) => boolean;
-  /** N1: the log's time if it is ahead of this node's clock; otherwise null. */
+  /** N1: the timestamp that the log has reached, if that is ahead of this node's clock; otherwise null. */
   readonly logAheadUntilMs?: () => number | null;
-  /** Explains why an authenticated node or client gets no link now; null if it gets one. */
+  /** Returns the refusal for an authenticated node or client that may not have a link now; otherwise null. */
   readonly refusalFor: (role: LinkRole, id: string) => RejectFrame | null;
   /**
    * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
@@ -63,19 +63,19 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
 
 interface PendingConnection {
   readonly sinceMs: number;
-  /** The TLS socket, once its handshake is complete. */
+  /** The TCP socket at first, and the TLS socket once a TLS handshake is complete. */
   socket: Socket;
   /** Refunds the admission charge once the other end has authenticated. */
   readonly authenticated: () => void;
   /** Null until the other end has asked for a WebSocket. */
   connection: Connection | null;
-  /** The name that the other end claims. */
+  /** The other end's first handshake frame, with the name that it claims. */
   hello: HelloFrame | null;
   /** Whether the other end has sent `ENCRYPTION_HEADER`. */
   knowsEncryption: boolean;
 }
 
-/** RFC 9112, 2.1. */
+/** The blank line that ends an HTTP header (RFC 9112, 2.1). */
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 const ENCRYPTED = createRejectFrame('version', 'the links of this cluster are encrypted');
@@ -91,7 +91,7 @@ const NEEDS_CERTIFICATE = createRejectFrame(
 export class LinkServer {
   readonly #deps: LinkServerDeps;
   readonly #listener: NetServer;
-  /** This server does not listen itself. It gets the admitted connections. */
+  /** This HTTP server does not listen. It is handed the connections that `#listener` has admitted. */
   readonly #http: HttpServer;
   readonly #upgrader = new WebSocketServer({
     ...WEB_SOCKET_OPTIONS,
@@ -117,7 +117,7 @@ export class LinkServer {
       if (files) response.writeHead(200, { connection: 'close' }).end(files);
       else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
-    // Lets other nodes compare clocks before they have a link.
+    // The response headers carry this node's time, so that other nodes can compare clocks before they have a link.
     this.#upgrader.on('headers', (headers) => {
       headers.push(`Date: ${new Date().toUTCString()}`);
       const untilMs = deps.logAheadUntilMs?.() ?? null;
@@ -145,7 +145,7 @@ export class LinkServer {
     this.#listener.on('error', (error) => this.#deps.log('error', 'listen', errorText(error)));
   }
 
-  /** The real port, also if any free one was requested. */
+  /** The listening port. If port 0 was requested, this is the port that the system chose. */
   get port(): number {
     return (this.#listener.address() as AddressInfo).port;
   }
@@ -169,7 +169,7 @@ export class LinkServer {
   }
 
   /**
-   * Stops listening, and ends unauthenticated connections. Established links stay open, because their owners close
+   * Stops listening, and ends unauthenticated connections. Established links stay open, and their owners must close
    * them.
    */
   close(): void {
@@ -183,7 +183,7 @@ export class LinkServer {
     const authenticated = this.#admission.admit(address, () => isPeerMissing(address));
     if (authenticated === null) {
       log('debug', 'refused', 'too many connections that did not authenticate', { address });
-      // A reset also frees the kernel's state of the connection.
+      // A TCP reset, unlike a normal close, frees the connection's kernel state at once.
       socket.resetAndDestroy();
       return;
     }
@@ -284,8 +284,9 @@ export class LinkServer {
     const fault =
       outdated ??
       (pending.hello && this.#currentDemultiplexer?.refusal(pending.socket, pending.hello));
-    // The remote end may have missed a configuration change. It first gets the epoch proofs, and then redials with the
-    // right transport.
+    // A remote end that only uses the wrong transport may have missed a configuration change. It is refused further
+    // below, after it has been sent the epoch proofs, so that it can redial correctly. All other faults are refused at
+    // once.
     if (fault && (outdated === null || outdated === UPGRADE))
       return this.#refuse(pending, connection, fault);
     if (fault && step.type === 'accepted') {
@@ -301,15 +302,19 @@ export class LinkServer {
     this.#deps.authenticated(connection, step.role, step.id, step.key);
   }
 
-  /** L1: explains why this kind of connection does not fit the newest configuration; null if it does. */
+  /**
+   * L1: returns the refusal if the connection's transport, plain or TLS, does not fit the newest configuration;
+   * otherwise null.
+   */
   #checkTransport({ socket, knowsEncryption }: PendingConnection): RejectFrame | null {
     if (this.#deps.isEncrypted()) {
       if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
-      // An earlier release could not read the proofs. Browsers also omit the header, but are recognised by their
-      // missing channel binding.
+      // A sender without the encryption header runs an earlier release, which cannot read the epoch proofs, so it must
+      // upgrade. Browsers also omit the header, but they have no channel binding and are let through.
       return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;
     }
-    // An upgrade must not disable the certificate checks on which an operator relies.
+    // Refuse TLS without a certificate authority while this node requires certificates. Otherwise an upgrade would
+    // disable checks on which the operator relies.
     return usesListedKeys(socket) && this.#deps.tls()?.plain === false ? NEEDS_CERTIFICATE : null;
   }
 
@@ -319,7 +324,7 @@ export class LinkServer {
     else this.#refuse(pending, pending.connection, createRejectFrame('timeout', reason));
   }
 
-  /** Does nothing if the connection was refused before, or has authenticated. */
+  /** Rejects a connection during its handshake. Does nothing if it was already rejected, or has authenticated. */
   #refuse(
     { socket }: PendingConnection,
     connection: Connection,

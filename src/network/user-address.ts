@@ -6,7 +6,7 @@ import { domainToASCII } from 'node:url';
 import { ListenError } from './address.ts';
 import type { Address } from './address.ts';
 
-/** The message says what is expected instead. */
+/** An address that a user typed is invalid. The message says what is expected instead. */
 export class AddressError extends Error {
   override readonly name = 'AddressError';
 }
@@ -36,8 +36,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Parses a listen address that a user has typed. If `what` is given, it names the port in messages, and a bare port
- * number is accepted, too. Such a port is bound to the loopback address.
+ * Parses a listen address that a user has typed. `what` is the port's name for error messages. If `what` is given, a
+ * bare port number is accepted too, and means that port on the loopback address.
  *
  * @throws ListenError
  */
@@ -67,10 +67,10 @@ export function normalizeHost(text: string): string {
   }
   if (host.includes(':'))
     throw new AddressError('it is not an IPv6 address, and a port has no place there');
-  // Some programs read 010 as octal.
+  // Leading zeros are refused, because some programs read 010 as octal.
   if (/^[\d.]+$/u.test(host) && /(?:^|\.)0\d/u.test(host))
     throw new AddressError('leave out the zeros before its numbers');
-  // `domainToASCII` would ignore everything after the host in a URL.
+  // These characters are refused first, because `domainToASCII` would silently drop them and everything after them.
   const ascii = /[/\\?#]/u.test(host) ? '' : domainToASCII(host);
   if (!/^[a-z\d_][a-z\d_.-]*$/u.test(ascii) || ascii.includes('..'))
     throw new AddressError("a host has letters, digits, '-', '_' and '.', or is an IP address");

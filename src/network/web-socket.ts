@@ -17,7 +17,10 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
   closeTimeout: 1_000,
 };
 
-/** A reachable host answers within this time. After that, a new attempt is more likely to succeed than the old one. */
+/**
+ * A reachable server accepts a connection within this time. After that, a new attempt is more likely to succeed than
+ * the old one.
+ */
 const CONNECT_TIMEOUT_MS = 5_000;
 
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
@@ -26,9 +29,9 @@ export const ENCRYPTION_HEADER = 'tangaroa-encryption';
 const CONCURRENT_DIALS = 4;
 
 /**
- * Limits how many connections to one address are opened at the same time, so that each of them completes soon. If
- * hundreds of handshakes run together on a slow machine, all of them are late. (RFC 6455, 4.1, asks for one at a time.
- * That would make the clients of a distant cluster wait for many round trips.)
+ * Limits how many connections to one address are being opened at the same time. Without a limit, hundreds of handshakes
+ * could run together on a slow computer, and all would be late. RFC 6455, 4.1 asks for one at a time, but then the
+ * clients of a distant cluster would wait for many round trips.
  */
 export class DialLimiter {
   /** The queue for each address, in order of arrival. The first `CONCURRENT_DIALS` in it have started. */
@@ -51,8 +54,8 @@ export class DialLimiter {
 const dialLimiter = new DialLimiter();
 
 /**
- * Dials a WebSocket. Returns null if a URL cannot contain `address`. The caller has to limit the duration of the
- * handshake, which starts when `begun` is called.
+ * Dials a WebSocket. Returns null if `address` is not valid in a URL. The dial may wait in a queue, and `begun` is
+ * called when it starts. The caller must enforce a timeout for the handshake.
  */
 export function dialWebSocket(
   address: string,
@@ -76,8 +79,8 @@ export function dialWebSocket(
       ...WEB_SOCKET_OPTIONS,
       followRedirects: false,
       headers: { [ENCRYPTION_HEADER]: '1' },
-      // Masks prevent a page in a browser from choosing the bytes that a proxy sees (RFC 6455, 10.3). This program is
-      // no browser.
+      // A zero mask is enough. Masks only keep a page in a browser from choosing the bytes that a proxy sees (RFC 6455,
+      // 10.3), and this program is not a browser.
       generateMask: (mask) => mask.fill(0),
       ...options,
       createConnection: createConnection as unknown as NonNullable<
@@ -101,9 +104,7 @@ function openSocket(to: TcpSocketConnectOpts, tls: TlsDialOptions | null): Socke
     .once('connect', () => socket.setTimeout(0));
 }
 
-/**
- * The data of a message as a Uint8Array instead of a Buffer, because `slice` must copy and that of a Buffer does not.
- */
+/** Returns a message's data as a plain Uint8Array. Callers expect `slice` to copy, and `Buffer.slice` does not. */
 export function rawDataToBytes(data: RawData): Uint8Array {
   const buffer = Array.isArray(data) ? Buffer.concat(data) : data;
   return ArrayBuffer.isView(buffer)
@@ -116,7 +117,7 @@ export function describeDialError(error: NodeJS.ErrnoException): string {
 }
 
 /**
- * A header of the upgrade response, with the log's time if that is ahead of the clock. `doctor` reads it, because it
- * has no client key.
+ * A header of the upgrade response. It carries the timestamp that the log has reached, if that is ahead of the node's
+ * clock. `doctor` relies on it, because without a client key it cannot ask the node.
  */
 export const LOG_TIME_HEADER = 'tangaroa-log-time';

@@ -3,7 +3,10 @@ import { availableParallelism, loadavg } from 'node:os';
 import type { Clock } from '../replica/ports.ts';
 import type { ThreadTimes } from '../wire/report.ts';
 
-/** `setImmediate` runs after all sockets were read, so that messages which arrived together share a step. */
+/**
+ * `defer` uses `setImmediate`, which runs after all sockets were read. So messages that arrived together are handled
+ * together.
+ */
 export const systemClock: Clock = {
   now: () => ({ monotonicMs: performance.now(), wallMs: Date.now() }),
   defer: (callback) => {
@@ -16,7 +19,7 @@ export const systemClock: Clock = {
 };
 
 export function threadTimes(): ThreadTimes {
-  // Bun lacks this function.
+  // Bun lacks `eventLoopUtilization`.
   const { active, idle } = performance.eventLoopUtilization?.() ?? { active: 0, idle: 0 };
   const load = (loadavg()[0] ?? 0) / availableParallelism();
   return { busyMs: Math.round(active), idleMs: Math.round(idle), load };

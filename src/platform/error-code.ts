@@ -14,7 +14,7 @@ export function errorCodes(error: unknown): readonly string[] {
   );
 }
 
-/** The outermost code. */
+/** The code of the error, or else of its first cause that has one. */
 export function errorCode(error: unknown): string {
   return errorCodes(error)[0] ?? 'unknown error';
 }

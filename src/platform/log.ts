@@ -13,8 +13,8 @@ const RETRY_MS = 50;
 /**
  * Creates a log whose lines all have a stable `code` and a time (ISO 8601).
  *
- * Lines are written synchronously, so that the last one before a crash is not lost. One that cannot be written is kept
- * and tried again. `fd` must not block (as pipes and terminals may), so that a slow reader cannot stop a node.
+ * Lines are written synchronously, so that the last one before a crash is not lost. A line that cannot be written is
+ * kept and tried again. `fd` must be non-blocking, or a slow reader of a pipe or terminal could stop the node.
  */
 export function makeLog(
   options: { readonly level: CoreLogLevel | 'silent' },
@@ -32,7 +32,8 @@ export function makeLog(
       base: null,
       messageKey: 'text',
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
-      // JSON leaves some control characters as they are, and lines may quote peers and clients.
+      // Escape the control characters that JSON leaves as they are, because lines may quote text from peers and
+      // clients.
       hooks: { streamWrite: escapeControls },
       formatters: { level: (label) => ({ level: label }) },
     },
@@ -40,7 +41,8 @@ export function makeLog(
   );
   let retry: NodeJS.Timeout | null = null;
   let lost = 0;
-  // Pino's own listener gives up after a closed pipe, but a named pipe may get another reader.
+  // Retry after a write error. Pino's own listener gives up when a pipe closes, but a named pipe may get another
+  // reader.
   lines.removeAllListeners('error').on('error', () => {
     retry ??= setTimeout(() => {
       retry = null;
@@ -53,7 +55,7 @@ export function makeLog(
     const reported = lost;
     const text = `${reported} lines of this log were lost: no program read it, or its disk was full`;
     logger.warn({ code: 'log-lost' }, text);
-    // If this line is dropped too, the next one reports the number.
+    // If this warning was dropped too, keep the count for the next warning.
     lost = lost === reported ? 0 : reported;
   });
   return (level, code, text, detail) => logger[level]({ ...detail, code }, text);

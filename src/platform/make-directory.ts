@@ -6,7 +6,10 @@ import process from 'node:process';
 import { errorCode, PathError } from './error-code.ts';
 import { syncDirectory } from './replace-file.ts';
 
-/** Node's `recursive` option would report ENOENT on a read-only file system. */
+/**
+ * Creates a directory and its missing parents. The `recursive` option of `mkdir` is avoided, because it reports ENOENT
+ * on a read-only file system.
+ */
 export async function makeDirectories(path: string, mode = 0o777): Promise<void> {
   await mkdir(path, { mode }).catch(async (error: unknown) => {
     const exists = errorCode(error) === 'EEXIST' && (await stat(path)).isDirectory();
@@ -17,12 +20,15 @@ export async function makeDirectories(path: string, mode = 0o777): Promise<void>
   });
 }
 
-/** Temporary files are later deleted by name, so this name must not collide with a user's own files. */
+/**
+ * The name for a temporary file or folder of this process. Stale ones are later deleted by name, so it must not collide
+ * with a user's own files.
+ */
 export function temporaryName(kind: 'copies' | 'new'): string {
   return `tangaroa.${process.pid}.${kind}`;
 }
 
-/** In containers, successive commands often get the same process id. */
+/** This process's own id does not count: in containers, an earlier command that was killed often had the same id. */
 function isOtherLiveProcess(pid: number): boolean {
   if (pid === process.pid) return false;
   try {
@@ -33,8 +39,8 @@ function isOtherLiveProcess(pid: number): boolean {
 }
 
 /**
- * Removes the temporary files of killed processes, which may hold secret keys. Their names differ from `own` only in
- * the process id, as in `cluster.tangaroa.4711.new`.
+ * Removes the temporary files that killed processes have left, because they may hold secret keys. `own` is this
+ * process's temporary path, such as `cluster.tangaroa.4711.new`. The stale names differ from it only in the process id.
  */
 export async function removeStaleTemporaries(own: string): Promise<void> {
   const [before = '', after = ''] = basename(own).split(/\d+(?=\.[a-z]+$)/u);
@@ -59,20 +65,24 @@ const CREATED_BY_SYSTEMS: ReadonlySet<string> = new Set([
   'System Volume Information',
 ]);
 
-/** Lists a directory without the names that systems create, so that the root of a new disk counts as empty. */
+/**
+ * Lists a directory without automatically created names such as `lost+found`, so that the root of a new disk counts as
+ * empty.
+ */
 export async function listUserFiles(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => !CREATED_BY_SYSTEMS.has(name));
 }
 
 export class DirectoryNotEmptyError extends PathError<'data-exists'> {
-  /** Programs that call `restore` may compare this name. */
+  /** The name differs from the class name, because programs that call `restore` may compare it. */
   override readonly name = 'FilledError';
 }
 
 /**
- * `fill` writes the content to a staging directory, which is then moved into place, so that a failure leaves nothing
- * behind. An existing empty directory is kept, because it may be a mount or a shell's current directory. `last` is
- * moved last: if that file exists, the content is complete.
+ * Creates a directory with its content, and leaves nothing behind on failure. `fill` writes the content to a staging
+ * directory, which is then moved into place. An existing empty directory is filled instead of replaced, because it may
+ * be a mount point or a shell's current directory. The file named `last` is moved last, so its presence shows that the
+ * content is complete.
  *
  * @throws DirectoryNotEmptyError
  */

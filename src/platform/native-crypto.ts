@@ -13,12 +13,14 @@ import { withEncodingChecks } from '../crypto/ed25519.ts';
 /** SHA-256, as 64 lower-case hexadecimal digits. */
 export const nativeDigest: HashFunction = (bytes) => hash('sha256', bytes, 'hex') as Hash;
 
-/** Random bytes for keys and nonces. Not a Buffer, which would be a view of a shared pool. */
+/**
+ * Random bytes for keys and nonces. They are copied into a Uint8Array, because a Buffer may be a view of a shared pool.
+ */
 export function secureRandomBytes(count: number): Uint8Array {
   return new Uint8Array(randomBytes(count));
 }
 
-/** The part of sodium-native that is used here, which has no types of its own. */
+/** The functions of sodium-native that are used here. That package has no type declarations. */
 interface Sodium {
   crypto_sign_verify_detached(
     signature: Uint8Array,
@@ -33,7 +35,7 @@ interface Sodium {
   ): void;
 }
 
-/** libsodium, or null if its optional package is not installed or has no build for this machine. */
+/** libsodium, or null if its optional package is not installed or has no build for this platform. */
 export function loadSodium(): NativeEd25519 | null {
   try {
     return sodiumEd25519(createRequire(import.meta.url)('sodium-native') as Sodium);
@@ -44,8 +46,8 @@ export function loadSodium(): NativeEd25519 | null {
 }
 
 /**
- * `make` costs as much as a verification. The cache is by identity, because a configuration reuses the arrays of its
- * keys.
+ * Caches the result of `make` for each key, because `make` costs as much as verifying a signature. Keys are compared by
+ * object identity, which works because a configuration reuses its key arrays.
  */
 function memoizeByKey<T>(make: (key: Uint8Array) => T): (key: Uint8Array) => T {
   const known = new WeakMap<Uint8Array, T>();
@@ -103,7 +105,7 @@ export function nodeCryptoEd25519(): NativeEd25519 {
   };
 }
 
-/** The fastest native library that is available, with L3's checks. */
+/** Ed25519 from the fastest native library that is available, with the encoding checks of L3. */
 export function nodeEd25519(): Ed25519 {
   return withEncodingChecks(loadSodium() ?? nodeCryptoEd25519());
 }

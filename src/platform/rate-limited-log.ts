@@ -1,7 +1,7 @@
 /**
- * Limits the rate of log lines, so that peers and clients cannot fill the log (L2). Each code has a token bucket, and
- * another one for each peer or client. The next line reports how many were omitted. So an operator sees each kind of
- * event, and one client cannot hide what happens to others.
+ * Limits the rate of log lines, so that peers and clients cannot fill the log (L2). Each log code has one token bucket
+ * overall, and one for each peer or client. So an operator sees each kind of event, and one client cannot hide what
+ * happens to others. After lines were dropped, the next line of that kind reports how many.
  */
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { Log } from '../replica/ports.ts';
@@ -12,10 +12,13 @@ export const LOG_RATE_LIMITS = {
   total: { max: 1_024, perSecond: 64 },
 } as const;
 
-/** The maps are bounded, because codes are constants of this program, and ids belong to authenticated members. */
+/**
+ * Wraps a log with rate limits. Its maps cannot grow without bound, because log codes are constants of this program,
+ * and ids belong to authenticated members.
+ */
 export function rateLimitedLog(log: Log, deps: { readonly nowMs: () => number }): Log {
   const byCode = new Map<string, TokenBucket>();
-  /** By code, and the id of the peer or client. */
+  /** Keyed by the log code and the id of the peer or client. */
   const byMember = new Map<string, TokenBucket>();
   const leftOut = new Map<string, number>();
   return (level, code, text, detail) => {

@@ -17,7 +17,10 @@ export function replaceFile(
   return writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
 }
 
-/** Creates a file with exactly this mode. @throws EEXIST: it never replaces a file, and never follows a link */
+/**
+ * Creates a file with exactly this mode. It never replaces a file or follows a symbolic link. @throws EEXIST if the
+ * path exists
+ */
 export function createFile(path: string, text: string, mode: number): Promise<void> {
   return writeViaTemporary(path, text, mode, async (temporary, file) => {
     // The umask restricts the mode given to `open`, and the file system may change it, so it is set here.
@@ -27,7 +30,7 @@ export function createFile(path: string, text: string, mode: number): Promise<vo
       await rm(temporary);
     } catch (error) {
       if (errorCode(error) === 'EEXIST') throw error;
-      // A file system without hard links.
+      // Fall back for a file system without hard links: reserve the name, then rename over it.
       await (await open(path, 'wx', mode)).close();
       await rename(temporary, path);
     }
@@ -56,12 +59,14 @@ async function writeViaTemporary(
 
 const UNFINISHED = '.new';
 
-/** Whether this is the temporary name of an incomplete replacement. */
+/** Whether this is the name of a temporary file that was not yet renamed into place. */
 export function isUnfinishedFile(name: string): boolean {
   return /\.\d+\.new$/u.test(name);
 }
 
-/** Removes unfinished files of a killed process. No other process may write to the directory now. */
+/**
+ * Removes the temporary files that a killed process has left. No other process may write to the directory meanwhile.
+ */
 export async function removeUnfinishedFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory))
     if (isUnfinishedFile(name)) await rm(join(directory, name), { force: true });

@@ -17,8 +17,8 @@ const GZIP = 'compressed: unpack it first, for example with zcat';
 const DAMAGED_UTF16 = 'damaged UTF-16: copy or save the file again';
 
 /**
- * Without a byte order mark, the first character decides: it is ASCII in all our formats, so in UTF-16 one byte is
- * zero.
+ * Detects the encoding from the byte order mark, or else from the first character. That character is ASCII in all our
+ * formats, so in UTF-16 one of its bytes is zero.
  */
 function detectEncoding([first, second]: Uint8Array): Encoding {
   if (second === undefined) return 'utf-8';

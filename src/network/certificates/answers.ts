@@ -20,9 +20,12 @@ import {
 } from './files.ts';
 
 export interface CertificateDestinations {
-  /** The authorities that the node or client trusts. */
+  /** The file with the certificate authorities that the node or client trusts. */
   readonly ca: string;
-  /** The owner's certificate file. The request has already stored the owner's key there. */
+  /**
+   * The certificate file of the node or client. It already holds the secret key, which was stored when the request was
+   * made.
+   */
   readonly own: string;
 }
 
@@ -31,8 +34,8 @@ export function certificateAnswerPath(directory: string, name: string): string {
 }
 
 /**
- * Installs the certificates of an answer file, if there is one, and deletes it. A node's client has the node's name
- * (W1), so one file may answer the requests of both.
+ * Installs the certificates from the answer file, if there is one, and then deletes the file. A node and its own client
+ * have the same name (W1), so one file may hold the certificates of both.
  *
  * @throws TlsError
  */
@@ -54,8 +57,8 @@ export async function installPendingCertificate(
 }
 
 /**
- * The certificate files of a client in the cluster's folder. Installs a pending answer first. `own` is null if the
- * client has no certificate yet. @throws TlsError
+ * Finds the certificate files of a client in the cluster's folder, after installing a newly issued certificate if one
+ * is waiting. The result's `own` is null if the client has no certificate yet. @throws TlsError
  */
 export async function findClientTlsFiles(
   directory: string,
@@ -64,15 +67,16 @@ export async function findClientTlsFiles(
 ): Promise<{ readonly ca: string | null; readonly own: string | null }> {
   const ca = join(directory, ROOT_CERTIFICATE_FILE);
   const { key } = await readCertificateAndKey(own);
-  // An administrator's folder contains answers for other machines, and maybe a copy of the client's key. Only the
-  // client itself has the key of the request.
+  // Skip the installation in an administrator's folder, which holds answers for other computers. Such a folder may have
+  // a copy of the client's signing key, but never the TLS key of the request.
   if (key !== '' || !existsSync(ca)) await installPendingCertificate(directory, name, { ca, own });
   const { certificate } = await readCertificateAndKey(own);
   return { ca: existsSync(ca) ? ca : null, own: certificate === '' ? null : own };
 }
 
 /**
- * Stores the certificates of an answer. Returns the names of the authorities in it that stay untrusted.
+ * Stores the certificates from the answer to a certificate request. Returns the names of the answer's authorities that
+ * were not added to the trusted ones.
  *
  * @throws TlsError
  */
@@ -84,7 +88,7 @@ export async function installCertificate(
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const { key } = await readCertificateAndKey(own);
   const all = parseCertificates(answer);
-  // Shell redirection creates the file even if `cert issue` fails.
+  // An empty file is likely: the shell creates the output file even if `cert issue` fails.
   if (all.length === 0) throw invalid('holds no certificate: run cert issue again');
   const certificate = certificateFor(key, answer);
   if (certificate === null)
@@ -92,7 +96,8 @@ export async function installCertificate(
   const { certificate: text } = await readCertificateAndKey(ca);
   const trusted = parseCertificates(Buffer.from(text));
   const offered = all.filter((each) => each.ca && !isNodeAuthority(each));
-  // A new node or client trusts no root yet. A forged root gets it no links, because the nodes refuse its certificate.
+  // A new node or client trusts no root yet, so it takes the root from the answer. If that root is forged, the nodes
+  // refuse the certificate, and no link comes up.
   const root = (trusted.length > 0 ? trusted : offered).find((each) => isIssuer(each, certificate));
   if (root === undefined)
     throw invalid(
@@ -112,24 +117,27 @@ export async function installCertificate(
     .map(({ subject }) => quoteValue(subject));
 }
 
-/** One root's signature over another root. Earlier releases ignore such PEM blocks. */
+/** The label of a PEM block that holds one root's signature over another root. Earlier releases ignore such blocks. */
 const ENDORSEMENT_LABEL = 'TANGAROA TRUSTED ROOT';
 
-/** Signs, with the root key `key`, that the owner of `certificate` should also trust the root `other`. */
+/**
+ * Signs the statement that the owner of `certificate` should also trust the root `other`. `key` is the secret key of
+ * the issuing root.
+ */
 export function endorseRoot(other: string, certificate: string, key: string): string {
   const bytes = endorsedBytes(new X509Certificate(other), new X509Certificate(certificate));
   return derToPem(ENDORSEMENT_LABEL, sign('sha256', bytes, key));
 }
 
 /**
- * The bytes begin with a letter, so they cannot be parsed as a certificate. They include the issued certificate, so the
- * signature cannot be replayed in another answer.
+ * The bytes that a root signs to endorse another root. They begin with a letter, so they cannot be parsed as a
+ * certificate. They include the issued certificate, so the signature cannot be replayed in another answer.
  */
 function endorsedBytes(other: X509Certificate, certificate: X509Certificate): Uint8Array {
   return Buffer.concat([Buffer.from(ENDORSEMENT_LABEL), certificate.raw, other.raw]);
 }
 
-/** The certificate for a key. Null if the answer belongs to another request. */
+/** Finds the certificate in `answer` that belongs to the secret key `key`; null if there is none. */
 function certificateFor(key: string, answer: Uint8Array): X509Certificate | null {
   if (key === '') return null;
   const secret = createPrivateKey(key);

@@ -1,6 +1,7 @@
 /**
- * The certificates of a cluster. A root, whose key stays with the administrators, certifies each client, and an
- * intermediate authority for each node. With its intermediate authority, a node makes and renews its own certificate.
+ * Issues the certificates of a cluster. The root authority, whose key stays with the administrators, signs each
+ * client's certificate and one intermediate authority for each node. A node uses its intermediate authority to make and
+ * renew its own certificate.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -58,8 +59,8 @@ export function issueFromRoot(
 }
 
 /**
- * Issues a node's own certificate, for the hosts of its intermediate authority. With `kind` 'client', issues that of
- * the node's client, which has the same name (W1).
+ * Issues a node's own certificate, for the hosts that its intermediate authority names. If `kind` is 'client', it
+ * instead issues the certificate of the node's client, which has the node's name (W1).
  */
 export async function issueOwnCertificate(
   name: string,

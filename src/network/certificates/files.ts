@@ -48,7 +48,7 @@ export async function writePem(path: string, ...parts: readonly string[]): Promi
   });
 }
 
-/** A missing part is an empty string. */
+/** Reads a PEM file. If the certificate or the key is missing, that field is an empty string. */
 export async function readCertificateAndKey(path: string): Promise<CertificateAndKey> {
   const blocks = await readFile(path).then(pemBlocks, (error: unknown) => {
     if (errorCode(error) === 'ENOENT') return [];
@@ -99,8 +99,9 @@ export async function readRootAuthority(directory: string): Promise<CertificateA
 }
 
 /**
- * Renews the certificates of a node and of its client if half of their validity period has passed, if it has not begun,
- * or if the node's authority has changed. Does nothing if the node has no authority of its own.
+ * Renews the certificates of a node and of its client. A certificate is renewed if it is past half of its validity
+ * period, if it is not valid yet, or if the node's intermediate authority has changed. Does nothing if the node has no
+ * intermediate authority.
  */
 export async function renewNodeCertificates(directory: string, name: string): Promise<void> {
   const files = nodeTlsFiles(directory);
@@ -120,9 +121,9 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
 
 function isRenewalDue(current: CertificateAndKey, issuer: CertificateAndKey): boolean {
   const [from, to] = validityOf(current);
-  // The clock must have been ahead when the certificate was made.
+  // A certificate that is not valid yet was made while the clock was ahead, so it is replaced.
   if (from > Date.now()) return true;
-  // A certificate expires no later than its issuer's. Once it reaches that date, renewal cannot extend it.
+  // No certificate outlives its issuer, so one that already ends with its issuer gains nothing from a renewal.
   return Date.now() > (from + to) / 2 && to < validityOf(issuer)[1];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Converts hosts to the names in certificates (RFC 5280, 4.2.1.6 and 4.2.1.10), where host names and addresses are
- * different kinds.
+ * Converts between hosts and the names in certificates (RFC 5280, 4.2.1.6 and 4.2.1.10). Certificates use different
+ * name types for DNS names and IP addresses.
  */
 import { isIP, isIPv6 } from 'node:net';
 import { OctetString } from 'asn1js';
@@ -26,7 +26,10 @@ export function generalNameToHost({ type, value }: GeneralName): string | null {
   return normalizeHost(`[${groups.join(':')}]`);
 }
 
-/** Permits only these hosts. If they include no DNS name, or no IP address, all names of that type are excluded. */
+/**
+ * Name constraints that permit only these hosts. If no host is a DNS name, all DNS names are excluded, and likewise for
+ * IP addresses.
+ */
 export function hostNameConstraints(hosts: readonly string[]): NameConstraints {
   const addresses = hosts.filter((host) => isIP(host) !== 0).map(addressBytes);
   const names = hosts.filter((host) => isIP(host) === 0);

@@ -1,6 +1,7 @@
 /**
- * How a node gets its authority, and a client its certificate, while secret keys stay on their machines. A request goes
- * to an administrator who has the root's key, and an answer comes back (`answers.ts`). Both are PEM text.
+ * Certificate requests, by which a node gets its intermediate authority and a client its certificate, without sending
+ * any secret key. A request goes to an administrator who has the root's key, and an answer comes back (`answers.ts`).
+ * Both are PEM text.
  */
 import { createPublicKey } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -23,8 +24,8 @@ import { createCertificateRequest, generateTlsKeyPair, parseCertificateRequest }
 import type { CertificateAndKey } from './x509.ts';
 
 /**
- * Creates a request. `own` is the file that contains the key from now on, and later also the certificate. A repeated
- * request is for the same key. `hosts` are the names and addresses at which a node is reached. @throws TlsError
+ * Creates a certificate request. The secret key is stored in the file `own`, which later also gets the certificate. A
+ * repeated request reuses that key. `hosts` are the names and addresses at which a node is reached. @throws TlsError
  */
 export async function requestCertificate(
   own: string,
@@ -43,13 +44,13 @@ export async function requestCertificate(
 export interface PendingCertificate {
   readonly candidate: CertificateSubject;
   readonly root: CertificateAndKey;
-  /** The other trusted roots. Nodes may present certificates that these have issued. */
+  /** The cluster's other trusted roots, which may have issued the certificates of some nodes. */
   readonly others: readonly string[];
 }
 
 /**
- * Reads and validates a request. `directory` is the cluster's folder, which has the root's key. `listed` overrides the
- * subject that the request names. Without it, the subject is the node in the request. @throws TlsError
+ * Reads and validates a certificate request. `directory` is the cluster's folder, which has the root's key. The
+ * certificate is for `listed` if that is given, and otherwise for the node that the request names. @throws TlsError
  */
 export async function readPendingCertificate(
   directory: string,
@@ -89,7 +90,7 @@ function isHost(text: string): boolean {
   }
 }
 
-/** Returns the answer, in PEM. */
+/** Issues the certificate, and returns it in PEM together with all trusted roots. */
 export async function issuePendingCertificate({
   candidate,
   root,

@@ -22,13 +22,16 @@ import type { CertificateAndKey } from './x509.ts';
 const DAYS = 20 * 365;
 const CLIENT_URI = /^tangaroa:client:([0-9a-f]{128})$/u;
 
-/** The bytes begin with a letter, so they differ from all other signed messages (`model/signing.ts`). */
+/**
+ * The bytes that a client signs to vouch for its certificate. They begin with a letter, so they differ from all other
+ * signed messages (`model/signing.ts`).
+ */
 function signedBytes(name: string, key: KeyObject): Uint8Array {
   const spki = toHex(key.export({ type: 'spki', format: 'der' }));
   return utf8(`tangaroa etcd certificate\n${name}\n${spki}`);
 }
 
-/** The client whose key has signed this certificate; undefined if none of these has. */
+/** Finds the one of `clients` whose key has signed this certificate; undefined if there is none. */
 export function findCertificateSigner<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
   certificate: X509Certificate,
   clients: readonly C[],
@@ -45,7 +48,10 @@ export function etcdCertificateFile(cluster: string, name: string): string {
   return join(cluster, CLIENTS_DIRECTORY, `${name}.etcd.pem`);
 }
 
-/** Makes the certificate of a client, unless this key has signed the present one. Returns its file. @throws TlsError */
+/**
+ * Makes a client's certificate for the etcd API, unless one signed with `secretKey` already exists. Returns the path of
+ * its file. @throws TlsError
+ */
 export async function certifyEtcdClient(
   cluster: string,
   name: string,
@@ -67,7 +73,7 @@ export async function certifyEtcdClient(
   return file;
 }
 
-/** Reads the certificate of a node, and makes it first if there is none for this host. @throws TlsError */
+/** Returns a node's certificate for the etcd API, and first makes a new one if none names `host`. @throws TlsError */
 export async function certifyEtcdNode(
   directory: string,
   name: string,

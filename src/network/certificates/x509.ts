@@ -61,7 +61,7 @@ export interface CertificateRequestFields {
   readonly publicKey: string;
 }
 
-/** The fields of a new certificate. It expires no later than its issuer's. */
+/** The fields of a new certificate, which never expires later than its issuer. */
 export interface CertificateTemplate extends CertificateRequestFields {
   readonly days: number;
   readonly uri: string;
@@ -100,7 +100,7 @@ export async function issueCertificate(
   return derToPem('CERTIFICATE', certificate.toSchema(true).toBER());
 }
 
-/** RFC 5280, 4.1.2.5: times have two-digit years until 2049 and then four-digit ones, and no fractions of a second. */
+/** RFC 5280, 4.1.2.5: years have two digits until 2049, and four from then on. Times have no fractions of a second. */
 function timeOf(ms: number): Time {
   const value = new Date(Math.floor(ms / 1_000) * 1_000);
   return new Time({ type: value.getUTCFullYear() < 2050 ? 0 : 1, value });
@@ -205,7 +205,7 @@ function nameOf(commonName: string): RelativeDistinguishedNames {
   return new RelativeDistinguishedNames({ typesAndValues });
 }
 
-/** A positive number without leading zeros. */
+/** A random serial number. It is positive and has no leading zero byte. */
 function serialNumber(): ArrayBuffer {
   const bytes = Uint8Array.from(randomBytes(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;

@@ -1,4 +1,4 @@
-/** Accepts TLS and plain links on a node's port. The first byte shows which of them a connection is (L1). */
+/** Accepts TLS and plain links on a node's port. The first byte of a connection shows whether it uses TLS (L1). */
 import type { Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket } from 'node:tls';
 import type { TlsOptions } from 'node:tls';
@@ -29,7 +29,7 @@ export interface NodeTls {
 }
 
 export interface TlsDemultiplexerDeps {
-  /** The listed node or client with the name that the other end claims. */
+  /** Finds the node or client in the configuration whose name the other end claims. */
   readonly ownerOf: (claim: Pick<HelloFrame, 'role' | 'id'>) => CertificateOwner | null;
   /** Called when a TLS handshake is complete. */
   readonly secured: (socket: TLSSocket) => void;
@@ -80,7 +80,7 @@ export class TlsDemultiplexer {
   readonly #options: NodeTls;
   readonly #deps: TlsDemultiplexerDeps;
   readonly #mutual: TlsServer;
-  /** A server that asks for no certificate, because browsers fail if they are asked and have none. */
+  /** A TLS server that asks for no client certificate, because a browser without one fails if it is asked. */
   readonly #forBrowsers: TlsServer;
 
   constructor(options: NodeTls, deps: TlsDemultiplexerDeps) {
@@ -104,7 +104,7 @@ export class TlsDemultiplexer {
     return server;
   }
 
-  /** Continues with TLS on a paused socket, after its first record was peeked. */
+  /** Starts the TLS handshake on a paused socket. `record` is its first TLS record, which chooses the server. */
   accept(socket: Socket, record: Buffer): void {
     const isBound =
       record.includes(ALPN_WITH_CERTIFICATES) || record.includes(ALPN_WITH_LISTED_KEYS);
@@ -112,14 +112,14 @@ export class TlsDemultiplexer {
   }
 
   /**
-   * L1: returns the refusal if this socket may not be used for the claimed name; otherwise null. Only clients may sign
-   * without the channel binding, because browsers have no access to it.
+   * L1: returns a refusal if this socket may not be used for the claimed name; otherwise null. Nodes must sign the
+   * channel binding. Clients need not, because browsers cannot read it.
    */
   refusal(socket: Socket, hello: HelloFrame): RejectFrame | null {
     if (!(socket instanceof TLSSocket))
       return this.#options.plain
         ? null
-        : // A remote end without TLS may run an earlier release, which knows no newer reject code.
+        : // The code is 'version', because a remote end without TLS may run an earlier release, which knows no newer code.
           createRejectFrame(
             'version',
             'this node speaks TLS only: dial it with the certificates of its cluster, which come as NAME.answer or ca.pem',

@@ -8,7 +8,10 @@ import type { TLSSocket } from 'node:tls';
 import { ALPN_WITH_LISTED_KEYS, secureContext, setSecureContext } from './channel.ts';
 import { derToPem } from './pem.ts';
 
-/** A server that does not listen itself. `secured` is called when a TLS handshake is complete. */
+/**
+ * Creates a TLS server that does not listen, and must be handed its connections. `secured` is called when a TLS
+ * handshake is complete.
+ */
 export function createListedKeyServer(secured: (socket: TLSSocket) => void): Server {
   const server = new Server({ ALPNProtocols: [ALPN_WITH_LISTED_KEYS] }, secured);
   setSecureContext(server, secureContext({ ...throwawayCertificate(), ca: [] }));
@@ -19,14 +22,17 @@ const TAG = { integer: 2, bits: 3, oid: 6, text: 12, utc: 23, time: 24, sequence
 const ED25519 = Uint8Array.of(43, 101, 112);
 const COMMON_NAME = Uint8Array.of(85, 4, 3);
 
-/** A value in DER, of fewer than 256 bytes. */
+/** Encodes a value of fewer than 256 bytes in DER. */
 function der(tag: keyof typeof TAG, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const length = content.length < 128 ? [content.length] : [0x81, content.length];
   return Buffer.concat([Uint8Array.of(TAG[tag], ...length), content]);
 }
 
-/** The required fields of RFC 5280, 4.1. Loading the library of `x509.ts` would delay the first links. */
+/**
+ * A self-signed certificate with only the fields that RFC 5280, 4.1 requires. It is encoded by hand, because loading
+ * the library that `x509.ts` uses would delay the first links.
+ */
 function throwawayCertificate(): { readonly cert: string; readonly key: string } {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   const algorithm = der('sequence', der('oid', ED25519));

@@ -11,9 +11,9 @@ import type { ReloadingCredentialsDeps } from './reloading-credentials.ts';
 import { nodeCertificateOwner } from './owner.ts';
 
 export interface NodeTlsOptions {
-  /** Certificates from another authority than the cluster's own. */
+  /** Certificate files from an external authority, used instead of the certificates in the data directory. */
   readonly files?: TlsFiles | undefined;
-  /** See `NodeTls`; default: false. */
+  /** For a migration to TLS: the node dials without TLS, and accepts links with and without it. Default: false. */
   readonly plain?: boolean | undefined;
   readonly wantsCertificates?: boolean | undefined;
 }
@@ -38,7 +38,7 @@ export async function openNodeTls(
   if (files === undefined)
     await installPendingCertificate(path, self, { ca: own.ca, own: own.issuer });
   await renew();
-  // If only one of the files exists, the other one is missing, and `open` reports that.
+  // The node has no certificates only if both files are missing. If just one is missing, `open` reports the error.
   if (files === undefined && !existsSync(own.node) && !existsSync(own.ca)) return null;
   const credentials = await ReloadingCredentials.open(
     files ?? { ca: own.ca, own: { cert: own.node, key: own.node } },
@@ -49,8 +49,8 @@ export async function openNodeTls(
 }
 
 /**
- * Opens the TLS settings of a node that was started before it had a certificate. The certificate comes as the answer to
- * the request of `join`. Returns null until then. @throws TlsError
+ * Opens the TLS settings of a node that started without a certificate. Returns null until the certificate that `join`
+ * requested has arrived. @throws TlsError
  */
 export async function openNodeTlsIfIssued(
   ...args: Parameters<typeof openNodeTls>

@@ -1,7 +1,7 @@
 /**
- * The owner of a certificate (L1). A URI in the certificate names it: `spiffe://<trust domain>/node/<id>` or
- * `…/client/<name>`, with an optional path in between. A certificate without a URI, as most authorities issue them,
- * belongs to its host.
+ * The owner of a certificate (L1). A URI in the certificate names the owner: `spiffe://<trust domain>/node/<id>` or
+ * `…/client/<name>`, with an optional path after the domain. Most authorities issue certificates without a URI. Such a
+ * certificate belongs to the node at the host that it names.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -15,7 +15,7 @@ import { parseAddress } from '../address.ts';
 export interface CertificateOwner {
   readonly kind: 'node' | 'client';
   readonly name: string;
-  /** The host at which the node is reached. */
+  /** The host name or IP address at which the node is reached. */
   readonly host: string | null;
 }
 
@@ -24,7 +24,7 @@ export function nodeCertificateOwner(epochs: EpochHistory, id: NodeId): Certific
   return { kind: 'node', name: id, host: address?.host ?? null };
 }
 
-/** The listed node or client with the name that the other end of a link claims; null if there is none. */
+/** Finds the node or client in the configuration whose name the other end of a link claims; null if there is none. */
 export function findClaimedOwner(
   epochs: EpochHistory,
   { role, id }: Pick<HelloFrame, 'role' | 'id'>,
@@ -58,9 +58,9 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
 }
 
 /**
- * W14: the name of the client that owns a certificate with this `uriPrefix`; null if there is none. A node's authority
- * must not certify clients, or the node could impersonate them. So every authority in the chain up to a `trusted` one
- * is checked. A socket returns the chain that it received only on the first call.
+ * W14: the name of the client that a certificate identifies; null if the certificate is not a client's, or lacks
+ * `uriPrefix`. A node must not impersonate clients, so the chain up to a `trusted` authority may contain no node's
+ * authority. Note that a socket returns a certificate with its chain only the first time it is asked.
  */
 export function findCertifiedClient(
   certificate: X509Certificate,
@@ -72,8 +72,8 @@ export function findCertifiedClient(
   if (kind !== 'client' || prefix !== uriPrefix || others.length > 0) return null;
   const sent = receivedChain(certificate);
   if (sent.some(isNodeAuthority)) return null;
-  // Node.js does not list its built-in authorities. None of them is a node's authority, so such an authority would be
-  // in the received chain.
+  // With the built-in authorities of Node.js, the check above suffices: none of them is a node's authority, so such an
+  // authority would be in the received chain.
   if (trusted === null) return name;
   return chainsTo(
     trusted.filter((each) => !isNodeAuthority(each)),
@@ -107,7 +107,8 @@ export function isIssuer(authority: X509Certificate, certificate: X509Certificat
 export const NODE_AUTHORITY_PREFIX = 'Authority of node';
 
 /**
- * Only the authority of a node names hosts. Release 0.3.0 also issued some without hosts, which the subject identifies.
+ * Whether this is a node's intermediate authority. Only such authorities name hosts. Release 0.3.0 also issued some
+ * without hosts, and these are recognised by their subject.
  */
 export function isNodeAuthority(authority: X509Certificate): boolean {
   return (
@@ -126,14 +127,17 @@ export function clientKeyPrefixOf({ subject }: X509Certificate): string | null {
   return /^CN=Client \S+ key ([0-9a-f]{16})$/u.exec(subject)?.[1] ?? null;
 }
 
-/** Certificates are backdated by this much, so that machines whose clocks are behind can use them at once. */
+/** Certificates are backdated by this much, so that computers whose clocks are behind can use them at once. */
 export const CERTIFICATE_BACKDATE_MS = 3_600_000;
-/** Release 0.3.0 issued the certificate for a new key just before it changed the configuration. */
+/**
+ * Release 0.3.0 issued the certificate for a client's new key before it changed the configuration. This is how much
+ * earlier that may have been.
+ */
 const BEFORE_CHANGE_MS = 60_000;
 
 /**
- * W14: whether a certificate belongs to the current key of its client. A certificate of release 0.3.0 or of another
- * authority names no key. It becomes invalid when the client's key is replaced.
+ * W14: whether a certificate belongs to the current key of its client. Certificates from release 0.3.0 or from an
+ * external authority name no key. They are judged by their date, and become invalid when the client's key is replaced.
  */
 export function matchesCurrentKey(
   certificate: X509Certificate,

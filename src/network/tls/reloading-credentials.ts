@@ -24,8 +24,8 @@ export class ReloadingCredentials {
   readonly #listeners = new Set<(credentials: TlsCredentials) => void>();
   current: TlsCredentials;
   /**
-   * The problem that the last check found. It is reported only if the next check finds it again, because a file may be
-   * in the middle of a change.
+   * The problem that the last check found. A problem is logged only if two successive checks find it, because the first
+   * may have read a file that was being changed.
    */
   #problem: string | null = null;
   #loggedProblem: string | null = null;
@@ -67,7 +67,7 @@ export class ReloadingCredentials {
     this.#listeners.add(listener);
   }
 
-  /** Called every few seconds. */
+  /** Renews the certificate if it is due, and reloads the files. Called every few seconds. */
   async check(): Promise<void> {
     try {
       await this.#deps.renew();

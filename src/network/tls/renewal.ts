@@ -6,7 +6,7 @@ import { DAY_MS, expiryWarning } from './expiry.ts';
 import type { Log } from '../../replica/ports.ts';
 
 export interface ClientTlsReloader {
-  /** Whether links used TLS at the start. */
+  /** Whether the client had TLS certificates when it started. */
   readonly isSecure: boolean;
   readonly deps: ClientDeps;
   /** Reloads the certificates for new links. If they are invalid, the current ones stay in use. */
