@@ -1,6 +1,6 @@
-/** Valid addresses of members: addresses that every node and client can dial. */
+/** Validates the address of a member, which every node and client must be able to dial. */
 
-// Node and browsers both have this class, but this module is compiled without the types of either.
+// Declared here, because this module is compiled without the types of Node or of browsers. Both provide the class.
 declare const URL: new (url: string) => { readonly hostname: string };
 
 const PARTS =

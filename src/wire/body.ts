@@ -47,7 +47,9 @@ export const refusalCodec: Codec<RefusalBody> = struct({
   detail: clippedText,
 });
 
-/** Reads copies, because a waiting request would otherwise keep the whole frame in memory. */
+/**
+ * The requests are copied out of the frame, because a waiting request would otherwise keep the whole frame in memory.
+ */
 export const forwardedRequestsCodec: Codec<readonly ClientRequest[], ClientWireContext> = list(
   embeddedRequestCodec(copyOnRead(bytes(limits.requestBytesMax))),
   {

@@ -1,4 +1,7 @@
-/** Certificates, vote bundles and proofs of terms. Derived values, such as a certificate's hash, are not sent. */
+/**
+ * Encodings of certificates, vote bundles, and the proofs that a term has begun. Derived values, such as a
+ * certificate's hash, are not sent.
+ */
 import { assert } from '../base/assert.ts';
 import {
   withCheck,
@@ -73,7 +76,7 @@ function only<P extends Phase>(phase: P): Codec<P> {
   ) as unknown as Codec<P>;
 }
 
-/** `crypto/` checks the quorum and the chain. */
+/** Checks only the layout. `crypto/` checks that the signers form a quorum, and that the headers form a hash chain. */
 export const certificateCodec: Codec<Certificate, ClientWireContext> = certificateWith(anyPhase);
 export const commitCertificateCodec: Codec<CommitCertificate, ClientWireContext> = certificateWith(
   only('commit'),
@@ -101,7 +104,10 @@ export const termProofCodec: Codec<TermProof, ClientWireContext> = union(
 const certificateOfBase = optional(certificateCodec);
 const genesisBase = struct({ rank: rankCodec, position: positionCodec });
 
-/** A base's rank and position are derived from its certificate, so they cannot disagree. */
+/**
+ * If the base has a certificate, its rank and position are not sent but derived from the certificate, so they always
+ * match it.
+ */
 export const electionBaseCodec: Codec<ElectionBase, ClientWireContext> = {
   write: (writer, value) => {
     certificateOfBase.write(writer, value.certificate);

@@ -1,4 +1,6 @@
-/** Encodings of configuration changes (G3), and of configurations that follow another (G5). */
+/**
+ * Encodings of configuration changes (G3), and of each later epoch's configuration with the reason for the change (G5).
+ */
 import { decode, DecodeError } from '../base/binary.ts';
 import { bytes, withCheck, constant, mapCodec, list, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
@@ -14,7 +16,7 @@ import type { ClientWireContext } from './context.ts';
 import { evidenceCodec } from './evidence.ts';
 import { signedCodec } from './signed.ts';
 
-/** Uses a new writer, because the enclosing message may be using the shared one. */
+/** Encodes with a new `ByteWriter`, because the shared one may be in use for the enclosing message. */
 function bytesOf(value: Configuration): Uint8Array {
   const writer = new ByteWriter(4_096);
   configurationCodec.write(writer, value);
@@ -26,7 +28,10 @@ export function configurationDigest(value: Configuration, digest: HashFunction):
   return digest(bytesOf(value));
 }
 
-/** The configuration has its own length prefix, because its digest is signed. */
+/**
+ * The configuration has its own length prefix, so that the decoder can hash exactly the bytes whose digest the
+ * administrators signed.
+ */
 export const changeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCodec(
   struct({
     encoded: bytes(limits.configurationBytesMax),

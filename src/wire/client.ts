@@ -27,7 +27,8 @@ const clientMessages: Codec<ClientMessage, ClientWireContext> = union(
   {
     'client-request': struct({
       kind: constant('client-request'),
-      // Reads a copy, because a request waits in the core, and would otherwise keep a socket's whole buffer in memory.
+      // The request is copied, because it waits in the core, and would otherwise keep a socket's whole buffer in
+      // memory.
       request: embeddedRequestCodec(copyOnRead(restBytes(limits.requestBytesMax, 'request'))),
     }),
     // The statement names the client, so the signer is omitted.
@@ -96,7 +97,7 @@ export function encodeNodeToClientMessage(
   return encodeFrame(nodeMessages, sent);
 }
 
-/** Results are views of a copy of the frame, because the frame may be part of a larger buffer. */
+/** Copies the frame first, because the decoded results share memory with it, and it may be part of a larger buffer. */
 export function decodeNodeToClientMessage(
   frame: Uint8Array,
   context: WireContext,
@@ -107,7 +108,10 @@ export function decodeNodeToClientMessage(
   return unwrapSharedReply(decoded.value, context.digest);
 }
 
-/** The number by which a refusal identifies the refused message. Of a read's nonce, only the first half fits. */
+/**
+ * The number by which a refusal identifies the refused message: a request's first sequence number, the first half of a
+ * read's nonce, or 0 for a configuration change.
+ */
 export function refusalNumberOf(message: ClientMessage): bigint {
   if (message.kind === 'change') return 0n;
   if (message.kind === 'read') return BigInt(`0x${message.statement.nonce.slice(0, 16)}`);

@@ -1,7 +1,7 @@
 /**
- * A client process sends a voter a query that sets the reply mode of its session: usual replies, early replies (C7),
- * replies that form a receipt (R2), or replies that share a signature (C10). The voter sends each early reply or
- * receipt as an answer to this query, so that clients of earlier releases with the same key ignore them.
+ * The query by which a client process sets how a voter replies in its session: after the commit as usual, early (C7),
+ * with a receipt (R2), or with one signature for many clients (C10). The voter sends early replies and receipts as
+ * answers to this query, so that processes of earlier releases that share the client's key ignore them.
  */
 import type { DecodeResult } from '../base/binary.ts';
 import { decode } from '../base/binary.ts';
@@ -12,9 +12,9 @@ import { hashCodec, indexCodec, termCodec } from '../consensus/model/layout.ts';
 import { resultsCodec } from './results.ts';
 
 /**
- * The last three modes belong to C10. For an entry with requests of many clients, `early-shared` acts as `shared`, and
- * with `early-spared` the voter replies only if the client sent the request to it. Nodes answer unknown modes with an
- * error.
+ * C10: `early-shared` and `early-spared` act as `early`, except for an entry with many requests. There, `early-shared`
+ * acts as `shared`, and with `early-spared` the voter replies only if the client sent the request to it. Nodes answer
+ * unknown modes with an error.
  */
 const REPLY_MODES = [
   'usual',
@@ -42,7 +42,10 @@ export function decodeReplyModeQuery([
   return code === NODE_OPCODES.replies && rest.length === 0 ? (REPLY_MODES[mode] ?? null) : null;
 }
 
-/** Repeats the session id, because a refusal identifies a query by the first half of its nonce. */
+/**
+ * The nonce for a session's reply-mode query: the session id, twice. The id must be in the first half, by which a
+ * refusal identifies a query.
+ */
 export function sessionNonce(session: string): string {
   return session.repeat(2);
 }

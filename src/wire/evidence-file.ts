@@ -1,6 +1,6 @@
 /**
- * Evidence as a file, with one JSON object per line. The readable fields must match the encoded bytes. With the
- * genesis, `client/admin/evidence-proof.ts` can check whether the evidence is valid.
+ * The file format of evidence: one JSON object per line. Each object has the encoded evidence, and human-readable
+ * fields that must match it. Given the genesis, `client/admin/evidence-proof.ts` checks whether the evidence is valid.
  */
 import { assert } from '../base/assert.ts';
 import { toBase64 } from '../base/base64.ts';

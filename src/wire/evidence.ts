@@ -1,4 +1,7 @@
-/** The canonical encoding of evidence (V1), and the query by which a client asks a node for one piece. */
+/**
+ * The canonical encoding of evidence (V1), and the query by which a client asks a node for the evidence with a given
+ * id.
+ */
 import { DecodeError, decode } from '../base/binary.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import { ByteWriter } from '../base/writer.ts';
@@ -37,7 +40,7 @@ export const evidenceCodec: Codec<EvidenceBody> = struct({
   second: conflicting,
 });
 
-/** The host answers this query itself, without the state machine. */
+/** The first byte of a query for evidence. The node answers it without the state machine. */
 export const EVIDENCE_OPCODE: number = NODE_OPCODES.evidence;
 
 export function encodeEvidence(body: EvidenceBody): Uint8Array {

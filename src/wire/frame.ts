@@ -7,7 +7,7 @@ import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 
-/** Messages are created within `limits`, so the frame fits its bound. */
+/** Asserts the frame's size limit, because every message that this process creates is within `limits`. */
 export function encodeFrame<M, C>(messages: Codec<M, C>, message: M): Uint8Array {
   const frame = ByteWriter.toBytes((writer) =>
     messages.write(writer.u8(PROTOCOL_VERSION), message),

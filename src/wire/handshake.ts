@@ -1,6 +1,6 @@
 /**
- * Frames of the handshake (L1): version ‖ code of handshakes ‖ code of the frame ‖ fields. Hello and Reject have the
- * same layout in every version, so that nodes of different versions can report why they disconnect.
+ * Frames of the handshake (L1): version ‖ the kind code `handshake` ‖ the code of the frame's type ‖ fields. Hello and
+ * Reject have the same layout in every version, so that nodes of different versions can report why they disconnect.
  */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
@@ -34,7 +34,7 @@ import { sentEpochProofCodec } from './epoch-proof.ts';
 const CLIENT_ID = /^[0-9a-f]{64}$/u;
 const nonce = hex(LINK_NONCE_BYTES);
 
-/** The fields of a Hello after the version, with which the frame begins. */
+/** The fields of a Hello, except the version, which is the first byte of the frame. */
 const hello = struct<Omit<HelloFrame, 'version'>>({
   kind: constant('hello'),
   clusterId: clusterIdCodec,
@@ -103,8 +103,8 @@ function frameBytesMax(takesEpochs: boolean): number {
 }
 
 /**
- * Accepts frames that prove an epoch only if `context` is given. The initiator and the acceptor check the order of
- * frames themselves.
+ * Decodes one handshake frame. A frame with an epoch proof is accepted only if `context` is given. The caller checks
+ * that frames arrive in the right order.
  */
 export function decodeHandshake(
   bytes: Uint8Array,

@@ -9,7 +9,7 @@ import type { HashFunction, Hash } from '../consensus/model/ids.ts';
 const LEAF = 0;
 const INNER = 1;
 
-/** The hashes of all leaves, then those of the nodes above them, and so on up to the root. */
+/** The rows of the tree, from the leaf hashes up to the row that holds only the root. */
 export type MerkleTree = readonly (readonly Hash[])[];
 
 export function hashLeaf(leaf: Uint8Array, digest: HashFunction): Hash {

@@ -1,6 +1,6 @@
 /**
- * The common format of files with proofs: a JSON object with the name and version of its format, the cluster's id, and
- * the bytes of the proof.
+ * The format that evidence files and receipt files share. A line is a JSON object with the name and version of its
+ * format, the cluster's id, and the bytes of the proof.
  */
 import { fromBase64 } from '../base/base64.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
@@ -23,7 +23,10 @@ export interface ProofLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** `unreadable`: the text is not in this format. `not-proven`: its fields do not match its bytes. */
+/**
+ * On failure, `fault` is `unreadable` if the text is not in this format, and `not-proven` if its readable fields do not
+ * match its bytes.
+ */
 export type ProofLineResult<T> =
   | { readonly ok: true; readonly value: T }
   | {
@@ -32,7 +35,7 @@ export type ProofLineResult<T> =
       readonly reason: string;
     };
 
-/** Thrown by the `read` of `parseProofLine`, which catches it. */
+/** The `read` callback of `parseProofLine` throws this error, and `parseProofLine` turns it into a failed result. */
 export class ProofLineError extends Error {
   readonly fault: 'unreadable' | 'not-proven';
 
@@ -42,7 +45,7 @@ export class ProofLineError extends Error {
   }
 }
 
-/** The first fields of each line; `bytes` is the last. */
+/** The fields with which every line begins. The caller adds its own fields, and `bytes` last. */
 export function proofLineHeader(
   { name }: ProofFormat,
   clusterId: ClusterId,
@@ -80,7 +83,8 @@ function readLine(text: string, { name, fields }: ProofFormat): ProofLine {
   const present = is.satisfying('there', (value) => value !== undefined);
   const others = Object.fromEntries(fields.map((field) => [field, present]));
   const whole = { ...head, clusterId: is.hash, ...others, bytes: is.text };
-  // The name and version are checked first, because a file in another format or version has other fields, too.
+  // The name and version are checked first, so that a file of another format or version gets that error, and not one
+  // about its fields.
   const problem = is.allOf(is.objectWith(head), whole)(json);
   if (problem !== null) throw new ProofLineError(name + problem);
   const line = json as Readonly<Record<string, unknown>> & Record<'clusterId' | 'bytes', string>;

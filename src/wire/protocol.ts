@@ -6,7 +6,7 @@ import { faultsTolerated, noByzantineFaults } from '../consensus/model/quorum.ts
 import type { FaultModel } from '../consensus/model/quorum.ts';
 import { raftHasher } from '../consensus/raft/naming.ts';
 
-/** `tangaroa`: f of 3f+1 nodes may be faulty in any way. `raft`: nodes may only crash. */
+/** With `tangaroa`, f of 3f+1 nodes may be faulty in any way. With `raft`, nodes may only crash. */
 export type ProtocolName = 'tangaroa' | 'raft';
 
 export const PROTOCOL_NAMES: readonly ProtocolName[] = ['tangaroa', 'raft'];

@@ -1,6 +1,6 @@
 /**
- * Plain Raft's messages between nodes: version ‖ kind ‖ fields, unsigned. Their kinds have codes of their own, so that
- * a node of the other protocol can refuse them by name.
+ * Plain Raft's messages between nodes: version ‖ kind ‖ fields, unsigned. Their kind codes differ from those of the
+ * Tangaroa protocol, so that a node can recognise and refuse the other protocol's messages.
  */
 import type { DecodeResult } from '../base/binary.ts';
 import { withCheck, constant, flag, list, oneOf, struct, union } from '../base/codec.ts';
@@ -96,7 +96,8 @@ function entriesOrderProblem({
   for (const { header, hash, content } of entries) {
     if (header.index !== last.index + 1 || header.parent !== last.hash)
       return `entry ${header.index} does not follow entry ${last.index}`;
-    // Plain Raft has no evidence against leaders, and every committed entry must be readable.
+    // A malformed entry is refused. Plain Raft cannot use it as evidence against the leader, and every committed entry
+    // must be readable.
     if (content.kind === 'malformed') return `entry ${header.index}: ${content.reason}`;
     if (header.term < highest)
       return `the term of entry ${header.index} is below the one before it`;

@@ -9,7 +9,10 @@ import { decodeReceiptQuery } from './receipt.ts';
 import { snapshotQueryCodec, type SnapshotQuery } from './snapshot-query.ts';
 import { decodeWatchQuery, type WatchQuery } from './watch-query.ts';
 
-/** An operation that reads the state or a file, and so waits in the read queue. An awaited query (C8) wraps one. */
+/**
+ * An operation that reads the state or a file, and so waits in the node's read queue. Only these operations can be made
+ * to wait for a log index (C8).
+ */
 export type StorageQuery =
   | { readonly type: 'machine' }
   | { readonly type: 'receipt'; readonly request: RequestStatement }
@@ -57,7 +60,7 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
   }
 }
 
-/** Like `decodeReadQuery`, for the query inside an awaited one. */
+/** Like `decodeReadQuery`, but only for the operations that can wait for a log index (C8). */
 export function decodeStorageQuery(bytes: Uint8Array): StorageQuery {
   switch (bytes[0] ?? 0) {
     case NODE_OPCODES.receipt: {

@@ -1,6 +1,6 @@
 /**
- * Receipts: a client's query about one of its requests, and the voters' answer (R1). Together with the signatures of a
- * quorum, they form a receipt that anyone can verify (R3).
+ * Encodes a client's query about how one of its requests was executed, and the voters' answer (R1). With the signatures
+ * of a quorum, query and answer form a receipt that anyone can verify (R3).
  */
 import { decode, DecodeError, ByteReader } from '../base/binary.ts';
 import type { DecodeResult } from '../base/binary.ts';
@@ -18,7 +18,10 @@ import { READ_NONCE_BYTES, STATEMENT_CODECS } from '../consensus/model/signing.t
 import { resultsCodec } from './results.ts';
 import { commandsCodec } from './request.ts';
 
-/** The first byte of R1's query. Nodes of earlier releases answer with an error, which is shorter than any header. */
+/**
+ * The first byte of a receipt query (R1). Nodes of earlier releases answer with an error, which is too short to be
+ * mistaken for an entry's header.
+ */
 export const RECEIPT_OPCODE: number = NODE_OPCODES.receipt;
 
 /** The request's statement in 82 bytes. It omits the session id (C2), because the query's nonce begins with that id. */
@@ -52,7 +55,10 @@ export function decodeReceiptQuery(bytes: Uint8Array): DecodeResult<RequestState
   });
 }
 
-/** Null if the node does not know whether the request was executed. */
+/**
+ * Encodes a voter's answer to a receipt query. `answer` is null, which gives no bytes, if the node does not know
+ * whether the request was executed.
+ */
 export function encodeExecution(answer: RequestExecution | null): Uint8Array {
   return answer === null ? new Uint8Array() : encode(execution, answer);
 }
@@ -139,7 +145,7 @@ export function decodeReceipt(bytes: Uint8Array): DecodeResult<Receipt> {
   return decode(bytes, (reader) => receipt.read(reader, null));
 }
 
-/** The statement that each voter signed (M1): its answer to R1's query. */
+/** Reconstructs the statement that each voter signed (M1): its answer to the receipt query (R1). */
 export function receiptStatements(
   { request, header, results, epoch: of, signatures: all }: Receipt,
   digest: HashFunction,

@@ -1,7 +1,7 @@
 /**
- * Client requests: the statement (82 bytes, or 90 if it names the session of a process) ‖ the signature (64) ‖ the
- * commands, as a 32-bit count and then each command after its 32-bit length. Only the client encodes a request. All
- * other programs keep, forward and order its bytes.
+ * Client requests: the statement (82 bytes, or 90 with a session id) ‖ the signature (64 bytes) ‖ the commands. The
+ * commands are a 32-bit count, and then each command after its 32-bit length. Only the client encodes a request. Nodes
+ * store, forward and order its bytes unchanged.
  */
 import { assert } from '../base/assert.ts';
 import { DecodeError, decode } from '../base/binary.ts';
@@ -79,7 +79,10 @@ export function decodeRequest(
   return decode(encoded, (reader) => readRequest(reader, encoded, context));
 }
 
-/** `container` reads and writes the request's bytes. */
+/**
+ * A codec for a request inside another message. `container` determines how the request's bytes are delimited, and
+ * whether they are copied.
+ */
 export function embeddedRequestCodec(
   container: Codec<Uint8Array>,
 ): Codec<ClientRequest, ClientWireContext> {

@@ -43,11 +43,17 @@ export function makeSealingKey(
 
 interface Line {
   readonly key: SealingKey;
-  /** The sort key across all files: the key's start time, raised if necessary to follow the line above it. */
+  /**
+   * Orders the keys of all files. It is the key's start time, raised if necessary so that each line ranks above the
+   * previous line of its file.
+   */
   readonly rankMs: number;
 }
 
-/** Neither the names nor the order of the files matter, so all computers with the same keys rank them equally. */
+/**
+ * Sorts the keys of all files, oldest first. The result depends on neither the names nor the order of the files, so all
+ * computers with the same keys get the same order.
+ */
 function ranked(files: readonly SealingKeys[]): readonly Line[] {
   const lines = files.flatMap(({ keys }) => {
     let rankMs = -Infinity;
@@ -62,9 +68,9 @@ export function sortSealingKeys(files: readonly SealingKeys[]): readonly Sealing
 }
 
 /**
- * Returns the lines for a new key that supersedes all keys in `files`. An existing key may have a start time in the
- * future, and a departing user may have copied it. In that case, an extra first line with a still later time ranks the
- * new key above it.
+ * Returns the lines to write so that `key` supersedes all keys in `files`. If an existing key starts in the future,
+ * `key` is written twice, first with a still later start time, which ranks it above that key. Otherwise the existing
+ * key, which a departing user may have copied, would take over later.
  */
 export function supersedingKeys(
   key: SealingKey,
@@ -80,8 +86,8 @@ export function floorToSeconds(ms: number): number {
 }
 
 /**
- * The newest key whose start time has passed, or the oldest key if none has, as with a slow clock. `keys` is sorted
- * oldest first.
+ * Returns the newest key whose start time has passed. If none has, for example because the clock is slow, it returns
+ * the oldest key. `keys` is sorted oldest first.
  */
 export function sealingKeyAt(keys: readonly SealingKey[], nowMs: number): SealingKey | undefined {
   return keys.findLast(({ fromMs }) => fromMs <= nowMs) ?? keys[0];

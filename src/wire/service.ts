@@ -3,7 +3,10 @@ import { DecodeError } from '../base/binary.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 
-/** `key-value`: the commands of this client library. `etcd`: keys, watches and leases for clients of etcd. */
+/**
+ * `key-value` executes the commands of Tangaroa's client library. `etcd` offers keys, watches and leases to etcd
+ * clients.
+ */
 export type ServiceName = 'key-value' | 'etcd';
 
 export const SERVICE_NAMES: readonly ServiceName[] = ['key-value', 'etcd'];

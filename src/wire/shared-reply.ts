@@ -1,8 +1,8 @@
 /**
- * C10: one signature for the results of all requests of an entry. Each client gets its own result, and the path from it
- * to the signed root of a Merkle tree. Nodes send a frame to all processes that share a key, and those of earlier
- * releases would close the link on an unknown kind of frame. So a shared reply is sent as a ReadReply, with a nonce
- * that no query uses.
+ * C10: one signature for the results of all requests of an entry. Each client gets its own results, and their path to
+ * the signed root of a Merkle tree.
+ * A shared reply is sent as a ReadReply with a nonce that no query uses, and not as a new kind of frame. All processes
+ * that share a client key receive it, and those of earlier releases would close the link on an unknown kind.
  */
 import { decode, DecodeError } from '../base/binary.ts';
 import type { DecodeResult } from '../base/binary.ts';
@@ -21,7 +21,10 @@ const PATH_MAX = 16;
 /** Processes choose their nonces at random, so no query has this one. */
 const SHARED_REPLY_NONCE = 'ff'.repeat(READ_NONCE_BYTES);
 
-/** The request's digest identifies the client, the session and the commands (M1). */
+/**
+ * Hashes a request's digest and results into a leaf of the Merkle tree. The digest identifies the client, the session
+ * and the commands (M1).
+ */
 export function replyLeafHash(
   { requestDigest, results }: Pick<SharedReply, 'requestDigest' | 'results'>,
   digest: HashFunction,
@@ -48,7 +51,10 @@ const layout: Codec<SharedReplyFields> = struct({
   results: resultsCodec,
 });
 
-/** The ReadReply carries the signature of the shared statement. */
+/**
+ * Packs a shared reply into a ReadReply. The signature is still that of the shared reply's statement, which
+ * `unwrapSharedReply` restores.
+ */
 export function wrapSharedReply(reply: SharedReply, digest: HashFunction): ReadReply {
   const { signed, requestDigest } = reply;
   const { epoch, index } = signed.statement;

@@ -42,13 +42,16 @@ export function countMessageSignatures(message: PeerMessage, digest: HashFunctio
   }
 }
 
-/** The signatures in an answer's entries that must be checked, because its certificate does not prove those entries. */
+/**
+ * Counts the signatures in the fetched entries that the message's commit certificate does not cover. Only these have to
+ * be verified.
+ */
 export function countUnprovenSignatures(body: EntriesBody, digest: HashFunction): number {
   const proven = provenIndex(body, digest);
   return inEntries(body.entries.filter(({ header }) => header.index > proven));
 }
 
-/** The index of the last entry that the certificate in an answer proves; 0 if it proves none. */
+/** The index of the last entry that the message's commit certificate covers; 0 if it covers none. */
 function provenIndex({ entries, headers, commit }: EntriesBody, digest: HashFunction): number {
   if (commit === null) return 0;
   const { index, hash } = certifiedPosition(commit);

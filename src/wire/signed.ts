@@ -7,7 +7,10 @@ import { STATEMENT_CODECS } from '../consensus/model/signing.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
 import type { ClientWireContext } from './context.ts';
 
-/** Signer, statement, signature. The context determines the statement's kind. */
+/**
+ * Encodes signer ‖ statement ‖ signature. The statement's kind is not written, because the enclosing message determines
+ * it.
+ */
 export function signedCodec<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<Signed<NodeStatement & StatementOf<K>>> {
@@ -26,8 +29,8 @@ export function signedCodec<K extends NodeStatement['kind']>(
 }
 
 /**
- * A message whose last field is `name`. The sender signed the digest of this field, and `digestOf` finds the digest in
- * the other fields.
+ * A codec for `head` followed by a last field called `name`. The sender signed only the digest of that field. Decoding
+ * fails unless the field matches the digest that `digestOf` finds in `head`.
  */
 export function withSignedDigest<
   H extends object,
@@ -49,7 +52,7 @@ export function withSignedDigest<
     read: (reader, context) => {
       const message = head.read(reader, context);
       const { rest } = reader;
-      // The value is read before the digest is computed, because reading bounds the length.
+      // The value is read before its digest is computed, so that an oversized field is rejected without being hashed.
       const value = field.read(reader, context);
       if (context.digest(rest) !== digestOf(message))
         throw new DecodeError(`the ${name} ${doesNot} have the digest that is signed for`);

@@ -1,7 +1,7 @@
 /**
- * B2: an administrator's queries for a snapshot. The answer to a `piece` query contains only the piece's bytes. So the
- * digest that the node signs (M1) is the digest of the whole part, and is computed only once. Nodes that do not know
- * these queries answer with an error.
+ * B2: an administrator's queries for a snapshot. The answer to a `piece` query is just the requested bytes. If these
+ * are a whole part, the digest that the node signs (M1) equals the part's digest, and is computed only once. Nodes that
+ * do not know these queries answer with an error.
  */
 import { decode, DecodeError } from '../base/binary.ts';
 import type { DecodeResult } from '../base/binary.ts';
@@ -20,15 +20,15 @@ import { signedCodec } from './signed.ts';
 const SNAPSHOT_OPCODE: number = NODE_OPCODES.snapshot;
 
 export type SnapshotQuery =
-  /** Asks what the node knows about the snapshot after an entry. */
+  /** Asks what the node knows about the snapshot that is taken after the entry `index`. */
   | { readonly type: 'about'; readonly index: LogIndex }
-  /** Asks for a part or a manifest, from a certain byte on. */
+  /** Asks for the part or manifest with this digest, starting at the byte offset `from`. */
   | { readonly type: 'piece'; readonly digest: Hash; readonly from: number };
 
 export interface SnapshotInfo {
   /** The name of the state machine that produced the state, as this node reports it. */
   readonly machine: string;
-  /** Whether this node is going to take the snapshot. */
+  /** Whether this node is taking the snapshot, or has yet to apply its entry. */
   readonly isDue: boolean;
   /** How many bytes of its state the node has read for this snapshot so far. */
   readonly bytes: number;

@@ -47,7 +47,7 @@ export function agreedState(results: readonly VoterResult[], faults: number): Pr
   return { revision, compacted, swept, index: reached('applied') };
 }
 
-/** Like `agreedState`, but also ensures that faulty nodes cannot make `compacted` or `swept` too low. */
+/** Like `agreedRevision`, but also ensures that faulty nodes cannot make `compacted` or `swept` too low. */
 export function agreedFullState(
   results: readonly VoterResult[],
   faults: number,

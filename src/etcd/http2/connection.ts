@@ -158,7 +158,7 @@ export class Http2Connection {
     this.#endIfDone();
   }
 
-  // Schedules the stream's pending output. Only `ServerStream` calls `send`, `reset` and `refill`.
+  // Schedules the stream's pending output. Only `Http2Stream` calls `send`, `reset` and `refill`.
 
   send({ outgoing }: ServerStream): void {
     this.#sender.send(outgoing);

@@ -78,7 +78,7 @@ const COMMAND_CODE = {
   assemble: 9,
 } as const;
 
-/** With pieces of up to `PIECE_BYTES_MAX`, this is enough for etcd's largest transaction, 1.5 MiB. */
+/** With pieces of up to `TRANSACTION_PIECE_BYTES_MAX`, this is enough for etcd's largest transaction, 1.5 MiB. */
 export const TRANSACTION_PIECES_MAX = 2;
 export const PIECE_BYTES_MAX = 1_048_576;
 export const LEASE_TTL_MAX = 9_000_000_000;

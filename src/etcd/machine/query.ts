@@ -1,4 +1,4 @@
-/** Encodings of the etcd machine's queries and answers, which travel in the frames of `read`. */
+/** Encodes the queries and answers of the etcd state machine. They are the payload of the client's `read` calls. */
 import { decode, type DecodeResult } from '../../base/binary.ts';
 import {
   constant,
@@ -34,7 +34,7 @@ import {
 
 /** Long answers are paginated. Each page names the start of the next one. */
 export type EtcdQuery =
-  /** Asks only for the index up to which a quorum has applied the log (W11). */
+  /** Reads no data. The server sends it only to learn the index up to which a quorum has applied the log (W11). */
   | { readonly type: 'nothing' }
   | { readonly type: 'state' }
   | RangeQuery
@@ -43,7 +43,7 @@ export type EtcdQuery =
   | { readonly type: 'writes'; readonly ids: readonly WriteId[] }
   /** Asks which branches a transaction without writes would take now. */
   | { readonly type: 'judge'; readonly transaction: Transaction }
-  /** Leases from an id on, in the order of their ids as unsigned numbers. */
+  /** Asks for the leases from the id `from` on, ordered by their ids as unsigned numbers. */
   | { readonly type: 'leases'; readonly from: bigint }
   /** Asks for a lease, and for its keys starting at `from`. */
   | { readonly type: 'lease'; readonly lease: bigint; readonly from: Uint8Array | null };
@@ -51,21 +51,28 @@ export type EtcdQuery =
 export interface RangeQuery {
   readonly type: 'range';
   readonly keys: KeySelector;
-  /** Reads the state before this write; null for the newest state. Every page after the first sets it. */
+  /**
+   * The range is read as it was just before this write; null for the newest state. Every page after the first sets it.
+   */
   readonly at: WriteId | null;
-  /** The most writes in the answer. Further keys are only counted. */
+  /** The maximum number of keys to return. Further keys are only counted, if `isCounting` is set. */
   readonly limit: number;
   readonly withValues: boolean;
   /** Whether to count the keys beyond `limit`. */
   readonly isCounting: boolean;
-  /** The `resume` of an answer that ended within the history of a key. */
+  /**
+   * If the previous page ended in the middle of one key's history, the write at which to continue (its `resume`);
+   * otherwise null.
+   */
   readonly resume: WriteId | null;
 }
 
 export interface RevisionState {
   readonly revision: number;
   readonly compacted: number;
-  /** The end of the last sweep. If it is below `compacted`, there is more to sweep. */
+  /**
+   * The revision up to which compacted records have been deleted. If it is below `compacted`, there is more to delete.
+   */
   readonly swept: number;
 }
 
@@ -75,7 +82,10 @@ export interface Lease extends StoredLease {
 
 export type EtcdDataQuery = Exclude<EtcdQuery, { readonly type: 'nothing' }>;
 
-/** The answer to `nothing` is empty, so that it is equal on all nodes, however much they have applied. */
+/**
+ * The answer to an `EtcdDataQuery`. The query `nothing` has no variant here: its answer is empty, so that all nodes
+ * give the same one.
+ */
 export type EtcdAnswer = RevisionState &
   (
     | { readonly type: 'state' }
@@ -85,7 +95,7 @@ export type EtcdAnswer = RevisionState &
         readonly writes: readonly KeyWrite[];
         /** How many keys were found, including those in `writes`. */
         readonly count: number;
-        /** The next key, or null at the end. */
+        /** The key at which the next page begins; null on the last page. */
         readonly next: Uint8Array | null;
         readonly resume: WriteId | null;
       }
@@ -158,7 +168,10 @@ export function decodeQuery(body: Uint8Array, format: EtcdFormatVersion): Decode
   return decode(body, (reader) => query.read(reader, format));
 }
 
-/** A list without a bound of its own, because the answer's bytes are bounded. */
+/**
+ * A codec for a list in an answer. It needs no real limit on its length, because the size of the whole answer is
+ * limited.
+ */
 function many<T>(item: Codec<T>, what: string): Codec<readonly T[]> {
   return list(item, { min: 0, max: limits.resultBytesMax, what });
 }
@@ -221,7 +234,7 @@ export function answerBytesAfterState(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }
 
-/** Null is the answer to `nothing`. */
+/** Writes an answer. Null stands for the empty answer to the query `nothing`. */
 export function etcdAnswerWriter(one: EtcdAnswer | null): WriteFunction {
   return (writer) => (one === null ? writer : answer.write(writer, one));
 }

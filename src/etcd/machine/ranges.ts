@@ -1,7 +1,7 @@
 /**
- * The ranges that a transaction needs. They are read before the command runs, because only range scans wait for the
- * disk. So everything else runs synchronously. When a transaction deletes a range, it includes the keys that it has put
- * itself.
+ * Prefetches the ranges that a transaction compares or deletes. Only range scans wait for the disk, so the transaction
+ * can then run synchronously. A prefetched range lacks the keys that the transaction itself puts, so `transaction.ts`
+ * adds them when it deletes the range.
  */
 import { Rejected } from '../../machine/api.ts';
 import { ReadBudgetExhausted, type RawQueryContext } from '../../machine/raw.ts';
@@ -18,25 +18,29 @@ import { findNewestWrite, readLiveWrite } from './stored-writes.ts';
 import type { KeySelector } from './write.ts';
 
 /**
- * W5: the most keys that a command may change, and the most bytes of their values. Watches send all of them at once.
+ * W5: the most keys that a command may change, and the most bytes of their values. They are limited, because a watch
+ * sends all changes of one command at once.
  */
 export const CHANGED_KEYS_MAX = 1_024;
 export const CHANGED_BYTES_MAX = 16_777_216;
 /** The most records that a command or a query reads, so that other clients do not wait long for it. */
 export const RECORD_READS_MAX = 16_384;
 /**
- * The most ranges in a transaction. An empty entry has enough reads to begin them all and then read `RECORD_READS_MAX`
- * records.
+ * The most ranges in a transaction. An entry's unused read budget is enough to start this many scans and then read
+ * `RECORD_READS_MAX` records.
  */
 export const TRANSACTION_RANGES_MAX = 192;
-/** Reading a large value counts as one more read for each of this many bytes. */
+/** Reading a value costs one extra read for every `READ_BYTES` of its size. */
 const READ_BYTES = 1_024;
 
 export function valueReadCost(valueBytes: number): number {
   return 1 + Math.floor(valueBytes / READ_BYTES);
 }
 
-/** The store itself counts the rows of scans. @throws ReadBudgetExhausted */
+/**
+ * Charges the reads of a single-record lookup. Scans need no such call, because the store charges their rows. @throws
+ * ReadBudgetExhausted
+ */
 export function chargeLookup(reads: number, { budget }: Pick<RawQueryContext, 'budget'>): void {
   if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(STATE_KEY);
 }
@@ -52,7 +56,9 @@ export interface KeyPage {
   readonly next: Uint8Array | null;
 }
 
-/** Existing keys, at most as many as a command may change. */
+/**
+ * Returns one page of the range's existing keys. By default, a page has at most as many keys as one command may change.
+ */
 export async function scanExistingKeys(
   range: KeySelector & { readonly isRange: true },
   context: Pick<RawQueryContext, 'state'>,

@@ -27,7 +27,7 @@ import { endOfRevision, type KeyWrite } from './write.ts';
 type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
 type AnswerOf<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
-/** Below `compacted`, parts of the history may be missing. */
+/** Rejects a revision in the future, and one below `compacted`, whose history may be incomplete. */
 function checkReadable(revision: number, { revision: newest, compacted }: RevisionState): void {
   if (revision > newest) throw new Rejected('future-revision', String(newest));
   if (revision < compacted) throw new Rejected('compacted', String(compacted));

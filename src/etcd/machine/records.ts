@@ -1,4 +1,6 @@
-/** Records of the etcd machine (W3): their keys, whose order is the order of the records, and their values. */
+/**
+ * The keys and values of the records that the etcd state machine stores (W3). The store orders records by these keys.
+ */
 import { decode } from '../../base/binary.ts';
 import { prefixRange, toHex } from '../../base/bytes.ts';
 import {
@@ -31,7 +33,7 @@ import {
   type WriteId,
 } from './write.ts';
 
-/** The name of the machine and of this format in a data directory. */
+/** The name by which a data directory identifies the etcd state machine and its record format. */
 export const ETCD_FORMAT_NAME = 'etcd-1';
 
 export const RECORD_PREFIX = {
@@ -83,7 +85,7 @@ export const NEWEST_WRITE_RECORD: Layout<NewestWrite> = {
   }),
 };
 
-/** A write's id is in its record's key. */
+/** A write without its id, which is stored in the record's key instead. */
 type StoredWrite = Omit<KeyWrite, keyof WriteId>;
 
 export const WRITE_RECORD: Layout<StoredWrite> = {
@@ -100,7 +102,7 @@ export const WRITE_RECORD: Layout<StoredWrite> = {
 
 export const LEASE_RECORD: Layout<StoredLease> = { name: 'lease', codec: storedLeaseCodec };
 
-/** A part of the transaction `of`. */
+/** One piece of a large transaction. `of` is the transaction's id. */
 export interface TransactionPiece {
   readonly of: bigint;
   readonly bytes: Uint8Array;
@@ -115,7 +117,10 @@ export function pieceKey(client: string, place: number): Uint8Array {
   return new ByteWriter(34).u8(RECORD_PREFIX.piece).hex(client).u8(place).finish();
 }
 
-/** The record of an attached key has an empty value, because its record key contains everything. */
+/**
+ * The value of the record that attaches a key to a lease. It is empty, because the record's key contains both the lease
+ * and the key.
+ */
 export const EMPTY_RECORD: Uint8Array = new Uint8Array();
 
 export const STATE_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
@@ -130,7 +135,10 @@ export const historyKeyWriter =
   (writer) =>
     writer.u8(RECORD_PREFIX.write).u53(revision).u32(place);
 
-/** The record key for the newest write to `of`. The empty key gives the start of these records. */
+/**
+ * The key of the record that holds the newest write to the etcd key `of`. With an empty `of`, it is the lower bound of
+ * all such records.
+ */
 export function newestRecordKey(of: Uint8Array): Uint8Array {
   return ByteWriter.toBytes(newestKeyWriter(of));
 }
@@ -152,7 +160,7 @@ export function leaseAttachmentRange(lease: bigint, from: Uint8Array = new Uint8
   return { start: leaseAttachmentKey(lease, from), end };
 }
 
-/** The range of all records of one kind, from `record` on. */
+/** The range from the record key `record` to the end of all records of the same kind. */
 export function recordRangeFrom(record: Uint8Array): KeyRange {
   return { start: record, end: Uint8Array.of((record[0] as number) + 1) };
 }
@@ -196,7 +204,7 @@ export function findEtcdRecord<T>(state: RawReader, at: Uint8Array, layout: Layo
   return record === null ? null : decodeEtcdRecord(at, layout, record);
 }
 
-/** Encodes a record into an array of its own, because the state keeps the array. */
+/** Encodes a record into a new array, not a shared buffer, because the store keeps the array. */
 export function encodeEtcdRecord<T>({ codec }: Layout<T>, content: T): Uint8Array {
   return encode(codec, content);
 }

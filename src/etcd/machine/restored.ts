@@ -1,7 +1,7 @@
 /**
- * W16: the revision with which a restored cluster begins. It is above every revision that the lost cluster can have
- * given out after the backup, and all earlier ones count as compacted. So no revision names two writes. Watches from
- * before the restore end, because they would otherwise silently miss the lost changes.
+ * W16: chooses the first revision of a restored cluster. It is above every revision that the lost cluster can have used
+ * after the backup, so no revision is used twice. All earlier revisions count as compacted. That ends watches from
+ * before the restore, which would otherwise silently miss the lost changes.
  */
 import {
   INITIAL_REVISION_STATE,
@@ -13,12 +13,15 @@ import {
 
 /** An upper bound for the revisions that a cluster creates in a millisecond. */
 const REVISIONS_PER_MS = 1_000;
-/** Always added, because the clocks of the two clusters may differ. Etcd advises the same number. */
+/**
+ * The minimum increase of the revision, because the clocks of the lost and the restored cluster may differ. Etcd
+ * recommends the same number.
+ */
 const REVISIONS_MIN = 1_000_000_000;
 
 /**
- * The new record at `STATE_KEY`. `record` is the one in the backup, or null if nothing had been written. `elapsedMs` is
- * the time from the last entry of the backup to the restore.
+ * Returns the `RevisionState` record for the restored cluster. `record` is that record in the backup, or null if
+ * nothing had been written. `elapsedMs` is the time from the last entry of the backup to the restore.
  */
 export function bumpRestoredRevision(record: Uint8Array | null, elapsedMs: number): Uint8Array {
   const state =

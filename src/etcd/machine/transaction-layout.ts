@@ -60,9 +60,9 @@ export interface Transaction {
 export type EtcdOperation = PutOperation | DeleteOperation | Transaction;
 
 /**
- * Determines which commands a machine executes. The genesis names it (`edition`), because all nodes must execute the
- * same commands, and nodes of the first release know only version 1. Version 3 differs from 2 in which of its own puts
- * a transaction may delete (`overlap.ts`).
+ * Determines which commands the etcd state machine accepts. The genesis fixes it (`edition`), because all nodes must
+ * execute the same commands. Nodes of the first release know only version 1. Version 3 lets a transaction delete its
+ * own puts in more cases than version 2 (`overlap.ts`).
  */
 export type EtcdFormatVersion = 1 | 2 | 3;
 
@@ -72,7 +72,10 @@ const DEPTH_MAX: Readonly<Record<EtcdFormatVersion, number>> = {
   2: limits.operationsPerTransactionMax,
   3: limits.operationsPerTransactionMax,
 };
-/** The most compares and operations of a transaction together. Etcd accepts this many in two levels. */
+/**
+ * The maximum total of compares and operations in a transaction, including nested ones. Etcd accepts this many with two
+ * levels of nesting.
+ */
 export const TRANSACTION_OPERATIONS_MAX = 4_096;
 const relation = oneOf<CompareRelation>(['equal', 'not-equal', 'greater', 'less'], 'relation');
 const compared = { keys: keySelectorCodec, relation, number: i64 };
@@ -99,7 +102,7 @@ function some<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> {
   return list(item, { min: 0, max: limits.operationsPerTransactionMax, what });
 }
 
-/** The context is the number of further levels that may be nested in the transaction. */
+/** The codec's context is the number of nesting levels that are still allowed. */
 const transaction: Codec<Transaction, number> = {
   write: (writer, one) => body.write(writer, one),
   read: (reader, depth) => {

@@ -42,7 +42,10 @@ export function resolveBranches<N extends ComparedFields>(
   };
 }
 
-/** For each transaction that runs, whether its compares held. This is the answer to a transaction that only reads. */
+/**
+ * Returns 1 or 0 for whether the compares held: first for this transaction, then for each nested one that runs. A
+ * read-only transaction needs no other result.
+ */
 export function branchOutcomes({ isHeld, operations }: ResolvedTransaction): readonly number[] {
   return [
     isHeld ? 1 : 0,
@@ -88,7 +91,10 @@ function isOrdered(order: number, relation: CompareRelation): boolean {
   }
 }
 
-/** Returns the `steps` of the `CommandResult`. W5: a transaction that is too large is rejected, and not split. */
+/**
+ * Runs the chosen operations, and returns the `steps` of the command's result. W5: a transaction that is too large is
+ * rejected, and not split.
+ */
 export function runTransaction(
   judged: ResolvedTransaction,
   ranges: PrefetchedRanges,
@@ -104,7 +110,8 @@ export function runTransaction(
     for (const operation of operations) {
       if (operation.type === 'judged') runOne(operation);
       else if (operation.type === 'put') {
-        // Since format version 2 only the number of operations bounds the puts.
+        // Only format version 1 counts puts against `CHANGED_KEYS_MAX`. Later versions limit them only by the number of
+        // operations.
         if (format === 1) keys++;
         puts.push(operation.key);
         change.put(operation, (newest) => ranges.value(newest));
@@ -124,8 +131,8 @@ export function runTransaction(
 }
 
 /**
- * This transaction's puts in a range that is being deleted. The range was read before they were made. Before format
- * version 3 only a range without an end could contain any.
+ * The keys that this transaction has put into a range that it now deletes. The prefetched range lacks them. Before
+ * format version 3, only a range without an end can contain such keys.
  */
 function putsIn(
   keys: KeySelector,

@@ -23,7 +23,9 @@ export interface WriteId {
   readonly place: number;
 }
 
-/** A key with its value, which etcd calls a KeyValue, and the previous write to the key. */
+/**
+ * One write in the history: a key with its value, like etcd's KeyValue, and a link to the previous write to that key.
+ */
 export interface KeyWrite extends WriteId {
   readonly key: Uint8Array;
   /** Null if the key was deleted. */
@@ -47,7 +49,7 @@ export function isEarlierWrite(a: WriteId, b: WriteId): boolean {
   return a.revision === b.revision ? a.place < b.place : a.revision < b.revision;
 }
 
-/** The bound that stands for the state after all writes of a revision. */
+/** Returns the id of the next revision's first write. As a bound, it means the state after all writes of `revision`. */
 export function endOfRevision(revision: number): WriteId {
   return { revision: revision + 1, place: 0 };
 }
