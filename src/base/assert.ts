@@ -6,7 +6,7 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** The compiler proves that a switch is exhaustive; this catches a value that its type does not allow. */
+/** Marks the default case of an exhaustive switch. Throws if a value outside its declared type arrives at run time. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
 }

@@ -1,7 +1,8 @@
 /** Base64 (RFC 4648, section 4) in its one canonical form. */
 import { toBinaryString } from './bytes.ts';
 
-// Node and browsers both have these functions, but this module is compiled without the types of either.
+// Node and browsers both have `btoa` and `atob`. They are declared here because this module is compiled without Node
+// and DOM types.
 declare const btoa: (binary: string) => string;
 declare const atob: (text: string) => string;
 

@@ -100,7 +100,10 @@ export function restBytes(max: number, what: string): Codec<Uint8Array> {
   };
 }
 
-/** Reads a copy of the bytes. A view would keep the whole input in memory, which may be a frame of megabytes. */
+/**
+ * Wraps a codec so that it returns a copy of the decoded bytes. A view would keep the whole input in memory, which may
+ * be a frame of several megabytes.
+ */
 export function copyOnRead(codec: Codec<Uint8Array>): Codec<Uint8Array> {
   return {
     write: codec.write,
@@ -115,7 +118,7 @@ export function brandedCodec<T extends number | string>(
   return codec as unknown as Codec<T>;
 }
 
-/** A value that the context determines, and that therefore takes no bytes. */
+/** A codec for a fixed value. It writes and reads no bytes. */
 export function constant<const T>(value: T): Codec<T> {
   return { write: () => undefined, read: () => value };
 }
@@ -157,7 +160,7 @@ export function optional<T, C>(codec: Codec<T, C>): Codec<T | null, C> {
 export interface ListBounds {
   readonly min: number;
   readonly max: number;
-  /** A plural noun, for error messages. */
+  /** The name of the items in error messages, as a plural noun. */
   readonly what: string;
 }
 
@@ -222,8 +225,8 @@ export type UnionCodecs<T, Tag extends keyof T, C = unknown> = {
 };
 
 /**
- * A tagged union: an 8-bit code for the type, then the object. Codes are never reused for another meaning. For a code
- * whose type is not among `members`, the error names that type, followed by `fault`, such as 'no query'.
+ * A tagged union: an 8-bit code for the type, then the object. Codes are never reused for another meaning. Reading a
+ * type that is not among `members` fails with the message `<type> is <fault>`, such as `put is no query`.
  */
 export function union<T extends object, Tag extends keyof T, C = unknown>(
   tag: Tag,

@@ -5,7 +5,7 @@ export const DURATION_BOUNDS_MS = [
   1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1_000, 2_000, 5_000,
 ] as const;
 
-/** Cumulative since the process started. */
+/** A reading of a histogram: the count in each bucket and the sum of all durations, since the process started. */
 export interface DurationCounts {
   readonly counts: readonly number[];
   readonly sumMs: number;
@@ -15,7 +15,7 @@ export class DurationHistogram {
   readonly #counts: number[] = Array.from({ length: DURATION_BOUNDS_MS.length + 1 }, () => 0);
   #sumMs = 0;
 
-  /** `ms` may be negative when it was measured with a wall clock. */
+  /** Counts a negative duration as 0. A wall clock that is set back can produce one. */
   add(ms: number, times = 1): void {
     const took = Math.max(0, ms);
     let at = 0;

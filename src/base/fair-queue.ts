@@ -7,7 +7,7 @@ interface QueuedItem<Item> {
 }
 
 interface Lane<Item> {
-  /** Null once the item was taken, so that the array does not keep megabytes alive. */
+  /** A slot is set to null when its item is taken, so that the item can be garbage-collected. */
   readonly items: (QueuedItem<Item> | null)[];
   bytes: number;
   /** Index of the first item that is still queued. Consumed slots are removed from the array in batches. */
@@ -29,7 +29,7 @@ export class FairQueue<Key, Item> {
   #length = 0;
   #bytes = 0;
 
-  /** Both bounds include the overhead of each item; `bytesMax` is for all lanes together. */
+  /** `laneBytesMax` bounds each lane, and `bytesMax` all lanes together. Both include the overhead of each item. */
   constructor(
     options: { readonly laneBytesMax: number; readonly bytesMax: number },
     onDropped: (item: Item) => void = () => undefined,
@@ -54,8 +54,9 @@ export class FairQueue<Key, Item> {
 
   /**
    * Queues an item, and returns how many items were dropped. If the item's own lane is full, the item is dropped. If
-   * all lanes together are full, the newest items of the fullest lanes are evicted, but only from lanes that hold more
-   * than this one would. If that cannot free enough space, the new item is dropped instead.
+   * all lanes together are full, the queue evicts the newest items of the fullest lanes. It evicts only from lanes that
+   * are larger than the new item's lane would be. If eviction cannot free enough space, the new item is dropped
+   * instead.
    */
   push(key: Key, item: Item, bytes: number): number {
     const cost = bytes + ITEM_OVERHEAD_BYTES;
@@ -125,7 +126,7 @@ export class FairQueue<Key, Item> {
     this.#bytes = 0;
   }
 
-  /** The bytes that lanes hold in excess of `bytes` each, in total. */
+  /** The total number of bytes that would be freed by shrinking every larger lane to `bytes`. */
   #excessBytes(bytes: number): number {
     let excess = 0;
     for (const lane of this.#lanes.values()) excess += Math.max(0, lane.bytes - bytes);
@@ -139,7 +140,10 @@ export class FairQueue<Key, Item> {
     return fullest;
   }
 
-  /** Drops a lane's newest items until `cost` fits or the lane is down to `floor` bytes. Returns how many. */
+  /**
+   * Drops a lane's newest items until `cost` more bytes fit into the queue, or the lane is down to `floor` bytes.
+   * Returns the number of dropped items.
+   */
   #evict(key: Key, lane: Lane<Item>, floor: number, cost: number): number {
     let dropped = 0;
     while (lane.bytes > floor && this.#bytes + cost > this.#bytesMax) {

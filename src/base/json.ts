@@ -4,25 +4,27 @@
  */
 import { quoteValue, sanitize } from './text.ts';
 
-/** The message completes a sentence that begins with `the line is`. */
+/**
+ * The message is a sentence fragment such as `not JSON: …`. The caller puts a subject such as `the line is` before it.
+ */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
 }
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
-/** Values other than objects have no fields. */
+/** Returns the fields of an object, and an empty record for any other value. */
 export function toJsonFields(value: unknown): JsonFields {
   return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
 }
 
 /**
  * Parses a JSON text, which may have any white space around it.
- *
- * @throws JsonError that names the line, if there are several, and a field that an object has twice
+ * @throws JsonError if the text is not JSON, or an object has the same field twice. For a text of several lines, the
+ * message includes the line number if it is known.
  */
 export function parseJson(text: string): unknown {
-  // Also removes characters that JSON does not count as white space, such as a byte order mark or a no-break space.
+  // `trim` also removes characters that `JSON.parse` would reject, such as a byte order mark or a no-break space.
   const trimmed = text.trim();
   const isWhole = trimmed === text;
   const lineOf = (offset: number): string =>
@@ -52,7 +54,7 @@ function describeSyntaxError(
   lineOf: (offset: number) => string,
 ): string {
   if (text === '') return 'it is empty';
-  // Newer engines add a line and column, which are wrong here because the engine parsed the trimmed text.
+  // Removes the line and column that newer JavaScript engines add. They refer to the trimmed text, and so may be wrong.
   const message = error.message.replace(/ \(line \d+ column \d+\)$/u, '');
   if (text.startsWith('{') && !text.endsWith('}') && !message.includes('after JSON'))
     return 'it ends unexpectedly';
@@ -60,7 +62,7 @@ function describeSyntaxError(
   return sanitize(message) + (position === undefined ? '' : lineOf(Number(position)));
 }
 
-/** `text` must be valid JSON. */
+/** Finds the first field name that occurs twice in one object. `text` must be valid JSON. */
 function findRepeatedField(text: string): { name: string; offset: number } | null {
   /** The field names of each open object, the innermost last. */
   const open: Set<string>[] = [];
@@ -93,7 +95,7 @@ function endOfString(text: string, start: number): number {
   }
 }
 
-/** Only a field's name is followed by a colon. */
+/** Whether a colon follows the string that ends at `end`. In JSON, such a string is a field name. */
 function isBeforeColon(text: string, end: number): boolean {
   let at = end;
   while (' \t\r\n'.includes(text.charAt(at)) && at < text.length) at++;

@@ -1,6 +1,6 @@
 /**
- * Recognizes files that a later release wrote. They are not damaged, so they must not be repaired or deleted. Decoders
- * report errors as strings, and the error for such a file contains this phrase.
+ * Recognizes files that a later release wrote. Such files are not damaged, so they must not be repaired or deleted.
+ * Decoders report errors as strings, and mark the error for such a file by including `LATER_RELEASE_REASON`.
  */
 export const LATER_RELEASE_REASON = 'a later release of Tangaroa wrote it';
 

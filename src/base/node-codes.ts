@@ -5,15 +5,15 @@
 export const NODE_OPCODES = {
   /** C2: returns the sequence numbers of the client's session. */
   session: 0x10,
-  /** The index and digest of the machine's state. */
+  /** Returns the index and digest of the state machine's state. */
   state: 0x11,
-  /** C5: several queries to the machine, answered from one state. */
+  /** C5: several queries to the state machine, all answered from the same state. */
   all: 0x12,
   /** G4: generates the node's next key. */
   nextKey: 0xf8,
   /** C9: subscribes to changes of watched keys. */
   watch: 0xf9,
-  /** C8: a query that waits for an entry. */
+  /** C8: a query that waits until the node has applied a given index. */
   awaited: 0xfa,
   /** C7, R2: sets the reply mode of a client process. */
   replies: 0xfb,

@@ -57,7 +57,7 @@ function createNode<Value>(path: Uint8Array): Node<Value> {
   return { path: new Uint8Array(path), children: new Map(), value: undefined };
 }
 
-/** The first `from` bytes are known to be equal. */
+/** The caller guarantees that the first `from` bytes are equal, so the comparison starts there. */
 function commonPrefixLength(a: Uint8Array, b: Uint8Array, from: number): number {
   const end = Math.min(a.length, b.length);
   let length = from;
@@ -75,7 +75,10 @@ function childTowards<Value>(
   return commonPrefixLength(key, child.path, path.length) === child.path.length ? child : undefined;
 }
 
-/** Gives `parent` a child whose path is a prefix of `key`: the key itself, or the part that it shares with a child. */
+/**
+ * Inserts a child of the given node on the way to `key`, and returns it. Its path is `key`, or the common prefix of
+ * `key` and an existing child, which then moves below the new node.
+ */
 function branch<Value>(key: Uint8Array, { path, children }: Node<Value>): Node<Value> {
   const byte = key[path.length] as number;
   const other = children.get(byte);

@@ -4,10 +4,13 @@
  * it seldom covers the intended keys.
  */
 const PATTERN = /[*?%\\[]|(?<=\/)[#+]|(?<=[./])>|\.{3}$|…$/u;
-/** Quotes may be left over from an environment file, and anchors from a regular expression. */
+/** Matches quotes left over from an environment file, and the anchors of a regular expression. */
 const QUOTES_AND_ANCHORS = /^["'^]+|["'$]+$/gu;
 
-/** The part before the pattern, if a key or a prefix looks like a pattern; otherwise null. */
+/**
+ * If a key or prefix looks like a wildcard pattern, returns its literal beginning: `acme/` for `acme/*`. Otherwise
+ * null.
+ */
 export function textBeforePattern(text: string): string | null {
   const [literal = ''] = text.replaceAll(QUOTES_AND_ANCHORS, '').split(PATTERN, 1);
   return literal === text ? null : literal;
@@ -24,7 +27,7 @@ export function patternWarning(prefix: string): string | null {
   return `${prefix} is taken literally, not as a pattern: ${meant}`;
 }
 
-/** Like `patternWarning`, but also warns if a tenant's prefix ends within a word, and so covers longer words. */
+/** Like `wildcardWarning`, but also warns if a prefix ends in a letter or digit, because `acme` also covers `acme2`. */
 export function prefixWarning(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);
   const open = `${prefix} also covers ${prefix}2: end it with a / to exclude such keys`;

@@ -9,7 +9,7 @@ export const REDIAL_BACKOFF = {
   stableMs: 5_000,
 } as const;
 
-/** Doubles with every failure, up to a bound, so that even a slow machine eventually gets enough time. */
+/** The timeout doubles with every failure, up to a bound, so that even a slow computer eventually gets enough time. */
 export function handshakeTimeoutMs(failures: number): number {
   return backoffMs({ minMs: limits.handshakeTimeoutMs, maxMs: limits.slowHandshakeMs }, failures);
 }

@@ -1,7 +1,8 @@
 /**
  * P1: the rights of a client. A role is `admin`, or a list such as `reader,writer:acme/`. Each part permits the client
  * to read or to write all keys, or those that begin with a prefix. The right to write keys includes the right to read
- * them. A list may begin with one duty, which gives no access to keys: `signer`, or `compactor,writer:acme/`.
+ * them. A list may begin with one _duty_, an administrative right that gives no access to keys: `signer`, or
+ * `compactor,writer:acme/`.
  */
 import { compareBytes, prefixRange, utf8 } from './bytes.ts';
 import { limits } from './limits.ts';
@@ -11,7 +12,10 @@ import { quoteValue } from './text.ts';
 export const PLAIN_ROLES = ['reader', 'writer', 'admin'] as const;
 export type PlainRole = (typeof PLAIN_ROLES)[number];
 
-/** `signer` signs changes (G3), `backup` makes backups (B1), and `compactor` compacts the history of etcd (P4). */
+/**
+ * Duties are administrative rights: `signer` signs configuration changes (G3), `backup` makes backups (B1), and
+ * `compactor` compacts etcd's history (P4).
+ */
 export const ROLE_DUTIES = ['signer', 'backup', 'compactor'] as const;
 export type RoleDuty = (typeof ROLE_DUTIES)[number];
 export type Role = PlainRole | RoleDuty | `${RoleDuty},${string}` | `${string}:${string}`;
@@ -53,7 +57,7 @@ export function findDuty(role: string): RoleDuty | undefined {
   return ROLE_DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
 }
 
-/** `admin` includes all duties. */
+/** Whether a role grants an administrative right. The role `admin` grants all of them. */
 export function hasDuty(role: string, duty: RoleDuty): boolean {
   return role === 'admin' || findDuty(role) === duty;
 }

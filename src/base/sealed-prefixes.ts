@@ -1,16 +1,19 @@
-/** Q4: the prefixes of keys below which nodes accept only sealed values. */
+/** Q4: key prefixes under which nodes accept only sealed values, which the client has encrypted. */
 import { startsWith, utf8 } from './bytes.ts';
 import { isSealed } from './sealed-value.ts';
 
-/** `value` is null if it cannot be sealed, as for a counter. */
+/**
+ * A key and the value that a command writes to it. `value` is null for a value that cannot be sealed, such as a
+ * counter.
+ */
 export interface WrittenValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }
 
 /**
- * Returns the first unsealed value that a command writes under a sealed prefix, or null. `written` is lazy, because
- * most clusters have no sealed prefix.
+ * Returns the first unsealed value that a command writes under a sealed prefix, or null. Calls `written` only if there
+ * are sealed prefixes, because most clusters have none.
  */
 export function findUnsealedValue(
   written: () => readonly WrittenValue[],

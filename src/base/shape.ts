@@ -9,7 +9,10 @@ import { quoteValue } from './text.ts';
 /** Returns null for a valid value, or an error message to which the caller prepends the value's name. */
 export type ShapeCheck = (value: unknown) => string | null;
 
-/** A check; `[x]` for an array of x; or a plain object with exactly these fields. */
+/**
+ * The expected form of a value: a check function, `[shape]` for an array of such items, or an object with a shape for
+ * each allowed field.
+ */
 export type ValueShape = ShapeCheck | readonly [ValueShape] | FieldShapes;
 
 /** A field whose name ends in `?` is optional. */
@@ -31,7 +34,7 @@ export function oneOf(allowed: readonly string[]): ShapeCheck {
       : ` must be ${expected}, not ${typeof value === 'string' ? quoteValue(value) : kindOf(value)}`;
 }
 
-/** The error message omits the text, because it may be a secret key. */
+/** Checks a string with `fits`. The error message does not quote the string, because it may be a secret key. */
 export function textInFormat(form: string, fits: (value: string) => boolean): ShapeCheck {
   return (value) => {
     if (typeof value !== 'string') return ` must be ${form}, not ${kindOf(value)}`;
@@ -39,7 +42,7 @@ export function textInFormat(form: string, fits: (value: string) => boolean): Sh
   };
 }
 
-/** Also permits undefined. */
+/** Accepts null, undefined, or a value of the given shape. */
 export function nullable(shape: ValueShape): ShapeCheck {
   const check = compileShape(shape);
   return (value) => (value === undefined || value === null ? null : check(value));
@@ -65,7 +68,7 @@ export function allOf(...shapes: readonly ValueShape[]): ShapeCheck {
   };
 }
 
-/** The object may have further fields and methods. */
+/** Checks the given fields of an object, and allows further fields and methods. */
 export function objectWith(shapes: FieldShapes): ShapeCheck {
   const checks = compileFields(shapes);
   return (value) => {
@@ -78,7 +81,10 @@ export function objectWith(shapes: FieldShapes): ShapeCheck {
   };
 }
 
-/** `nameOf` selects one of `shapes` by the object's fields. If it selects none, the error is `problem`. */
+/**
+ * Checks an object against one of `shapes`: the one whose name `nameOf` returns. For an unknown name, the error message
+ * is `problem`.
+ */
 export function taggedUnion(
   shapes: FieldShapes,
   nameOf: (given: Readonly<Record<string, unknown>>) => unknown,
@@ -99,7 +105,7 @@ export function compileFields(shapes: FieldShapes): readonly (readonly [string, 
   });
 }
 
-/** Includes the fields of nested shapes, in order. */
+/** All field names in a shape, in order, including the fields of nested shapes. */
 export function fieldNamesIn(shape: ValueShape): readonly string[] {
   if (typeof shape === 'function') return [];
   if (Array.isArray(shape)) return fieldNamesIn(shape[0] as ValueShape);
@@ -107,7 +113,7 @@ export function fieldNamesIn(shape: ValueShape): readonly string[] {
   return inside.flatMap(([name, inner]) => [name.replace('?', ''), ...fieldNamesIn(inner)]);
 }
 
-/** Callers should keep the result, because some checks run on hot paths. */
+/** Turns a shape into a check function. Compile once and reuse the function, because some checks run on hot paths. */
 export function compileShape(shape: ValueShape): ShapeCheck {
   if (typeof shape === 'function') return shape;
   return Array.isArray(shape) ? list(shape[0] as ValueShape) : fields(shape as FieldShapes);
@@ -129,7 +135,7 @@ function fields(shapes: FieldShapes): ShapeCheck {
   const known = compileFields(shapes).map(([name]) => name);
   const names = known.join(', ');
   return allOf(
-    // Maps, signals, dates and arrays have no own fields, so their content would be ignored.
+    // Accepts only plain objects. The content of a map, signal, date or array would be silently ignored.
     satisfying(`an object with ${names}`, (value) => typeTagOf(value) === 'Object'),
     (value) => {
       const unknown = Object.keys(value as object).find((name) => !known.includes(name));
@@ -141,7 +147,10 @@ function fields(shapes: FieldShapes): ShapeCheck {
   );
 }
 
-/** Names only the type, because the value may be a secret key. Numbers are shown, to help find the mistake. */
+/**
+ * Describes a value for an error message by its type only, because the value may be a secret key. Only numbers are
+ * shown in full.
+ */
 function kindOf(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'number') return `the number ${value}`;
@@ -150,7 +159,10 @@ function kindOf(value: unknown): string {
   return typeof value === 'object' ? `an object of type ${typeTagOf(value)}` : `a ${typeof value}`;
 }
 
-/** Unlike `instanceof`, this also works for objects of another window or worker. */
+/**
+ * The built-in type name of a value, such as `Uint8Array`. Unlike `instanceof`, it also works for objects from another
+ * window or worker.
+ */
 export function typeTagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }

@@ -12,7 +12,7 @@ export interface SpaceLimit {
 export interface UsedSpace {
   readonly prefix: string;
   readonly used: number;
-  /** Q3: whether all records are counted. Until then the limit is not enforced. */
+  /** Q3: whether `used` includes all records under the prefix yet. The limit is enforced only once it does. */
   readonly isCounted: boolean;
 }
 
@@ -22,7 +22,7 @@ export function isSpaceLimitFull(used: number, bytes: number): boolean {
   return used >= (1 - FREE_SHARE_MIN) * bytes;
 }
 
-/** Calls `sums` only if the prefix has a limit. */
+/** Whether the prefix `target` has a space limit that is almost used up. Calls `sums` only if there is such a limit. */
 export function isPrefixFull(
   target: string,
   all: readonly SpaceLimit[],
@@ -40,7 +40,7 @@ export function isValidPrefix(text: string): boolean {
   return PREFIX.test(text) && utf8(text).length <= limits.roleBytesMax;
 }
 
-/** Returns null if a configuration may have these limits. */
+/** Explains why a configuration's list of space limits is invalid; null if it is valid. */
 export function spaceLimitsProblem(all: readonly SpaceLimit[]): string | null {
   if (all.length > limits.spaceLimitsMax)
     return `${all.length} of them, where ${limits.spaceLimitsMax} are allowed`;

@@ -14,12 +14,12 @@ export class TokenBucket {
     this.#left = options.max;
   }
 
-  /** `nowMs` is a time of the monotonic clock. */
+  /** Whether any tokens are left at `nowMs`, a time of the monotonic clock. */
   has(nowMs: number): boolean {
     return this.left(nowMs) > 0;
   }
 
-  /** Negative while the bucket is overdrawn. */
+  /** The number of tokens left; negative while the bucket is overdrawn. */
   left(nowMs: number): number {
     const { max, perSecond } = this.#options;
     const passedMs = Math.max(0, nowMs - (this.#atMs ?? nowMs));

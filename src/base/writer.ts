@@ -26,7 +26,10 @@ const LONG = new DataView(new ArrayBuffer(8));
 /** The shared buffer is replaced by a small one when it has grown beyond this. */
 export const SHARED_BUFFER_BYTES_MAX = 1_048_576;
 
-/** Appends to a buffer that doubles when it is full. It writes byte by byte, because creating a view costs more. */
+/**
+ * Appends to a buffer that doubles when it is full. Numbers are written byte by byte, which is faster than creating a
+ * DataView.
+ */
 export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
@@ -36,9 +39,9 @@ export class ByteWriter {
   }
 
   /**
-   * Writes temporary bytes, for hashing, comparing or verifying, into a shared buffer that the next call overwrites.
-   * Allocating a buffer each time took a tenth of a busy node's time. `use` must not keep the view, and must not call
-   * this function.
+   * Runs `write` on a shared buffer, and passes the bytes to `use`, for example to hash or verify them. The next call
+   * overwrites the buffer, so `use` must neither keep the bytes nor call this function. Allocating a buffer each time
+   * took a tenth of a busy node's time.
    */
   static withShared<T>(write: (writer: ByteWriter) => unknown, use: (bytes: Uint8Array) => T): T {
     const shared = ByteWriter.#shared;

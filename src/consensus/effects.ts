@@ -14,7 +14,10 @@ import { BatchScheduler } from './pool/batches.ts';
 export interface CoreOptions {
   readonly self: NodeId;
   readonly configuration: Configuration;
-  /** Whether this node holds the key by which it votes. By default true if the configuration lists it as a voter. */
+  /**
+   * Whether this node holds the key that the configuration lists for it, without which it cannot vote. Defaults to
+   * true.
+   */
   readonly votes?: boolean;
   /** N1: a leader delays small batches while this many entries are in flight; default `limits.eagerEntries`. */
   readonly eagerEntries?: number;
@@ -25,7 +28,10 @@ export interface CoreOptions {
 export class CoreState<M> {
   readonly self: NodeId;
   readonly configuration: Configuration;
-  /** The nodes to ask for data: the other members of the configuration, and all nodes that linked since. */
+  /**
+   * The nodes to ask for data: the other members of the configuration, and any other node that has connected since this
+   * core started.
+   */
   readonly peers: NodeId[];
   /** A node that is not a voter follows the log, and signs no votes or Responses (G1). */
   readonly isVoter: boolean;
@@ -33,9 +39,15 @@ export class CoreState<M> {
   now: CurrentTime;
   /** The effects of the current step. */
   effects: Effect<M>[] = [];
-  /** The core ignores further inputs, because the epoch has ended (G6) or too many nodes are faulty. */
+  /**
+   * Whether the core has stopped and ignores further inputs. It stops when the epoch ends (G6), or when too many nodes
+   * are faulty.
+   */
   halted = false;
-  /** The tickets of the newest write and of the newest durable write. */
+  /**
+   * Writes are numbered by _tickets_. `ticket` is the number of the newest write, and `durable` that of the newest
+   * durable write.
+   */
   ticket: WriteTicket = 0;
   durable: WriteTicket = 0;
   term: Term;
@@ -82,7 +94,10 @@ export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): Writ
   return s.ticket;
 }
 
-/** N3, Raft's figure 2: the message waits for the write `after`, which stores what the message promises. */
+/**
+ * Emits a message. The host holds it back until the write `after` is durable, so that the node never promises what its
+ * disk lacks (N3; Raft's figure 2).
+ */
 export function send<M>(
   s: CoreState<M>,
   to: NodeId | 'all',

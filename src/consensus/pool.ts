@@ -11,7 +11,9 @@ import { FORWARD_BOUNDS, ForwardQueue, UnorderedRequests } from './pool/lanes.ts
 import type { ForwardBounds, PendingRequest } from './pool/lanes.ts';
 import { ExecutedSequenceNumbers } from './pool/executed-numbers.ts';
 
-/** The usage of one origin (the voter that received the requests), or of one client at one origin. */
+/**
+ * The pool space that is used by the requests from one voter (their _origin_), or from one client through that voter.
+ */
 interface PoolUsage {
   bytes: number;
   requests: number;
@@ -49,7 +51,7 @@ export class RequestPool {
     return this.#unordered.clients;
   }
 
-  /** For the simulator's memory checker. */
+  /** The sizes of the pool's collections, for the simulator's memory checker. */
   get sizes(): Readonly<Record<string, number>> {
     return {
       requests: this.#byDigest.size,
@@ -63,7 +65,7 @@ export class RequestPool {
     };
   }
 
-  /** How many bytes of these new requests `add` would keep. */
+  /** The total size of those `requests` that `add` would accept from `origin`. The requests must be new to the pool. */
   acceptableBytes(origin: NodeId, requests: readonly ClientRequest[]): number {
     const used = this.#usageOf(origin).bytes;
     const ofClients = new Map<string, PoolUsage>();
@@ -96,7 +98,10 @@ export class RequestPool {
     return this.#usage.has(origin);
   }
 
-  /** C2: whether the request was executed since this process started, or its number was acknowledged. */
+  /**
+   * C2: whether the request was executed since this process started, or its client has already acknowledged its
+   * sequence number.
+   */
   wasExecuted({ statement }: ClientRequest): boolean {
     return this.#executedNumbers.has(statement);
   }
@@ -154,8 +159,8 @@ export class RequestPool {
   }
 
   /**
-   * Removes an executed request, and all requests that it made void: those that reuse its numbers, and those at or
-   * below the session's floor (C2, S1).
+   * Removes an executed request. Also removes the requests of the same session that can no longer execute: those that
+   * reuse its sequence numbers, and those that the client has acknowledged (C2, S1).
    */
   executed(done: FinishedRequest): void {
     this.#executedNumbers.executed(done);
@@ -201,7 +206,9 @@ export class RequestPool {
     this.#unordered.delete(pending);
   }
 
-  /** Takes own clients' requests that were not forwarded since `sinceMs`, and marks them as forwarded. */
+  /**
+   * Returns requests of this node's own clients that were not forwarded since `sinceMs`, and marks them as forwarded.
+   */
   nextForward(
     sinceMs: number,
     nowMs: number,
@@ -223,7 +230,10 @@ export class RequestPool {
     return null;
   }
 
-  /** A former leader keeps only the requests of its own clients. The other voters forward theirs to the next leader. */
+  /**
+   * Drops the requests that other voters forwarded. A former leader does not need them, because those voters forward
+   * them to the next leader.
+   */
   dropForeign(): void {
     for (const pending of [...this.#byDigest.values()]) {
       if (pending.origin !== this.#self) this.#remove(pending);

@@ -1,6 +1,6 @@
 /**
- * The clients' requests in every core. The node at which a request arrived keeps it and forwards it to the leader,
- * which orders requests in batches.
+ * How both cores handle clients' requests. The node that receives a request keeps it, and forwards it to the leader.
+ * The leader orders requests in batches.
  */
 import { limits } from '../base/limits.ts';
 import type { CoreDeps, FinishedRequest } from './core.ts';
@@ -43,7 +43,7 @@ export function forwardAllRequestsAgain<M>(s: CoreState<M>): void {
   s.forwarding = true;
 }
 
-/** Requests in the uncommitted entries that a new leader takes over must not be ordered again. */
+/** Marks the requests in the uncommitted entries that a new leader inherits, so that it does not order them again. */
 export function markRequestsOrdered<M>(s: CoreState<M>, uncommitted: readonly Entry[]): void {
   for (const { content } of uncommitted) {
     if (content.kind !== 'batch') continue;
@@ -51,7 +51,10 @@ export function markRequestsOrdered<M>(s: CoreState<M>, uncommitted: readonly En
   }
 }
 
-/** N1: takes the requests for the next entry, if any. `inFlight`: the entries with unanswered requests. */
+/**
+ * N1: takes the requests for the next entry, if any. `inFlight` is the number of proposed entries whose requests are
+ * not answered yet.
+ */
 export function nextBatch<M>(s: CoreState<M>, inFlight: number): readonly ClientRequest[] {
   const { pool, batches, now, configuration } = s;
   const isEager = inFlight < s.eagerEntries;

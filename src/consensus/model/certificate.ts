@@ -6,9 +6,10 @@ import type { Position, CertificateRank } from './position.ts';
 import type { ResponseStatement, Signed, SuspectStatement } from './statement.ts';
 
 /**
- * N4, N5: q Responses of one (epoch, term) whose accepted (`prepare`) or prepared (`commit`) positions lie on the
- * chain of `headers`, which run from the certified index to the highest position counted (at most 64). `headers[0]`
- * is of the certificate's epoch and term.
+ * N4, N5: the Responses of a quorum in one (epoch, term). A `prepare` certificate counts their accepted positions, and
+ * a `commit` certificate their prepared positions. All counted positions lie on the chain `headers`, which runs from
+ * the certified entry to the highest counted position (at most 64 headers). The certified entry, `headers[0]`, is of
+ * the same epoch and term as the Responses.
  */
 export interface Certificate<Phase extends 'prepare' | 'commit' = 'prepare' | 'commit'> {
   readonly phase: Phase;
@@ -39,20 +40,26 @@ export function bySigner(a: { readonly signer: NodeId }, b: { readonly signer: N
   return a.signer < b.signer ? -1 : 1;
 }
 
-/** S2: a quorum's Suspects, each of which asks for the entered term or a later one; sorted by signer. */
+/**
+ * S2: the proof that a term may begin. It has a quorum's Suspect statements, sorted by signer, each asking for that
+ * term or a later one.
+ */
 export interface SuspicionCertificate {
   readonly suspects: readonly Signed<SuspectStatement>[];
 }
 
 /**
- * The highest certificate that a node presents: a prepare certificate, a commit certificate, or the genesis of the
- * epoch, which needs no certificate. A commit certificate proves the same rank as a prepare certificate for its
- * position, because the quorum that prepared the position holds one.
+ * A position from which a new leader could continue the log, with its proof: a prepare certificate, a commit
+ * certificate, or none for the entry that began the epoch. A commit certificate ranks like a prepare certificate for
+ * the same position, because the quorum that signed it holds such a prepare certificate.
  */
 export interface ElectionBase {
   readonly rank: CertificateRank;
   readonly position: Position;
-  /** Null exactly for the genesis of the epoch (rank (e, firstTerm-1, i)). */
+  /**
+   * Null if and only if the base is the entry that began the epoch. That base has the rank (epoch, firstTerm - 1,
+   * index).
+   */
   readonly certificate: Certificate | null;
 }
 
@@ -61,8 +68,9 @@ export function electionBaseOf(certificate: Certificate): ElectionBase {
 }
 
 /**
- * G5: proves the configuration in `entry` with the keys of the epoch that it ends. The certificate may be for a later
- * entry, which opened a later term; `headers` are those between the two.
+ * G5: proves that the configuration in `entry` was committed. It is verified with the keys of the epoch that `entry`
+ * ends. The certificate may be for a later entry, which opened a later term. Then `headers` link `entry` to the
+ * certified entry.
  */
 export interface EpochProof {
   readonly entry: Entry;

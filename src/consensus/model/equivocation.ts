@@ -8,8 +8,8 @@ export interface ConflictingStatement {
   readonly signed: Signed<AppendEntriesStatement> | Signed<ResponseStatement>;
   /**
    * The headers from the conflicting index up to a position that the AppendEntries statement names; empty if the
-   * statement names the conflicting index itself. Always empty for a Response. A Response vouches only for the indexes
-   * that it names, because an honest voter may name higher positions on another chain after N2's exception (V3).
+   * statement names the conflicting index itself. Always empty for a Response, which vouches only for the indexes that
+   * it names: a certificate may move an honest voter to another chain within a term (N2, V3).
    */
   readonly headers: readonly EntryHeader[];
 }

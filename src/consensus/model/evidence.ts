@@ -6,13 +6,13 @@ import type { Position } from './position.ts';
 import { STATEMENT_CODE } from './signing.ts';
 import type { EvidenceBody, ConflictingStatement } from './equivocation.ts';
 
-/** The hexadecimal SHA-256 of an `EvidenceSubject`. */
+/** The hexadecimal SHA-256 of the `EvidenceIdFields`. */
 export type EvidenceId = Brand<string, 'EvidenceId'>;
 export type EvidenceKind = ConflictingStatement['signed']['statement']['kind'];
 
 /**
- * Identifies an equivocation. All pairs of conflicting statements with the same subject count as one piece of evidence,
- * whichever node found them and whatever headers they came with.
+ * The fields that identify an equivocation. Pairs of conflicting statements that agree in these fields count as one
+ * piece of evidence, whichever node found them and whatever headers they came with.
  */
 export interface EvidenceSubject {
   readonly culprit: NodeId;

@@ -63,12 +63,12 @@ export interface WelcomeFrame {
   readonly signature: Signature;
 }
 
-/** Turn: an initiator in a later epoch asks the acceptor to authenticate first. */
+/** The Turn frame, by which an initiator in a later epoch asks the acceptor to authenticate first. */
 export interface SignFirstFrame {
   readonly kind: 'turn';
 }
 
-/** Proves the epoch after the last one that the other side knows. */
+/** Carries the proof of the next epoch that the receiver lacks. */
 export interface EpochFrame {
   readonly kind: 'epoch';
   readonly proof: EpochProof;

@@ -32,7 +32,7 @@ export const SIGNATURE_BYTES = 64;
 export const hashCodec: Codec<Hash> = brandedCodec(hex(HASH_BYTES));
 export const clientIdCodec: Codec<ClientId> = brandedCodec(hex(HASH_BYTES));
 export const clusterIdCodec: Codec<ClusterId> = brandedCodec(hex(HASH_BYTES));
-// Copied out of the frame, because configurations, tallies and certificates keep keys and signatures for a long time.
+// Decoding copies keys and signatures. They are kept for a long time, and a view would keep the whole frame in memory.
 export const publicKeyCodec: Codec<PublicKey> = copyOnRead(fixedBytes(KEY_BYTES));
 export const signatureCodec: Codec<Signature> = copyOnRead(fixedBytes(SIGNATURE_BYTES));
 

@@ -54,7 +54,10 @@ export interface RequestVote extends Message<'request-vote'> {
 }
 
 export interface VoteRefusal extends Message<'vote-refusal'> {
-  /** Proves that the sender's base ranks higher. The genesis of an epoch ranks lowest, so it is never needed here. */
+  /**
+   * Proves that the sender's base ranks higher than the candidate's. Never null, because the only base without a
+   * certificate, the epoch's genesis, ranks lowest.
+   */
   readonly certificate: Certificate;
 }
 
@@ -65,12 +68,15 @@ export interface FetchEntriesBody {
 }
 
 /**
- * As many entries as fit, and the headers that link the last of them to a proven position: the requested head, the head
- * of `leader`, or the position of `commit`. A node never keeps unproven entries (N2).
+ * The answer to a fetch: as many entries as fit, and the headers that link the last entry to a proven position. That
+ * position is the requested head, the head that `leader` names, or the position that `commit` certifies. A node never
+ * keeps unproven entries (N2).
  */
 export interface EntriesBody {
   readonly entries: readonly Entry[];
-  /** From the index after the last entry up to the proven position; empty if that is the last entry itself. */
+  /**
+   * The headers after the last entry, up to the proven position; empty if the last entry is itself the proven position.
+   */
   readonly headers: readonly EntryHeader[];
   /** The newest AppendEntries statement of the term's leader that covers the proven position (N2). */
   readonly leader: Signed<AppendEntriesStatement> | null;
@@ -160,7 +166,10 @@ export interface ClientReply {
 export interface SharedReply {
   readonly kind: 'shared-reply';
   readonly signed: SignedOf<'shared-reply'>;
-  /** The request's leaf index in the Merkle tree, and the sibling hashes from that leaf to the root. */
+  /**
+   * The Merkle proof: `place` is the index of the request's leaf, and `path` has the sibling hashes from that leaf to
+   * the root.
+   */
   readonly place: number;
   readonly path: readonly Hash[];
   readonly requestDigest: Hash;
@@ -184,7 +193,10 @@ export const REFUSAL_REASONS = {
 export type RefusalCode = keyof typeof REFUSAL_REASONS;
 export interface RefusalBody {
   readonly code: RefusalCode;
-  /** The refused request's first sequence number, or the refused read's nonce as a number; 0 without either. */
+  /**
+   * The refused request's first sequence number, or the refused read's nonce as a number; 0 if the refusal concerns
+   * neither.
+   */
   readonly first: bigint;
   /** Human-readable: what was wrong and what to do. */
   readonly detail: string;

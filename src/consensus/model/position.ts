@@ -2,7 +2,7 @@
 import type { Epoch, Hash, LogIndex, Term } from './ids.ts';
 import { ZERO_HASH } from './ids.ts';
 
-/** Identifies a log prefix: the hash covers everything below. */
+/** Identifies a prefix of the log, because an entry's hash covers all earlier entries. */
 export interface Position {
   readonly index: LogIndex;
   readonly hash: Hash;

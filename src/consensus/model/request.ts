@@ -2,15 +2,17 @@
 import type { Hash, Signature } from './ids.ts';
 import type { RequestStatement } from './statement.ts';
 
-/** A request: one signature over several commands, one unit for the session (C2). */
+/** One or more commands under one client signature. The client's session deduplicates them as one unit (C2). */
 export interface ClientRequest {
   readonly statement: RequestStatement;
   readonly signature: Signature;
-  /** Opaque to consensus; the replicated machine decodes them. */
+  /** Opaque to consensus; the state machine decodes them. */
   readonly commands: readonly Uint8Array[];
-  /** The whole request as received. Only the client encodes it. */
+  /** The whole request as the client encoded it. Nodes never encode it again. */
   readonly bytes: Uint8Array;
-  /** Identifies the request: the digest of the statement's signing bytes, and not of its signature bytes (M1). */
+  /**
+   * Identifies the request: the digest of the bytes that the client signed. The signature itself is not included (M1).
+   */
   readonly digest: Hash;
 }
 
@@ -21,7 +23,7 @@ export function lastSequenceNumber({
   return first + BigInt(count) - 1n;
 }
 
-/** Unique among the sessions of all clients. */
+/** A map key for a session, which is unique across all clients. */
 export function sessionKeyOf({
   client,
   session,

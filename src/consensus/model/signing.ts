@@ -39,7 +39,7 @@ export const STATEMENT_CODE: Readonly<Record<Statement['kind'], number>> = forEa
 
 export const READ_NONCE_BYTES = 16;
 export const SESSION_BYTES = 8;
-/** The statement of a request, without the session. */
+/** The size of a request's encoded statement, without the optional session id. */
 export const REQUEST_STATEMENT_BYTES = 82;
 
 const FIELDS: { readonly [Type in keyof StatementFieldTypes]: Codec<StatementFieldTypes[Type]> } = {
@@ -74,12 +74,15 @@ const derived = forEachKind((kind) => {
   return struct<object>({ kind: constant(kind), ...codecs });
 }) as unknown as Layouts;
 
-/** A bit in a request's count that announces a session id. Releases without sessions reject such a count. */
+/**
+ * This bit is set in a request's encoded `count` if a session id follows. Releases without sessions reject such a
+ * count.
+ */
 const HAS_SESSION = 0x8000;
 
 export const STATEMENT_CODECS: Layouts = {
   ...derived,
-  // Written by hand for speed: for every entry, each node sends one of these to each other node.
+  // This codec is written by hand for speed: for every entry, each voter sends a Response to every other node.
   'append-entries-response': {
     write: (writer, statement) => {
       writer.u53(statement.epoch).u53(statement.term);
@@ -123,7 +126,7 @@ export function writeStatement(writer: ByteWriter, statement: Statement): ByteWr
   return writer;
 }
 
-/** M1: `signer` is a node id or a client id. */
+/** M1: the bytes that `signer`, a node id or a client id, signs for a statement. */
 export function signingBytes(
   clusterId: ClusterId,
   signer: string,
@@ -132,7 +135,7 @@ export function signingBytes(
   return writeSigningBytes(new ByteWriter(256), clusterId, signer, statement).finish();
 }
 
-/** `signingBytes` for callers that read the bytes only once (`ByteWriter.withShared`). */
+/** Like `signingBytes`, but writes into the caller's writer, so that the caller can use `ByteWriter.withShared`. */
 export function writeSigningBytes(
   writer: ByteWriter,
   clusterId: ClusterId,
@@ -151,7 +154,10 @@ function writeHead(
   return writer.text(SIGNING_TAG).hex(clusterId).u8(STATEMENT_CODE[kind]).text(signer);
 }
 
-/** `writeSigningBytes` for a client request, whose encoding begins with its statement. */
+/**
+ * Like `writeSigningBytes`, for a client request. Copies the statement from the start of the encoded `request`, instead
+ * of encoding it again.
+ */
 export function writeRequestSigningBytes(
   writer: ByteWriter,
   clusterId: ClusterId,

@@ -8,7 +8,7 @@ export interface SlowLeaderReport {
   readonly leader: NodeId;
   readonly term: number;
   readonly cause: SlowLeaderCause;
-  /** How long the voter had waited when it decided, and its limit. */
+  /** `tookMs` is how long the voter had waited when it found the leader slow, and `allowedMs` was its limit. */
   readonly tookMs: number;
   readonly allowedMs: number;
 }

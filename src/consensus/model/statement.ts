@@ -82,7 +82,7 @@ export const STATEMENT_KINDS = {
     signer: 'node',
     fields: { epoch: 'epoch', term: 'term', baseRank: 'rank', base: 'position' },
   },
-  /** Names the higher base of the node that refuses. */
+  /** A voter refuses its vote, and names its own base, which ranks higher than the candidate's. */
   'vote-refusal': {
     code: 6,
     signer: 'node',
@@ -111,7 +111,7 @@ export const STATEMENT_KINDS = {
       count: 'u16',
       /** Digest of `encodeCommands(commands)`. */
       commandsDigest: 'hash',
-      /** The client needs no reply at or below this number any more. */
+      /** The client has acknowledged all replies up to and including this sequence number. */
       acknowledged: 'u64',
     },
   },
@@ -124,7 +124,10 @@ export const STATEMENT_KINDS = {
       client: 'clientId',
       first: 'u64',
       requestDigest: 'hash',
-      /** The entry that executed the request; 0 if the request is void (too old, or a reused number). */
+      /**
+       * The index of the entry that executed the request; 0 if the request was skipped as too old, superseded, or for a
+       * reused number.
+       */
       index: 'index',
       resultsDigest: 'hash',
     },
@@ -165,8 +168,9 @@ export const STATEMENT_KINDS = {
   change: { code: 19, signer: 'client', fields: { configurationDigest: 'hash' } },
   'forward-change': { code: 20, signer: 'node', fields: { bodyDigest: 'hash' } },
   /**
-   * G7: a learner, or a node of the target, reports that it durably holds the committed log up to `committed` and has
-   * links to a quorum of the target. The statement also asks for the entries that it lacks (M5).
+   * G7: a learner, or one of the next voters, reports that it durably holds the committed log up to `committed`.
+   * `linked` is true if it has links to a quorum of the next voters. The statement also serves as a request for the
+   * entries that the signer lacks (M5).
    */
   ready: {
     code: 21,
@@ -182,7 +186,10 @@ export const STATEMENT_KINDS = {
   succession: { code: 22, signer: 'node', fields: { bodyDigest: 'hash' } },
   /** G9: the signer has received nothing from `node` for `deadAfterMs`. */
   silent: { code: 23, signer: 'node', fields: { epoch: 'epoch', node: 'nodeId', timeMs: 'u53' } },
-  /** L1: the same as `handshake`, over TLS. Neither kind is valid in place of the other, or on another channel. */
+  /**
+   * L1: like `handshake`, but bound to one TLS channel. It is not valid on another channel, and the two kinds cannot
+   * stand in for each other.
+   */
   'bound-handshake': {
     code: 24,
     signer: 'either end of a link',
@@ -209,8 +216,8 @@ export const STATEMENT_KINDS = {
       /** Hash of the snapshot's manifest. */
       snapshot: 'hash',
       /**
-       * K6: the first entry of the voter's log. It is 1 if that log names a checkpoint entry, because snapshot offers
-       * then carry the index.
+       * K6: the index of the first entry that the voter's log keeps. If that log records where its checkpoint entry is,
+       * the value is 1, because the voter's snapshot offers then carry the real index.
        */
       keepsFrom: 'index',
     },
@@ -264,7 +271,7 @@ export type SilentStatement = Listed<'silent'>;
 export type CheckpointStatement = Listed<'checkpoint'>;
 export type ReplyStatement = Listed<'client-reply'>;
 export type ReadReplyStatement = Listed<'read-reply'>;
-/** Signs a message by the digest of its body. */
+/** A statement that contains only the digest of a message's body. */
 export type BodyStatement = AnyOf<KindsOf<{ readonly fields: { readonly bodyDigest: 'hash' } }>>;
 
 export type HandshakeStatement = Listed<'handshake'>;

@@ -6,14 +6,15 @@ import type { Epoch, NodeId } from './ids.ts';
 import { faultsTolerated, isQuorum } from './quorum.ts';
 import type { Signed, SilentStatement } from './statement.ts';
 
-/** Undefined if the replacement of a dead voter contains no Silent statement. */
+/** The voter that is being replaced; undefined if the change calls a voter dead but contains no Silent statement. */
 export function replacedVoterOf(change: VoterReplacement): NodeId | undefined {
   return change.type === 'dead' ? change.silent[0]?.statement.node : change.evidence.culprit;
 }
 
 /**
- * A dead voter becomes a standby, so that it is useful again when it returns. A convicted voter does not: otherwise it
- * could vote again as soon as another voter is silent.
+ * The configuration after a standby has replaced a voter. A dead voter becomes a standby, so that it is useful again
+ * when it returns. A convicted voter is suspended instead, because as a standby it could regain a vote as soon as
+ * another voter is silent.
  */
 export function applyReplacement(
   present: Configuration,
@@ -74,9 +75,9 @@ function whyNotDead(
 }
 
 /**
- * G10: why no convicted voter may be suspended now, or null. Only administrators end a suspension. So at most f voters
- * are replaced between two of their changes, even if an attacker steals one key after another, or a bug convicts honest
- * nodes.
+ * G10: explains why no convicted voter may be suspended now; null if one may. At most f nodes may be suspended, and
+ * only administrators end a suspension. This bounds the harm if an attacker steals one key after another, or a bug
+ * convicts honest nodes.
  */
 export function whyCannotSuspend({
   voters,

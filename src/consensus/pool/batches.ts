@@ -21,7 +21,7 @@ export class BatchScheduler {
   #recent: readonly Batch[] = [];
   /** The number of clients in the recent entries. */
   #clients = 0;
-  /** The time from making an entry to executing it, for the last entry. */
+  /** How long the most recently executed entry took from its proposal to its execution. */
   #tookMs = 0;
   /** Since when requests have waited for the next entry; null if none waits. */
   #sinceMs: number | null = null;
@@ -41,7 +41,7 @@ export class BatchScheduler {
     this.#sinceMs = null;
   }
 
-  /** `first`: the digest of the first request in an executed entry. */
+  /** Records how long an entry took to execute. The entry is identified by `first`, the digest of its first request. */
   executed(first: Hash, nowMs: number): void {
     const batch = this.#recent.find((each) => each.first === first);
     if (batch !== undefined) this.#tookMs = nowMs - batch.madeAtMs;
@@ -64,8 +64,8 @@ export class BatchScheduler {
     const shortestMs = isEager ? 0 : heartbeatIntervalMs / 4;
     if (this.#clients < ACTIVE_CLIENTS_MIN) return idleMs >= shortestMs;
     const isHalf = 2 * waiting >= this.#clients;
-    // On a busy machine, clients need about as long to send their next requests as an entry takes. The wait is capped
-    // so that no voter suspects the leader as `stalled` (S1).
+    // Waits for more clients about as long as the last entry took, because on a busy computer clients need that long to
+    // send their next requests. The wait is capped so that no voter suspects the leader as `stalled` (S1).
     const longestMs = Math.max(shortestMs, Math.min(this.#tookMs, requestTimeoutMs / 4));
     return (isEager && isHalf) || nowMs - this.#sinceMs >= longestMs;
   }

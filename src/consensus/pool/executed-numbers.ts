@@ -1,7 +1,7 @@
 /**
  * C2: the sequence numbers that were executed since this process started, for the most recently used sessions. The node
- * neither verifies nor orders a replayed request that it finds here. Any other replay is harmlessly ordered once more
- * (N2), and is then recorded here.
+ * neither verifies nor orders a replayed request that it finds here. A replay that is not found here is ordered once
+ * more, which is harmless (N2), and is then recorded.
  */
 import { limits } from '../../base/limits.ts';
 import type { FinishedRequest } from '../core.ts';
@@ -10,7 +10,10 @@ import type { RequestStatement } from '../model/statement.ts';
 
 interface Session {
   floor: bigint;
-  /** The first sequence number of each executed request above the floor. */
+  /**
+   * The first sequence number of each executed request above `floor`, the highest number that the client has
+   * acknowledged.
+   */
   readonly used: Set<bigint>;
 }
 
@@ -41,7 +44,8 @@ export class ExecutedSequenceNumbers {
       this.#sessions.delete(oldest);
     if (!isVoid && first > floor) session.used.add(first);
     if (floor > session.floor) session.floor = floor;
-    // Numbers at or below the floor are usually the oldest, so they come first in the set.
+    // Deletes acknowledged numbers. They are usually the oldest, and so come first in the set. The loop therefore stops
+    // at the first unacknowledged number, unless the set is too large.
     for (const number of session.used) {
       if (number > session.floor && session.used.size <= limits.sessionWindow) return;
       if (number <= session.floor) session.used.delete(number);

@@ -8,11 +8,11 @@ export interface PendingRequest {
   /** The voter whose share holds the request: this node for its own clients, otherwise the voter that forwarded it. */
   readonly origin: NodeId;
   readonly arrivedAtMs: number;
-  /** The term in which this node, as leader, put the request into an entry or found it in one; null before. */
+  /** The term in which this node, as leader, put the request into an entry or found it in one; null until then. */
   orderedIn: Term | null;
 }
 
-/** Includes the length prefix. */
+/** The size of a request in a batch, including its length prefix. */
 function batchedBytes({ request }: PendingRequest): number {
   return request.bytes.length + 4;
 }
@@ -73,7 +73,7 @@ export class UnorderedRequests {
       batch.push(pending);
       bytes += size;
       this.delete(pending);
-      // The client's next turn comes after those of all others.
+      // Moves the client to the end of the round-robin order.
       if (this.#lanes.delete(client)) this.#lanes.set(client, lane);
     }
     return batch;

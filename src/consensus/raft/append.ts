@@ -28,7 +28,8 @@ export function onAppendEntries(s: RaftState, from: NodeId, message: RaftAppendE
   if (!appendNew(s, entries)) return;
   if (s.verified === null || entryId.index > s.verified.index) s.verified = entryId;
   const hasAdvanced = takeCommitIndex(s, message.committed, entryId);
-  // Entries are acknowledged once they are durable (`respond`). `previous` is durable already.
+  // `sendResponseIfDue` acknowledges the new entries once they are durable. The log up to `previous` needs no Response
+  // of its own.
   if (entries.length > 0) s.responded = Math.max(s.responded, previous.index) as LogIndex;
   // A message that only moves the commit index is not answered, because the leader would learn nothing.
   else if (!hasAdvanced) s.owesResponse = true;
@@ -49,15 +50,18 @@ function followLeader(s: RaftState, from: NodeId, { term }: RaftAppendEntries): 
   return true;
 }
 
-/** Whether the log has an entry. Entries older than those in memory are committed, so all leaders have them. */
+/**
+ * Whether the log contains this position. An entry too old to be in memory counts as a match: it is committed, so every
+ * leader has it.
+ */
 function contains(s: RaftState, { index, hash }: Position): boolean {
   const own = s.log.idAt(index);
   return own === null ? index <= s.log.committed.index : own.hash === hash;
 }
 
 /**
- * The highest index at which the two logs can still agree: below `previous`, within the log, and of no later term than
- * `previous`. The leader has everything that is committed here.
+ * The highest index at which this log can still agree with the leader's: below `previous`, within this log, and of no
+ * later term than `previous`. The search stops at the commit index, because the leader has all committed entries.
  */
 function conflictHint(
   { log, commitIndex }: RaftState,
@@ -114,8 +118,8 @@ function takeCommitIndex(s: RaftState, leaderCommit: LogIndex, lastNew: RaftEntr
 }
 
 /**
- * Whether this node holds as many uncommitted entries as it may. While it catches up through earlier terms it cannot
- * count Responses (section 5.4.2), so from then on it takes the commit index from the leader.
+ * Whether this node holds as many uncommitted entries as it may. A node that counts Responses itself then falls back to
+ * the leader's commit index, because counting cannot commit entries of earlier terms (section 5.4.2).
  */
 function isAtCapacity(log: RaftLog): boolean {
   const entries = log.last.index - log.committed.index;

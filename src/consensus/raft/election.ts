@@ -13,7 +13,7 @@ export function checkElectionTimeout(s: RaftState): void {
   if (s.role.type === 'leader' || s.now.monotonicMs - s.waitingSinceMs < s.timeoutMs) return;
   const wanted = (s.term + 1) as Term;
   s.leader = null;
-  // A new cluster has no leader that could have failed.
+  // Logs no warning in a new cluster, where the timeout does not mean that a leader has failed.
   const level = s.commitIndex <= 1 ? 'info' : 'warn';
   report(s, level, 'suspect', `asks for term ${wanted}: silent`, { wanted, reason: 'silent' });
   requestVotes(s, { isPreVote: true, isTransfer: false }, wanted);
@@ -42,7 +42,7 @@ function requestVotes(
   send(s, 'all', request, s.termTicket);
 }
 
-/** The candidate's own vote counts once it is durable. */
+/** Proceeds once a majority has granted the pre-vote or the vote. The candidate's own vote must be durable first. */
 export function countVotes(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'candidate') return;

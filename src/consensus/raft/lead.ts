@@ -24,7 +24,8 @@ export function becomeLeader(s: RaftState): void {
   const followers = new Map(s.peers.map(progressOf));
   s.role = { type: 'leader', followers, transfer: null, waitingForCommit: new Set() };
   recordLeader(s, s.self);
-  // Entries below the leader's own first entry cannot commit by counting, so they need no Response.
+  // The leader sends no Response for the entries that it inherits, because counting Responses cannot commit entries of
+  // earlier terms.
   s.responded = last.index;
   markRequestsOrdered(s, s.log.uncommitted);
   const { term } = s;

@@ -22,7 +22,7 @@ export type RaftEntryId = IndexAndTerm & Position;
 interface Slot extends HashedHeader {
   /** Null if the entry is on disk only. */
   entry: Entry | null;
-  /** The write that stores it. */
+  /** The write that stores the entry. */
   readonly ticket: WriteTicket;
 }
 
@@ -34,7 +34,7 @@ export class RaftLog {
   readonly genesis: RaftEntryId;
   /** Ascending, without gaps. The first is the oldest entry whose id is in memory. */
   readonly #slots: Slot[];
-  /** Entries from this slot on are in memory. */
+  /** The index of the oldest entry whose payload is still in memory. */
   #cachedFrom: number;
   #cachedBytes = 0;
   #committed: LogIndex;
@@ -69,7 +69,7 @@ export class RaftLog {
     return entryIdOf(this.tip);
   }
 
-  /** The last entry that was handed to the machine. */
+  /** The last entry that was handed to the state machine. */
   get committed(): RaftEntryId {
     return entryIdOf(this.#slot(this.#committed) as Slot);
   }
@@ -181,7 +181,7 @@ export class RaftLog {
     }
   }
 
-  /** Drops ids in batches. */
+  /** Drops the ids of old committed entries from memory. It does so in batches, not on every commit. */
   #dropOldIds(): void {
     const surplus = this.#committed - this.#first - limits.recentHeaders;
     if (surplus < limits.recentHeaders) return;

@@ -8,7 +8,10 @@ export function raftEntryHash(index: LogIndex, term: Term): Hash {
   return (index.toString(16).padStart(48, '0') + term.toString(16).padStart(16, '0')) as Hash;
 }
 
-/** Without faulty nodes the Log Matching Property holds without digests. LevelDB's checksums find damage on disk. */
+/**
+ * Hashes nothing. Without faulty nodes, index and term identify an entry (the Log Matching Property), and LevelDB's
+ * checksums find damage on disk.
+ */
 export const raftHasher: EntryHasher = {
   payload: () => ZERO_HASH,
   entry: ({ index, term }) => raftEntryHash(index, term),

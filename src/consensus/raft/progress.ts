@@ -20,9 +20,14 @@ assert(
 /** Counted for each entry besides its payload, so that the bound on bytes also bounds the number of small entries. */
 const ENTRY_OVERHEAD_BYTES = 256;
 
-/** The sending code also sets `previous` and the times. All other fields are read-only outside this class. */
+/**
+ * Code outside this class may set `previous`, `sentCommitIndex` and the timestamps. It must only read the other fields.
+ */
 export class FollowerProgress {
-  /** `probe`: one message at a time, until an answer shows where the logs agree. `replicate`: without waiting. */
+  /**
+   * In `probe`, the leader sends one message at a time, until an answer shows where the logs agree. In `replicate`, it
+   * sends without waiting for answers.
+   */
   state: 'probe' | 'replicate' = 'probe';
   /** The highest index that the follower is known to hold durably. */
   match = 0 as LogIndex;
@@ -55,7 +60,7 @@ export class FollowerProgress {
     return this.state === 'probe' ? !this.#isProbeSent : this.#inFlightBytes < IN_FLIGHT_BYTES_MAX;
   }
 
-  /** `entries` begin at `next`. */
+  /** Records that `entries`, which begin at `next`, were sent to the follower. */
   sent(entries: readonly Entry[]): void {
     if (this.state === 'probe') {
       this.#isProbeSent = true;
@@ -70,7 +75,10 @@ export class FollowerProgress {
     this.#inFlightBytes += bytes;
   }
 
-  /** "If successful: update nextIndex and matchIndex for follower." `entryId` is null if it is unknown. */
+  /**
+   * "If successful: update nextIndex and matchIndex for follower." `entryId` identifies the entry at `matched`; null if
+   * its id is not in memory.
+   */
   matched(matched: LogIndex, entryId: RaftEntryId | null): void {
     if (matched > this.match) this.match = matched;
     if (this.state === 'replicate') return this.#freeAcknowledged();
@@ -92,8 +100,8 @@ export class FollowerProgress {
   }
 
   /**
-   * "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry." It moves directly to the
-   * entry after `agreeing`. Outdated answers change nothing.
+   * "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry." Instead of decrementing by
+   * one, `next` jumps to the entry after `agreeing`. Outdated answers change nothing.
    */
   rejected(agreeing: LogIndex, entryId: RaftEntryId | null): void {
     const highest = this.state === 'probe' ? this.next - 2 : this.next - 1;

@@ -15,7 +15,10 @@ interface Group {
   readonly peers: NodeId[];
 }
 
-/** `previousOf` returns the entry after which a follower continues, or null to send it nothing now. */
+/**
+ * Groups the followers that continue after the same entry. `previousOf` returns that entry for a follower, or null to
+ * skip the follower.
+ */
 function groupsOf(
   { followers }: LeaderRole,
   previousOf: (progress: FollowerProgress, peer: NodeId) => RaftEntryId | null,
@@ -89,8 +92,8 @@ export function heartbeat(s: RaftState): void {
 }
 
 /**
- * Followers whose clients wait for the commit index get it at once, the others within a tick. Under load the next
- * entries carry the index, so it needs no message of its own.
+ * Sends the commit index in an empty AppendEntries: at once to followers whose clients wait for it, and within a tick
+ * to the others. Under load this is seldom needed, because the next entries carry the index.
  */
 export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'): void {
   const { role } = s;
@@ -102,7 +105,7 @@ export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'):
   role.waitingForCommit.clear();
 }
 
-/** Returns whether `selects` chose any follower. */
+/** Sends an empty AppendEntries to each follower that `selects` chooses. Returns whether there was any. */
 function sendEmpty(
   s: RaftState,
   role: LeaderRole,
@@ -115,7 +118,10 @@ function sendEmpty(
   return groups.length > 0;
 }
 
-/** The entry that was sent last. While its term is being loaded, an earlier entry that the follower certainly has. */
+/**
+ * The `previous` for an empty AppendEntries: the entry that was sent last. While that entry's term is being loaded from
+ * disk, an earlier entry that the follower certainly has.
+ */
 function knownPrevious(log: RaftLog, progress: FollowerProgress): RaftEntryId {
   return progress.previous ?? log.idAt(progress.match) ?? log.genesis;
 }
@@ -140,8 +146,9 @@ export function updateFollowerProgress(
 }
 
 /**
- * The highest index, at or below the follower's, at which this log's term is no later than the follower's (section
- * 5.3). Entries that are no longer remembered are committed, and are loaded from the store.
+ * The highest index, at or below the follower's hint, at which this log's term is no later than the hint's term
+ * (section 5.3). The search stops at an entry that is no longer in memory. Such an entry is committed, and is loaded
+ * from the store.
  */
 function highestAgreeing(log: RaftLog, { index, term }: IndexAndTerm): LogIndex {
   const isLater = (at: number): boolean => (log.idAt(at as LogIndex)?.term ?? (0 as Term)) > term;

@@ -36,7 +36,10 @@ export function onResponse(s: RaftState, from: NodeId, message: RaftAppendEntrie
   if (s.role.type === 'leader') updateFollowerProgress(s, s.role, from, message);
 }
 
-/** Within a term, the part of the log that a voter holds only grows. */
+/**
+ * Records a voter's matchIndex. Ignores lower positions, because within a term the part of the log that a voter holds
+ * only grows.
+ */
 function noteMatched({ matched }: RaftState, voter: NodeId, position: Position): void {
   if (position.index > (matched.get(voter)?.index ?? 0)) matched.set(voter, position);
 }
@@ -55,9 +58,9 @@ export function advanceCommitIndex(s: RaftState): void {
 }
 
 /**
- * The highest index of this node's log that a majority holds. `verified` is the end of the part that is known to equal
- * the leader's log. A position in that part counts if it names the entry there. A position above it shows that the
- * voter holds the whole part (section 5.3, the Log Matching Property).
+ * The highest index of this node's log that a majority holds. Up to `verified`, this log is known to equal the
+ * leader's. A voter's position up to `verified` counts if its hash matches this log. A higher position counts as
+ * `verified` (section 5.3, the Log Matching Property).
  */
 function majorityIndex({ log, matched, configuration }: RaftState, verified: LogIndex): LogIndex {
   const indexOf = (voter: NodeId): number => {

@@ -15,7 +15,10 @@ import type { FollowerProgress } from './progress.ts';
 
 export interface CandidateRole {
   readonly type: 'candidate';
-  /** A pre-vote asks whether a majority would vote, without changing terms (dissertation 9.6). */
+  /**
+   * The request that this candidate sent. It may be a pre-vote, which asks whether a majority would vote, without
+   * changing terms (dissertation 9.6).
+   */
   readonly request: RaftRequestVote;
   /** The other nodes that granted their vote. */
   readonly granted: Set<NodeId>;
@@ -56,7 +59,10 @@ export class RaftState extends CoreState<RaftMessage> {
   votedFor: NodeId | null;
 
   readonly log: RaftLog;
-  /** commitIndex. Entries above `log.committed` are not durable on this node yet, so they are not applied. */
+  /**
+   * Raft's commitIndex. It may be above `log.committed`, because an entry is applied only once it is durable on this
+   * node.
+   */
   commitIndex: LogIndex;
   /** The commit index in the last vote record, and the payload bytes committed since. */
   recordedCommit: LogIndex;
@@ -88,7 +94,8 @@ export class RaftState extends CoreState<RaftMessage> {
     this.deps = deps;
     this.votedFor = vote?.votedFor ?? null;
     this.log = new RaftLog(recovered, options.cacheEntries);
-    // A node stores this record before its first entry. Without it, the node could vote twice in a term.
+    // A node stores its vote record before its first entry. If a log with entries lacked the record, the node could
+    // vote twice in a term.
     const isFresh = this.log.last.index === genesis.header.index;
     assert(vote !== null || isFresh, 'a log has its term and vote');
     this.commitIndex = committed.index;

@@ -33,7 +33,10 @@ export function vote(s: RaftState, candidate: NodeId): void {
   s.termTicket = store(s, [voteRecord(s)]);
 }
 
-/** A former leader keeps only its own clients' requests. Other nodes forward theirs to the next leader. */
+/**
+ * A former leader drops the requests that other nodes forwarded to it, because they forward them again to the next
+ * leader.
+ */
 export function becomeFollower(s: RaftState): void {
   if (s.role.type === 'leader') {
     s.pool.dropForeign();
