@@ -49,7 +49,10 @@ export class HandshakeAcceptor {
   readonly #deps: HandshakeDeps;
   readonly #reader: EpochFrameReader;
   #hello: HelloFrame | null = null;
-  /** This side is in an earlier epoch and has signed first, so epoch frames may follow. */
+  /**
+   * Whether this side has sent its signature first, because it is in an earlier epoch. The initiator may then send
+   * epoch proofs.
+   */
   #hasSignedFirst = false;
   #ended = false;
 
@@ -93,7 +96,10 @@ export class HandshakeAcceptor {
     return hello.epoch > this.#challenge.epoch;
   }
 
-  /** An unauthenticated initiator may ask only once that this side sign first, because signing costs more. */
+  /**
+   * Whether the initiator may ask this side to sign first. It must claim a later epoch, and may ask only once, because
+   * it is not authenticated yet and signing is expensive.
+   */
   #maySignFirst(hello: HelloFrame): boolean {
     return !this.#hasSignedFirst && this.#isBehind(hello);
   }
@@ -104,7 +110,7 @@ export class HandshakeAcceptor {
       return rejected('version', `version ${hello.version}; this node speaks ${PROTOCOL_VERSION}`);
     if (hello.clusterId !== this.#clusterId)
       return rejected('cluster', `this node does not serve cluster ${hello.clusterId}`);
-    // The initiator may be in a later epoch, and may have been added since this node's epoch.
+    // Rejects an unknown id, unless the initiator claims a later epoch, in which it may have been added.
     if (!this.#isBehind(hello) && this.#deps.epochs.keysOf(hello.role, hello.id).length === 0)
       return this.#unknown(hello);
     if (hello.role === 'peer' && hello.id === self)

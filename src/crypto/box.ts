@@ -14,7 +14,10 @@ function padded(value: Uint8Array): Uint8Array {
   return whole;
 }
 
-/** Binds a ciphertext to a secret and to a key's name, so that it cannot be decrypted under another name. */
+/**
+ * The inputs that encrypt or decrypt one value. The ciphertext is bound to the name of its key in the store, so it
+ * cannot be decrypted under another name.
+ */
 export interface EncryptionParameters {
   readonly secret: Uint8Array;
   /** Must never be reused. A random nonce satisfies this. */

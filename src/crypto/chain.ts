@@ -13,7 +13,10 @@ export function hashHeaders(
   return headers.map((header) => ({ header, hash: hashHeader(header, digest) }));
 }
 
-/** Whether each header names the previous one as its parent. If `below` is given, the first header must name it. */
+/**
+ * Whether each header names the previous one as its parent. If `below` is given, it must be the parent of the first
+ * header.
+ */
 export function isHashChain(
   links: readonly HashedHeader[],
   below: Position | null = null,

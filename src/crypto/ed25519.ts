@@ -13,7 +13,8 @@ import type { PublicKey, Signature } from '../consensus/model/ids.ts';
 import { SIGNATURE_BYTES } from '../consensus/model/layout.ts';
 import { hasSmallOrder, isCanonicalPoint } from './key.ts';
 
-// noble's synchronous functions need a global hash function. Every module that sets it sets the same one.
+// The synchronous functions of `@noble/ed25519` need this global hook. Other modules may set it too, but always to the
+// same function.
 noble.hashes.sha512 = sha512;
 
 const PUBLIC_KEY_BYTES = 32;
@@ -22,7 +23,10 @@ const SECRET_KEY_BYTES = 32;
 export interface Ed25519 {
   /** Whether the signature is valid under L3's rule. It returns false for wrong lengths, and never throws. */
   verify(signature: Signature, message: Uint8Array, publicKey: PublicKey): boolean;
-  /** `secretKey32` is RFC 8032's 32-byte seed. It must not change afterwards, because native keys are cached for it. */
+  /**
+   * `secretKey32` is RFC 8032's 32-byte seed. The caller must not modify the array afterwards, because native key
+   * objects are cached for it.
+   */
   sign(message: Uint8Array, secretKey32: Uint8Array): Signature;
   publicKey(secretKey32: Uint8Array): PublicKey;
 }
@@ -46,7 +50,10 @@ function isWellFormed(signature: Signature, publicKey: PublicKey): boolean {
   );
 }
 
-/** Checks the equation with noble's points, which throw for S ≥ L and for bytes that encode no point. */
+/**
+ * Checks that [S]B - [k]A encodes to R. `@noble/ed25519` throws for S ≥ L and for bytes that encode no point; both
+ * count as invalid.
+ */
 function verifyEquation(signature: Signature, message: Uint8Array, publicKey: PublicKey): boolean {
   const { BASE } = noble.Point;
   const r = signature.subarray(0, 32);
@@ -65,8 +72,9 @@ function littleEndian(bytes: Uint8Array): bigint {
 }
 
 /**
- * The cofactored equation [8][S]B = [8]R + [8][k]A (ZIP-215), on canonical encodings. It also holds if the signer added
- * a point of small order to R, so it is used only for signatures that another node relays (L3). It takes about 2 ms.
+ * Verifies with the cofactored equation [8][S]B = [8]R + [8][k]A (ZIP-215), on canonical encodings. This is more
+ * lenient than L3's usual rule: it also accepts a signature whose R has a small-order point added. So it is used only
+ * for signatures that another node relays (L3). It takes about 2 ms.
  */
 export function verifyCofactored(
   signature: Signature,
@@ -83,7 +91,7 @@ function checkSecretKey(secretKey32: Uint8Array): void {
   assert(secretKey32.length === SECRET_KEY_BYTES, 'a secret key has 32 bytes');
 }
 
-/** L3's rule in JavaScript, for browsers. */
+/** Ed25519 in pure JavaScript, for browsers. It verifies by the same rule as the nodes (L3). */
 export const portableEd25519: Ed25519 = withEncodingChecks({
   verify: verifyEquation,
   sign: (message, secretKey32) => noble.sign(message, secretKey32),

@@ -30,7 +30,7 @@ import type { SignatureCheckerDeps, SignatureCheckerOptions } from './signatures
 export interface HandshakeEpochs {
   readonly epochs: EpochHistory;
   readonly verify: Ed25519['verify'];
-  /** Moves on to the next epoch. Returns null, or why its proof is invalid. */
+  /** Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. */
   readonly follow: (proof: EpochProof) => string | null;
 }
 
@@ -72,7 +72,7 @@ export function verifyEpochs(
   return Object.freeze(marked) as VerifiedEpochs;
 }
 
-/** Why `proof` does not end the epoch that began with `beginning`; null if it does. */
+/** Explains why `proof` does not prove the end of the epoch that began with the entry `beginning`; null if it does. */
 function successorFault(
   beginning: Entry,
   proof: EpochProof,
@@ -99,7 +99,7 @@ export class EpochHistory {
     for (const proof of proofs ?? []) this.add(proof);
   }
 
-  /** The copy ends with the epoch `last`. */
+  /** Copies the history up to and including the epoch `last`. */
   copy(last: Epoch = this.configuration.epoch): EpochHistory {
     const copy = new EpochHistory(this.#genesis);
     for (const proof of this.#proofs.slice(0, last)) copy.add(proof);
@@ -115,7 +115,7 @@ export class EpochHistory {
     return configurationIn(this.current);
   }
 
-  /** The newest last. */
+  /** The configurations of all known epochs, the newest last. */
   get #configurations(): readonly Configuration[] {
     return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationIn);
   }
@@ -129,8 +129,8 @@ export class EpochHistory {
   }
 
   /**
-   * Verifies a proof and moves on to its epoch. Returns null, or why the proof is invalid. Keeps the first proof of
-   * each epoch.
+   * Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. Ignores a proof
+   * of an epoch that is known already.
    */
   follow(
     proof: EpochProof,
@@ -164,7 +164,7 @@ export class EpochHistory {
     return configurationIn(this.beginningOf(epoch));
   }
 
-  /** The last name of a client; null if it was never listed. */
+  /** The most recent name of a client; null if no configuration ever listed it. */
   nameOf(id: ClientId): string | null {
     const clients = this.#configurations.flatMap((each) => each.clients);
     return clients.findLast((client) => client.id === id)?.name ?? null;
@@ -187,8 +187,8 @@ export class EpochHistory {
   }
 
   /**
-   * Explains why an authenticated client gets only proofs of epochs: it was removed. Returns null if it was not, and
-   * for all nodes, because a removed node serves its peers until they can continue without it (G8).
+   * If a client was removed from the configuration, returns the reason for rejecting its link; otherwise null. Always
+   * null for a node, because a removed node serves its peers until they can continue without it (G8).
    */
   whyRemoved(role: LinkRole, id: string): string | null {
     const lists = ({ clients }: Configuration): boolean => clients.some((each) => each.id === id);
@@ -197,14 +197,17 @@ export class EpochHistory {
     return `this client was removed in epoch ${until + 1}; epoch ${this.configuration.epoch} is in force`;
   }
 
-  /** Whether `epoch` or a later one lists the node. A removed node may not read later entries (L1). */
+  /**
+   * Whether the configuration of `epoch`, or of a later epoch, lists the node. A removed node may read only the entries
+   * from before its removal (L1).
+   */
   isListedSince(id: NodeId, epoch: Epoch): boolean {
     return this.#configurations.slice(epoch).some((each) => memberOf(each, id) !== null);
   }
 
   /**
-   * L1: the keys of a node in the last configuration that lists it, its next key first. Any other key of the node was
-   * replaced or withdrawn, and may be stolen.
+   * L1: the keys of a node in the last configuration that lists it: its next key, if any, and its current key. Any
+   * other key of the node was replaced or withdrawn, and may have been stolen.
    */
   latestKeysOf(id: NodeId): readonly PublicKey[] {
     const last = this.#configurations.findLast((each) => memberOf(each, id) !== null);
@@ -258,7 +261,7 @@ export class EpochHistory {
       this.#recordNodeKey(id, publicKey);
       if (nextKey !== null) this.#recordNodeKey(id, nextKey);
     }
-    // A client's id is the hash of its key (C1), so each client has only one key.
+    // A client id has only one key, because the id is derived from the key (C1).
     for (const { id, publicKey } of clients)
       if (!this.#clientKeys.has(id)) this.#clientKeys.set(id, [publicKey]);
   }

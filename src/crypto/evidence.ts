@@ -63,9 +63,9 @@ function checkContradiction(
 function isLinked(conflicting: ConflictingStatement, digest: HashFunction): boolean {
   const { headers, signed } = conflicting;
   if (headers.length === 0) return true;
-  // V3: a Response vouches only for the indexes that it names. After N2's exception, an honest voter may name a higher
-  // position whose chain contradicts a lower position that it named before. A leader, in contrast, has a single chain
-  // in a term.
+  // V3: headers prove nothing for a Response, which vouches only for the indexes that it names. A certificate may move
+  // an honest voter to another chain within a term (N2), so its later Response may lie on a chain that contradicts an
+  // earlier Response. A leader, in contrast, has a single chain in a term.
   if (signed.statement.kind === 'append-entries-response') return false;
   if (headers.length > limits.fetchHeadersMax) return false;
   const links = hashHeaders(headers, digest);

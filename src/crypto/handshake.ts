@@ -53,10 +53,13 @@ export function handshakeSigningBytes(
   return signingBytes(hello.clusterId, plain[side], statement);
 }
 
-/** Accepts each epoch once and in order. Otherwise an unauthenticated peer could send old epochs indefinitely. */
+/**
+ * Reads the epoch proofs of a handshake. It accepts each epoch once and in order, because otherwise an unauthenticated
+ * peer could send old proofs indefinitely.
+ */
 export class EpochFrameReader {
   readonly #follow: HandshakeEpochs['follow'];
-  /** The newest epoch that the other side knows this side to have. */
+  /** The epoch that this side announced, or the last one received since. The next proof must end this epoch. */
   #known: Epoch;
 
   constructor({ epochs, follow }: HandshakeEpochs) {
@@ -64,7 +67,7 @@ export class EpochFrameReader {
     this.#known = epochs.configuration.epoch;
   }
 
-  /** Returns null, or why the frame is invalid. */
+  /** Applies the proof in a frame. Returns null on success, or why the frame is invalid. */
   read({ proof }: EpochFrame): string | null {
     const { epoch } = proof.entry.header;
     if (epoch !== this.#known)

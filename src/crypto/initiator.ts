@@ -47,7 +47,9 @@ export class HandshakeInitiator {
   readonly #deps: HandshakeDeps;
   readonly #reader: EpochFrameReader;
   #challenge: ChallengeFrame | null = null;
-  /** Set if the acceptor is in an earlier epoch, until it has signed. */
+  /**
+   * True while this side waits for the signature of an acceptor that is in an earlier epoch, and so must sign first.
+   */
   #acceptorSignsFirst = false;
   #ended = false;
 
@@ -62,8 +64,8 @@ export class HandshakeInitiator {
   }
 
   /**
-   * Whether epoch frames, which are larger than others, may arrive. Even if the Challenge named no later epoch, one may
-   * have begun since.
+   * Whether epoch frames, which are larger than others, may arrive. They may even if the acceptor's Challenge named no
+   * later epoch, because a new epoch may have begun since.
    */
   get takesEpochs(): boolean {
     return this.#challenge !== null && !this.#acceptorSignsFirst;

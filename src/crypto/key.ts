@@ -12,7 +12,7 @@ export function isCanonicalPoint(bytes: Uint8Array): boolean {
   const top = bytes[31] as number;
   const negative = (top & 0x80) !== 0;
   if ((top & 0x7f) === 0x7f && allBytes(bytes, 1, 31, 0xff)) {
-    // y = 2^255 - 256 + bytes[0], and p = 2^255 - 19: 0xed is p itself, 0xec is -1.
+    // Here y = 2^255 - 256 + bytes[0], and p = 2^255 - 19. So a low byte of 0xed means y = p, and 0xec means y = -1.
     const low = bytes[0] as number;
     return low < 0xec || (low === 0xec && !negative);
   }
@@ -57,7 +57,7 @@ function decodePoint(bytes: PublicKey): Point | null {
   try {
     return Point.fromBytes(bytes);
   } catch {
-    // The only canonical encodings that noble still refuses have a y that belongs to no point.
+    // The encoding is canonical, but no point of the curve has this y-coordinate.
     return null;
   }
 }

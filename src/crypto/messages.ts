@@ -38,7 +38,10 @@ export function checkPeerMessage(
   );
 }
 
-/** Learners may fetch entries and forward requests, too. */
+/**
+ * Checks a message's signature, and that its signer may send it. Any member may send Ready, and messages that are
+ * signed by their body's digest, such as fetches and forwards. All other messages need a voter.
+ */
 function checkSigner(signed: Signed, signatures: SignatureChecker): VerificationFailure | null {
   if (isReady(signed)) return signatures.ready(signed);
   return 'bodyDigest' in signed.statement ? signatures.member(signed) : signatures.voter(signed);
@@ -56,7 +59,10 @@ export function checkReply(
   return checkKind(message) ?? signatures.voter(message.signed);
 }
 
-/** C5: checks a single node's answer, which may be of any epoch, because such answers are not counted. */
+/**
+ * C5: checks an answer from a single node. It may be of any epoch, because the client does not count it together with
+ * other nodes' answers.
+ */
 export function checkSingleNodeReply(
   message: ReadReply | Refusal,
   signatures: SignatureChecker,

@@ -37,7 +37,7 @@ interface KeyOwner<Id extends NodeId | ClientId> {
 }
 
 export interface SignerOptions extends KeyOwner<NodeId> {
-  /** G7: the key that signs Ready statements, if the node will vote with another key than its present one. */
+  /** G7: the key with which the node will vote next, if it differs from `secretKey`. It signs only Ready statements. */
   readonly readyKey?: Uint8Array;
   readonly digest: HashFunction;
 }
@@ -57,7 +57,7 @@ export interface NodeSigner {
   readonly signSuccession: (body: EpochProof) => SuccessionMessage;
 }
 
-/** Ed25519 is deterministic, so equal statements get equal signatures. */
+/** Creates a node's signing functions. Ed25519 is deterministic, so equal statements get equal signatures. */
 export function makeSigner(options: SignerOptions, deps: SignerDeps): NodeSigner {
   const { self, digest, secretKey, readyKey = secretKey } = options;
   const { ed25519, encodeBody, onSigned } = deps;

@@ -35,7 +35,10 @@ export class MessageVerifier {
     return this.signatures.checked;
   }
 
-  /** The message's signer may differ from its sender. For `proven`, see `Core.proven`. */
+  /**
+   * Verifies a peer's message, whose signer may differ from its sender. Skips the clients' signatures up to the
+   * positions in `proven`, which a quorum has accepted (`Core.proven`).
+   */
   peerMessage(
     message: PeerMessage,
     proven: readonly Position[] = [],

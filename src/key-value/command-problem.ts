@@ -35,7 +35,10 @@ const NO_EXPIRY: CommandProblem = {
     'values cannot expire in this cluster, because an earlier release created it. They can in a new cluster that `tangaroa restore` creates from a backup',
 };
 
-/** A time in 1973. Any timestamp in seconds is lower, and a put with it would expire its key at once. */
+/**
+ * The lowest accepted expiry time, which is in 1973. A timestamp given in seconds by mistake is lower, and would expire
+ * its key at once.
+ */
 const EXPIRES_AT_MS_MIN = 100_000_000_000;
 
 /** Returns an error if the time is too small to be in milliseconds. */

@@ -1,4 +1,4 @@
-/** Commands of the key-value machine and their encoding. Runs in a browser too. */
+/** Commands of the key-value state machine and their encoding. Runs in a browser too. */
 import { decode, type DecodeResult } from '../base/binary.ts';
 import {
   withCheck,
@@ -56,11 +56,16 @@ export interface ScanCommand {
   readonly type: 'scan';
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
-  /** 1 to `limits.scanLimitMax`. The size of the answer is limited too. */
+  /**
+   * The most items to return: 1 to `limits.scanLimitMax`. A scan returns fewer if its answer reaches the size limit.
+   */
   readonly limit: number;
 }
 
-/** `not-equal` is the opposite of `equal`. `less` and `greater` are false if the values have no order. */
+/**
+ * `not-equal` is the opposite of `equal`. `less` and `greater` are false if the values cannot be ordered, such as bytes
+ * and a counter.
+ */
 export type Relation = 'equal' | 'not-equal' | 'less' | 'greater';
 
 export type TransactionCompare =

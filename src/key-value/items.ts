@@ -38,7 +38,7 @@ const REVISION_BYTES = 12;
 
 /** X2: when a record expires; null for never. */
 export function expiryOf(key: Uint8Array, record: Uint8Array): number | null {
-  // Fast path: most records never expire, and their first byte after the revision has no expiry bits.
+  // Fast path: most records never expire. The flag byte after the revision shows this without decoding the record.
   if ((record[REVISION_BYTES] ?? 0) <= COUNTER_FLAG) return null;
   return itemRecordCodec.decode(key, record).expiresAtMs ?? null;
 }
@@ -67,7 +67,7 @@ export class ItemStore {
     return getItem(this.#context, key);
   }
 
-  /** X1: the expiry is computed from the log's time, not from a client's clock. */
+  /** Writes an item. X1: a TTL counts from the log's time, not from a client's clock. */
   put(key: Uint8Array, { value, expiresAtMs, ttlMs }: ValueWithTtl): Revision {
     const { index, written: order, now, state } = this.#context;
     const made = { index, order };

@@ -29,12 +29,12 @@ import {
 import { executeOperation, maxResultBytes, executeTransaction } from './transaction.ts';
 import type { FormatVersion, KeyValueItem } from './value.ts';
 
-/** Records and results share buffers of this size, because that needs fewer allocations. */
+/** Records and results are encoded into shared buffers of this size, to save allocations. */
 const ARENA_BYTES = 65_536;
 /** The buffer is replaced when it has less free space than this, which is enough for most commands. */
 const COMMAND_BYTES = 2_048;
 
-/** Operations count against the request's budget, and reads against the entry's. */
+/** The cost of a command. Its operations are charged to the request's budget, and its reads to the entry's budget. */
 function costOf(
   command: KeyValueCommand,
   { scanReads }: RawQueryContext,
@@ -45,7 +45,7 @@ function costOf(
     case 'scan':
       return { operations: 1, reads: scanReads };
     case 'transaction': {
-      // The longer branch counts, whichever of the two runs.
+      // Charges for the longer of the two branches, whichever one runs.
       const longest = Math.max(command.then.length, command.else.length);
       const operations = 1 + command.compares.length + longest;
       return { operations, reads: operations };
@@ -57,7 +57,7 @@ function costOf(
 
 type Answer = KeyValueResult | Promise<KeyValueResult>;
 
-/** Also used for local reads. */
+/** Executes a get or a scan, either as a command in the log or as a query. */
 function read(command: GetCommand | ScanCommand, context: RawQueryContext): Answer {
   if (command.type === 'scan') return scan(command, context);
   const result: KeyValueResult = { type: 'get', found: getItem(context, command.key) };
@@ -134,7 +134,7 @@ function isRead(command: KeyValueCommand): command is GetCommand | ScanCommand {
   return command.type === 'get' || command.type === 'scan';
 }
 
-/** Clusters that earlier releases created use format version 1. */
+/** Creates the key-value state machine. Clusters that earlier releases created must pass format version 1. */
 export function keyValueMachine(version: FormatVersion = 2): RawMachine {
   return new KeyValueMachine(version);
 }
@@ -143,8 +143,8 @@ export function keyValueMachine(version: FormatVersion = 2): RawMachine {
 const FRAME_BYTES = 8 + limits.keyBytesMax;
 
 /**
- * Reads the items of a range, including the entry's writes so far. A scan ends at its own limit, at the size limit of
- * the answer, or when the entry's budget of reads is used up.
+ * Reads the items of a range, including what earlier commands of the same entry wrote. A scan ends at its own limit, at
+ * the size limit of the answer, or when the entry's budget of reads is used up.
  */
 async function scan(
   { start, end, limit }: ScanCommand,

@@ -1,6 +1,6 @@
 /**
- * P2: the keys that a command names, and whether its client may use them. Machines refuse commands by these rules, and
- * clients use them to explain a refusal.
+ * P2: the keys that a command names, and whether its client may use them. The state machine refuses commands by these
+ * rules, and clients use the same rules to explain a refusal.
  */
 import { isRole, mayAccess, singleKeyRange, type AccessedRange } from '../base/role.ts';
 import type { WrittenValue } from '../base/sealed-prefixes.ts';
@@ -11,14 +11,17 @@ const ANY_WRITE: AccessedRange = { access: 'write', start: new Uint8Array(), end
 /** The first key range that the role does not permit; null if the client may execute the whole command. */
 export function findForbiddenRange(command: KeyValueCommand, role: string): AccessedRange | null {
   if (role === 'writer' || role === 'admin') return null;
-  // The first releases refused all transactions of the `reader` role, and nodes of all releases must return the same
-  // result.
+  // The role `reader` may run no transaction, not even a read-only one. The first releases refused them, and nodes of
+  // all releases must return the same result.
   const isRefused = role === 'reader' ? command.type === 'transaction' : !isRole(role);
   if (isRefused) return ANY_WRITE;
   return touchedBy(command).find((keys) => !mayAccess(role, keys.access, keys)) ?? null;
 }
 
-/** Both branches of a transaction count, whichever runs, because a client's rights must not depend on the data. */
+/**
+ * The key ranges that a command may access. Both branches of a transaction count, because a client's rights must not
+ * depend on the data.
+ */
 function touchedBy(command: KeyValueCommand): readonly AccessedRange[] {
   switch (command.type) {
     case 'scan':

@@ -43,7 +43,9 @@ export interface IncrementResult {
 export interface ScanResult {
   readonly type: 'scan';
   readonly items: readonly KeyValueItem[];
-  /** The key to continue from; null at the end of the range. `items` may be empty before the end. */
+  /**
+   * The key to continue from; null at the end of the range. A page may have no items even though `next` is not null.
+   */
   readonly next: Uint8Array | null;
 }
 

@@ -47,7 +47,10 @@ export function maxResultBytes(result: OperationResult | ErrorResult): number {
   return result.type === 'get' && result.found !== null ? maxEncodedValueBytes(result.found) : 21;
 }
 
-/** `order` is null if the key does not exist, or if one value is bytes and the other a counter. */
+/**
+ * Whether the comparison result `order` satisfies `relation`. `order` is null if the key does not exist, or if one
+ * value is bytes and the other a counter.
+ */
 function isRelated(relation: Relation, order: number | null): boolean {
   switch (relation) {
     case 'equal':
@@ -80,7 +83,10 @@ export function evaluateCompare(
   }
 }
 
-/** If an operation fails, the error names it, and nothing is changed. */
+/**
+ * Executes a transaction atomically. If an operation fails, nothing is changed, and the error contains the index of
+ * that operation.
+ */
 export function executeTransaction(
   transaction: TransactionCommand,
   items: ItemStore,

@@ -18,7 +18,7 @@ export interface Revision {
 }
 
 /**
- * Determines which commands the state machine executes. `GenesisDocument.edition` fixes it, because all nodes must
+ * The version of the key-value command set. `GenesisDocument.edition` fixes it for a cluster, because all nodes must
  * execute the same commands. Earlier releases know only version 1, in which no value expires.
  */
 export type FormatVersion = 1 | 2;
@@ -29,7 +29,7 @@ export interface ExpiringValue {
   readonly expiresAtMs?: number | undefined;
 }
 
-/** `ttlMs` counts from the write. */
+/** A value to write. It may expire at `expiresAtMs`, or `ttlMs` milliseconds after the write. */
 export interface ValueWithTtl extends ExpiringValue {
   readonly ttlMs?: number | undefined;
 }
@@ -70,12 +70,12 @@ export const keyCodec: Codec<Uint8Array> = withCheck(rangeBoundCodec, ({ length 
   length === 0 ? 'empty key' : null,
 );
 
-/** The lowest bit of the first byte: whether the value is a counter. */
+/** This bit of an encoded value's first byte is set if the value is a counter. */
 export const COUNTER_FLAG = 1;
-/** The next bits of that byte: whether an expiry time or a TTL follows. */
+/** Bits 1 and 2 of an encoded value's first byte say whether an expiry time or a TTL follows. */
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
-/** `content` encodes values that are bytes. */
+/** The codec for a value with an optional expiry. `content` is the codec for a value that is bytes, not a counter. */
 function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVersion> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {
@@ -103,7 +103,10 @@ export const valueWithTtlCodec: Codec<ValueWithTtl, FormatVersion> = valueWithTt
   bytes(limits.valueBytesMax),
 );
 
-/** A stored value may have an expiry time, but no TTL. `content` encodes values that are bytes. */
+/**
+ * The codec for a stored value, which may have an expiry time but no TTL. `content` is the codec for a value that is
+ * bytes, not a counter.
+ */
 export function storedValueCodec(content: Codec<Uint8Array>): Codec<ExpiringValue> {
   const stored = valueWithTtl(content);
   return {

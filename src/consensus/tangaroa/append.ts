@@ -14,8 +14,8 @@ import { durablePosition, recordAction } from './state.ts';
 import { candidateOf, repeatResponse, signResponse } from './term.ts';
 
 /**
- * N3: a voter that defers a Response does so for at least one whole tick, however soon the next tick comes. By then a
- * client may have sent its next request.
+ * N3: the ticks for which a voter defers a Response, in case a client's next request makes it unnecessary. The first
+ * tick may come at once, so two ticks guarantee one whole interval.
  */
 const TICKS_HELD = 2;
 const NOBODY: WaitingVoters = new Set();
@@ -38,8 +38,8 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
 }
 
 /**
- * M3: sends the newest Response again if an entry has waited for its commit since the last heartbeat, or if the leader
- * missed some Responses.
+ * M3: sends the newest Response again if Responses may have been lost: either an entry is still uncommitted since the
+ * previous heartbeat, or the leader's commit index is behind this node's.
  */
 export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void {
   const isStuck = s.leader.headAtHeartbeat > s.chain.committed.index;
@@ -64,8 +64,8 @@ export function onResponse(s: TangaroaState, { signed }: Verified<AppendEntriesR
 }
 
 /**
- * S5: whether the leader names a higher accepted index than before. Voters measure the leader's disk latency by such
- * Responses, even if they add nothing to a certificate.
+ * S5: whether this is the leader's own Response, and names a higher accepted index than before. Voters need such
+ * Responses to measure the leader's disk latency, even if they add nothing to a certificate.
  */
 export function isNewLeaderResponse(
   s: TangaroaState,
@@ -76,8 +76,9 @@ export function isNewLeaderResponse(
 }
 
 /**
- * N2, M6: a Response for positions beyond what this node may hold does not count, but is a reason to fetch. It is used
- * once per voter and heartbeat interval, because a faulty node can name a higher position each time.
+ * N2, M6: whether a Response names an entry too far above the commit index for this node to store. Such a Response only
+ * prompts a fetch. The node handles one per voter and heartbeat interval, because a faulty voter could name a higher
+ * position each time.
  */
 export function isBeyondIndexLimit(s: TangaroaState, { accepted }: ResponseStatement): boolean {
   return accepted.index > uncertifiedIndexLimit(s);
@@ -119,8 +120,8 @@ function sendResponse(s: TangaroaState, waiting: WaitingVoters): void {
 }
 
 /**
- * C7: notifies the host of prepared entries, so that it can send early replies. Returns the voters that need the
- * Response at once.
+ * C7: notifies the host of prepared entries, so that it can reply to clients before the commit. Returns the voters that
+ * need the Response at once.
  */
 function reportPrepared(s: TangaroaState, { index, hash }: Position): WaitingVoters {
   if (index <= Math.max(s.acceptance.reported, s.chain.committed.index))

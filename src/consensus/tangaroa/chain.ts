@@ -1,6 +1,7 @@
 /**
- * The entries that a node holds: the committed chain, of which recent headers stay in memory, and above it a tree of
- * chains. One of these chains is the node's own. The prefix that E3 requires a voter to keep stays in the tree.
+ * The entries that a node holds in memory: the recent headers of the committed chain, and a tree of uncommitted chains
+ * above it. The node's _own chain_ is the one that it currently follows. The tree also keeps the chain that a voter
+ * must be able to serve in an election (E3).
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
@@ -80,23 +81,26 @@ export class EntryTree {
     return this.#held.get(hash)?.entry ?? null;
   }
 
-  /** Whether the node holds the whole prefix, in the tree or committed. */
+  /** Whether the node has the entry at this position, committed or not, and all entries before it. */
   holds(position: Position): boolean {
     return this.linked(position) !== null;
   }
 
-  /** Null if the node does not hold the position's prefix, or no longer has the header in memory. */
+  /** The header at a position; null if the node lacks that entry, or no longer has its header in memory. */
   linked({ index, hash }: Position): HashedHeader | null {
     const linked = this.#held.get(hash)?.entry ?? this.#recentAt(index);
     return linked?.hash === hash && linked.header.index === index ? linked : null;
   }
 
-  /** The write that makes the whole prefix durable; 0 for a committed one. The prefix must be held. */
+  /**
+   * The write after which the entry at `position` and all earlier entries are durable; 0 for a committed entry. The
+   * node must hold the entry.
+   */
   ticketOf(position: Position): WriteTicket {
     return this.#held.get(position.hash)?.ticket ?? 0;
   }
 
-  /** The entry's parent must be held. Returns whether the entry is new. */
+  /** Adds an entry whose parent the node already holds. Returns whether the entry is new. */
   insert(entry: Entry, ticket: WriteTicket): boolean {
     if (this.#held.has(entry.hash)) return false;
     this.#held.set(entry.hash, { entry, ticket });
@@ -105,8 +109,8 @@ export class EntryTree {
   }
 
   /**
-   * Entries from the committed chain (or from `above`, exclusive) up to a held position, ascending. Null if the
-   * position does not descend from there, because it conflicts with committed entries.
+   * The entries after `above` (by default the commit position) up to and including `position`, in ascending order. Null
+   * if the node holds no chain from `above` to `position`.
    */
   ascend(position: Position, above: Position = this.#committed): readonly Entry[] | null {
     const entries: Entry[] = [];

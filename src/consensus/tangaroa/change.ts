@@ -31,7 +31,10 @@ export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChan
   s.pendingChange = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
 }
 
-/** S4: forwards the pending change at once, to every new leader, and again while the epoch lasts. */
+/**
+ * S4: forwards the pending change to the leader at once, again to every new leader, and periodically until the epoch
+ * ends.
+ */
 export function forwardChange(s: TangaroaState): void {
   const leader = candidateOf(s, s.term);
   if (s.pendingChange === null || !s.leader.proven || leader === s.self) return;
@@ -43,7 +46,10 @@ export function forwardChange(s: TangaroaState): void {
   send(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
 }
 
-/** The configuration with which a leader may end the epoch after `tip`; null if no change is justified. */
+/**
+ * The content of the configuration entry that a leader may propose after `tip` to end the epoch; null if no change is
+ * justified.
+ */
 export function nextConfigurationContent(
   s: TangaroaState,
   tip: EntryHeader,
@@ -67,12 +73,15 @@ export function nextConfigurationContent(
   };
 }
 
-/** G7: learners and members of the target must send Ready. */
+/** G7: learners and the next voters (`target`) must send Ready. */
 function mustSendReady({ self, isVoter, configuration }: TangaroaState): boolean {
   return !isVoter || configuration.target?.includes(self) === true;
 }
 
-/** G7: a Ready, sent once per heartbeat interval, reports this node's commit index, and so asks for later entries. */
+/**
+ * G7: sends a Ready, which reports this node's commit index, and also serves as a request for later entries. Called
+ * once per heartbeat interval.
+ */
 export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
   if (!mustSendReady(s)) return;
   const { target, voters } = s.configuration;
@@ -99,7 +108,10 @@ export function learnerProgress({
   });
 }
 
-/** A peer counts as active for this long. Links show activity each second, and Ready each heartbeat interval. */
+/**
+ * A peer counts as active for this long after this node last received anything from it. A live link has traffic every
+ * second, and Ready messages come every heartbeat interval.
+ */
 const ACTIVE_MS = 3_000;
 
 function isRecentlyActive({ activity, readies, now }: TangaroaState, id: NodeId): boolean {
@@ -108,7 +120,7 @@ function isRecentlyActive({ activity, readies, now }: TangaroaState, id: NodeId)
   return now.monotonicMs - lastMs < ACTIVE_MS;
 }
 
-/** M6: one Ready per heartbeat interval is enough. */
+/** M6: whether a Ready is worth verifying. One per signer and heartbeat interval is enough. */
 export function isRelevantReady(s: TangaroaState, signer: NodeId): boolean {
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const receivedAtMs = s.readies.get(signer)?.receivedAtMs ?? -Infinity;

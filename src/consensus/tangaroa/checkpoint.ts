@@ -1,14 +1,17 @@
-/** K3: how a leader proposes checkpoint entries, and how voters time them. */
+/** K3: how a leader proposes checkpoint entries, and how voters check that it does so in time. */
 import type { DueCheckpoint } from '../core.ts';
 import type { EntryContent, Entry } from '../model/entry.ts';
 import { checkpointOf } from '../model/entry.ts';
 import type { LeaderRole, TangaroaState } from './state.ts';
 
-/** The host reports which checkpoint entry is due. A newer snapshot does not restart the timer (S1). */
+/**
+ * Records the checkpoint entry that the host reports as due. The timer for suspecting the leader (S1) keeps running if
+ * a newer snapshot replaces the due one.
+ */
 export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): void {
   const snapshot = due && checkpointOf(due.checkpoints);
-  // The host learns of a new epoch before this core does, and of a commit after it. So its report may be for another
-  // epoch, or outdated.
+  // Ignores a report for another epoch, or for a snapshot whose entry is committed already. Both can happen: the host
+  // learns of a new epoch earlier than the core, and of a commit later.
   if (due === null || snapshot?.epoch !== s.epoch || snapshot.index <= s.checkpointed) {
     s.dueCheckpoint = null;
     return;
@@ -31,8 +34,8 @@ export function takeDueCheckpoint(
 }
 
 /**
- * A committed entry for a newer snapshot stops the timer. An entry that repeats a snapshot does not, because a faulty
- * leader could use it to stall.
+ * Stops the timer for suspecting the leader when a checkpoint entry for a newer snapshot commits. An entry that repeats
+ * a snapshot does not stop it, because a faulty leader could use such entries to stall.
  */
 export function onCheckpointsCommitted(s: TangaroaState, committed: readonly Entry[]): void {
   for (const { content } of committed) {

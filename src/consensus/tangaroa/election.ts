@@ -1,4 +1,7 @@
-/** Section 5: elections. Each term has one candidate, whose base must rank at least as high as each voter's. */
+/**
+ * Section 5: elections. Each term has one designated candidate. A voter votes for it only if the candidate's base ranks
+ * at least as high as the voter's own certificate.
+ */
 import type { ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';
 import { electionBaseOf, bySigner } from '../model/certificate.ts';
@@ -15,8 +18,8 @@ import { report, send } from '../effects.ts';
 import { electionBaseKey } from './term.ts';
 
 /**
- * E2, E3: asks for votes with the highest certificate whose prefix the candidate holds. It asks again when a refusal
- * brings a higher certificate.
+ * E2, E3: asks for votes. The base is the highest known certificate whose entries the candidate holds. The candidate
+ * asks again if a voter refuses and shows a higher certificate.
  */
 export function campaign(s: TangaroaState): boolean {
   const { role } = s;
@@ -42,14 +45,14 @@ export function campaign(s: TangaroaState): boolean {
   return true;
 }
 
-/** The suspicion certificate that opened the term, also after a vote bundle has replaced it as the term's proof. */
+/** The suspicion certificate by which this node entered the term; null if the term's proof is of another type. */
 function suspicionOf({ proof }: TangaroaState): RequestVote['suspicion'] {
   return proof.type === 'suspicion' ? proof.certificate : null;
 }
 
 /**
- * E2: the certificates that came with Suspects and whose prefixes this node holds. A voter that is locked on another
- * certificate refuses its vote, and sends that certificate.
+ * E2: possible bases from the certificates that came with Suspect messages. Only certificates of earlier terms of this
+ * epoch qualify. If a voter has a higher certificate, it sends that certificate when it refuses its vote.
  */
 function basesOfSuspects(s: TangaroaState): readonly ElectionBase[] {
   return [...s.suspects.values()]
@@ -70,8 +73,8 @@ function highestHeld(
 }
 
 /**
- * E3: votes for the term's candidate if its base ranks at least as high as this voter's certificate for the term.
- * Learners, and nodes without the listed key, only enter the term (G1, G4).
+ * E3: votes for the term's candidate if its base ranks at least as high as the certificate that this voter had when it
+ * entered the term. Learners, and nodes that lack the key listed for them, do not vote (G1, G4).
  */
 export function onRequestVote(
   s: TangaroaState,
@@ -88,7 +91,7 @@ export function onRequestVote(
 
 function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
   const key = electionBaseKey(signed.statement);
-  // An honest candidate asks at most |order| + 1 times (E3).
+  // Signs a bounded number of Votes per term, because an honest candidate asks with at most n + 1 bases (E3).
   if (!s.votes.has(key) && s.votes.size > s.order.length) return;
   const kind = 'vote';
   const answer = s.votes.get(key) ?? { kind, signed: s.deps.sign({ ...signed.statement, kind }) };
@@ -97,9 +100,9 @@ function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
 }
 
 /**
- * E3: refuses the vote, and shows this voter's certificate for the term. The voter must be able to serve the
- * certificate's prefix. That prefix is gone if a certificate of a later term committed another chain; then a quorum
- * holds a higher certificate than this voter could show.
+ * E3: refuses the vote, and sends the higher certificate that this voter had when it entered the term. The voter stays
+ * silent if it can no longer serve the entries up to that certificate. That happens only after a later term has
+ * committed another chain, and then a quorum holds an even higher certificate.
  */
 function refuse(s: TangaroaState, to: NodeId): void {
   const { certificate, rank: baseRank, position: base } = s.lock;
@@ -120,7 +123,10 @@ export function countVote(s: TangaroaState, signed: Signed<VoteStatement>): void
   s.role.votes.get(electionBaseKey(signed.statement))?.set(signed.signer, signed);
 }
 
-/** E4: the first base with a quorum wins, because a leader uses one base per term. */
+/**
+ * E4: becomes leader once a quorum has voted for one base. The first such base wins, because a leader uses one base per
+ * term.
+ */
 function countVotes(s: TangaroaState): boolean {
   if (s.role.type !== 'candidate' || s.termTicket > s.durable) return false;
   for (const ofBase of s.role.votes.values()) {

@@ -19,8 +19,8 @@ export type SignedLogStatement = ConflictingStatement['signed'];
 interface HashClaim {
   readonly hash: Hash;
   /**
-   * The statement that names the index. Null if the signer named only a later index: the detector records all entries
-   * up to a named position.
+   * The statement that names this index. Null if the index is only claimed indirectly, by an entry that leads to a
+   * position that the signer named.
    */
   readonly named: SignedLogStatement | null;
   readonly header: EntryHeader | null;
@@ -33,15 +33,15 @@ export type ClaimedHashes = Map<LogIndex, HashClaim>;
 export type Contradiction = Pick<EvidenceBody, 'index' | 'first' | 'second'>;
 
 /**
- * A statement claims the positions that it names, and the entries that lead to its head if they came with it. A
- * Response claims only the indexes that it names (V3).
+ * The hashes to which a statement commits its signer: the two positions that it names, and any `entries` that came with
+ * it and lead to its head. A Response commits its signer only to the positions that it names (V3).
  */
 export function claimedHashesOf(
   signed: SignedLogStatement,
   entries: readonly HashedHeader[] = [],
 ): ClaimedHashes {
   const [first, second] = namedPositions({ signed, headers: [] }) as [Position, Position];
-  // Entries that do not lead to the head, or that contradict the other position, prove nothing.
+  // Ignores the entries unless they lead to the statement's head and agree with its second position.
   const from = first.index - entries.length + 1;
   const isChain = entries.every(
     ({ header: { index }, hash }, i) =>
@@ -62,7 +62,7 @@ export function claimedHashesOf(
   return claims;
 }
 
-/** The entries and headers of an answer, each linked to the next by its hash. */
+/** The entries and headers in an answer to a fetch, as one list of headers with their hashes. */
 export function hashedHeadersIn(
   { entries, headers }: EntriesBody,
   digest: HashFunction,
@@ -76,7 +76,10 @@ export class EquivocationDetector {
   /** By signer and kind of statement: AppendEntries and Responses do not contradict each other. */
   readonly #claims = new Map<string, ClaimedHashes>();
 
-  /** The first index at which the signer named another hash before; null if there is none. */
+  /**
+   * Finds the first index for which the signer has claimed another hash before, and returns both statements; null if
+   * there is none.
+   */
   contradiction(signed: SignedLogStatement, claims: ClaimedHashes): Contradiction | null {
     const known = this.#claims.get(keyOf(signed));
     if (known === undefined) return null;
@@ -87,7 +90,10 @@ export class EquivocationDetector {
     return null;
   }
 
-  /** The statement must be verified, and must contradict nothing. */
+  /**
+   * Records the claims of a statement. The caller must have verified the statement, and checked that it contradicts no
+   * earlier one.
+   */
   remember(signed: SignedLogStatement, claims: ClaimedHashes): void {
     const key = keyOf(signed);
     const known: ClaimedHashes = this.#claims.get(key) ?? new Map();
@@ -114,8 +120,9 @@ function keyOf({ signer, statement }: SignedLogStatement): string {
 }
 
 /**
- * Proves that the signer claimed this hash at the index. If the signer named only a later entry, the proof includes the
- * headers up to that entry. The detector recorded those after this one, so it has not evicted them.
+ * Proves that the signer claimed a hash at `index`. If the signer named only a later entry, the proof includes the
+ * headers up to that entry. Those headers are still in `claims`, because they were recorded later and eviction removes
+ * the oldest first.
  */
 export function proveClaim(claims: ClaimedHashes, index: LogIndex): ConflictingStatement {
   const headers: EntryHeader[] = [];

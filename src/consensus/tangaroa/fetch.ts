@@ -28,9 +28,12 @@ interface FetchTarget {
   readonly head: Position;
   /** The peer that has the entries, if it is honest. */
   readonly peer: NodeId | null;
-  /** How this node knows that the position is genuine. An answer needs no other proof up to it. */
+  /** How this node knows that `head` is genuine. Entries that lead to a proven head need no further proof. */
   readonly proof: 'commit' | 'certificate' | 'leader' | 'none';
-  /** For a committed position: the certificate for it or for a later entry, and the headers between the two (G5). */
+  /**
+   * Only for a committed head: the commit certificate for `head` or a later entry, and the headers from `head` to the
+   * certified entry (G5).
+   */
   readonly certificate?: CommitCertificate;
   readonly headers?: readonly EntryHeader[];
 }
@@ -54,14 +57,17 @@ function fetchTargets(s: TangaroaState): readonly FetchTarget[] {
   return known.filter(({ head }) => head.index > s.chain.committed.index && !s.chain.holds(head));
 }
 
-/** The voters whose Responses do not trigger a fetch. This node's own Responses may name positions on another chain. */
+/**
+ * The voters whose Responses do not trigger a fetch. This node is one, because its own Responses may name positions on
+ * a chain that it has left. The leader is one while a request waits to be ordered (S5).
+ */
 function ignoredVoters(s: TangaroaState): readonly NodeId[] {
   return s.timing.isRequestWaiting ? [s.self, candidateOf(s, s.term)] : [s.self];
 }
 
 /**
- * N2: missing positions that certificates prove, and the base of the term's leader, for which a quorum voted. Honest
- * voters have already checked the clients' signatures up to these positions.
+ * N2: positions that a quorum has accepted: certified positions that this node lacks, and the base of the current
+ * leader. Honest voters have already checked the clients' signatures up to these positions.
  */
 export function provenPositions(s: TangaroaState): readonly Position[] {
   const certified = fetchTargets(s).filter(
@@ -72,9 +78,10 @@ export function provenPositions(s: TangaroaState): readonly Position[] {
 }
 
 /**
- * N2: if this voter's accepted position does not advance for a heartbeat interval while other voters name higher ones,
- * their Responses trigger a fetch. S5: they also do while a request waits for an entry. Otherwise a leader could
- * withhold entries from this voter to prolong its rounds, and so raise its own latency limit. Called once per tick.
+ * Decides, once per tick, whether this node fetches entries that other voters' Responses name. It does so if its
+ * accepted position has not advanced for a heartbeat interval (N2). It also does so while a request waits to be ordered
+ * (S5). Otherwise a leader could withhold entries from this voter, which would inflate the latency that the voter
+ * tolerates.
  */
 export function checkStarvation(s: TangaroaState): void {
   const index = Math.max(newestPosition(s.acceptance.accepted).index, s.chain.committed.index);
@@ -85,8 +92,8 @@ export function checkStarvation(s: TangaroaState): void {
 }
 
 /**
- * Sends the next fetch, if none is in flight. Targets are served round-robin, so a faulty node cannot delay other
- * targets by naming positions that no node serves, or by serving one entry at a time (F2). After a timeout the next
+ * Sends the next fetch, if none is in flight. The missing positions take turns, so a faulty node cannot delay the
+ * others by naming a position that no node serves, or by serving one entry at a time (F2). After a timeout the next
  * fetch goes to another peer, with twice the timeout. So an honest answer eventually arrives, however slow the links
  * are (F1).
  */
@@ -117,8 +124,8 @@ export function fetchMissingEntries(s: TangaroaState): void {
 }
 
 /**
- * S5: whether a request waits and the leader has not served entries that other voters have. This voter then fetches
- * from those voters.
+ * S5: whether `peer` is the leader, and has not sent this voter entries that other voters have, while a request waits
+ * to be ordered. This voter then stops waiting for the leader, and fetches from those voters.
  */
 function isLeftOutBy(s: TangaroaState, peer: NodeId): boolean {
   if (!s.timing.isRequestWaiting || peer !== candidateOf(s, s.term)) return false;
@@ -132,8 +139,8 @@ function fetchTimeoutMs(s: TangaroaState): number {
 }
 
 /**
- * F3: a key for a fetch target that stays the same while its head advances. Each peer has its own key, so a peer that
- * does not answer, or answers with another chain, cannot undo the progress made with other peers.
+ * F3: the key under which the progress of a fetch is recorded. It stays the same while the target's head advances. It
+ * includes the asked peer, so that a silent or lying peer cannot undo the progress made with other peers.
  */
 function keyOf({ proof, peer }: FetchTarget, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
@@ -143,7 +150,10 @@ function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId)
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
-/** `next` is a position if the peer's answer was useful. */
+/**
+ * Records where the next fetch from this peer starts. `next` is a position if the peer's answer was useful, which also
+ * resets the timeout's backoff.
+ */
 function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
   fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
@@ -162,8 +172,8 @@ export function onUselessAnswer(s: TangaroaState, peer: NodeId): void {
 }
 
 /**
- * F2: first asks the peer that must have the entries, such as an honest voter that refused its vote with their
- * certificate. Then asks all peers round-robin.
+ * F2: chooses the peer to fetch from. The first choice is a peer that must have the entries if it is honest, such as
+ * the voter that sent their certificate. After that, all peers take turns.
  */
 function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
   const { count, turn, starts } = s.fetching;
@@ -173,7 +183,8 @@ function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
   )
     return fetchTarget.peer;
   const others = s.peers;
-  // The extra step varies the pairing. Otherwise the same peer could be asked for the same target each time.
+  // Skips one peer after each full round. Targets also take turns, so otherwise the same peer could always be asked for
+  // the same target.
   const turns = count + Math.floor(count / others.length);
   return others[turns % others.length] as NodeId;
 }
@@ -185,7 +196,7 @@ function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
 function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart): LogIndex {
   const isOnTheWay = (position: Position): boolean =>
     position.index < head.index && s.chain.holds(position);
-  // Entries of the committed chain that still wait for the disk are not fetched again.
+  // Skips committed entries that this node has received and is still writing to its disk.
   const served = s.committable.findLast(({ position }) => isOnTheWay(position));
   const committed = Math.max(s.chain.committed.index, served?.position.index ?? 0);
   const tip = typeof start === 'object' && isOnTheWay(start) ? start : s.chain.head;
@@ -194,9 +205,9 @@ function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart
 }
 
 /**
- * M6: this node verifies the answer to its open fetch, and a late answer only if it brings something new. Otherwise a
- * peer that was asked once could keep this node verifying indefinitely. The answer must come from its signer, because other
- * nodes could replay it.
+ * M6: whether an Entries message is worth verifying. The answer to the fetch in flight always is. A late answer must
+ * bring something new, because otherwise a peer that was asked once could keep this node verifying indefinitely. The
+ * message must come directly from its signer, because other nodes could replay it.
  */
 export function isRelevantEntries(
   s: TangaroaState,
@@ -245,14 +256,16 @@ export function onEntries(
   }
   setNextStart(s, from, positionOf(last));
   if (leader !== null) recordHeldHead(s, leader);
-  // E7: the answer's headers lead to one certificate, and only that one commits the entries.
+  // E7: the entries commit only by the certificate to which the answer's headers lead, and not by any other
+  // certificate.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
   if (head === undefined || certificate === undefined) return;
   const linked = usable.findLast(
     ({ header }) => header.index <= Math.min(head.index, last.header.index),
   );
   if (linked === undefined) return;
-  // The headers between the head and the certified entry came with the certificate (G5).
+  // Collects the headers from the last stored entry to the certified entry. The answer has them up to `head`, and the
+  // rest came with the certificate (G5).
   const served = [...body.entries.map(({ header }) => header), ...body.headers];
   const upToHead = served.filter(({ index }) => index <= head.index);
   const end = certifiedPosition(certificate).index;
@@ -296,7 +309,11 @@ function highestProof(
   return matching.find(({ head }) => head.index === highestIndex(matching));
 }
 
-/** E5: handles proven entries that directly follow the commit index, but do not extend the committed entry. */
+/**
+ * E5: checks that the fetched entry directly above the commit index has the committed entry as its parent. If it has
+ * another parent and is proven committed, the log has forked, and the node halts. If only the leader vouches for it,
+ * the node accuses the leader.
+ */
 function checkExtendsCommitted(
   s: TangaroaState,
   entries: readonly Entry[],

@@ -8,7 +8,10 @@ import { candidateOf } from './term.ts';
 /** L2: retries go in small batches, because the leader may have the requests already, and decoding costs time. */
 export const FORWARD_RETRY_BOUNDS: ForwardBounds = { requests: 64, bytes: 65_536 };
 
-/** Forwards waiting requests to the proven leader: at once, to every new leader, and again until they are executed. */
+/**
+ * Forwards waiting requests to the leader, once its election is verified. Each request is forwarded at once, again to
+ * every new leader, and periodically until it is executed.
+ */
 export function forwardPendingRequests(s: TangaroaState): void {
   if (!s.forwarding || !s.leader.proven) return;
   const leader = candidateOf(s, s.term);
@@ -20,8 +23,8 @@ export function forwardPendingRequests(s: TangaroaState): void {
 }
 
 /**
- * Takes requests that were forwarded at least half an election timeout ago. After a large request the next repetition
- * waits longer.
+ * Takes the requests to retry: those forwarded at least half an election timeout ago. After a large retry, the next one
+ * waits proportionally longer.
  */
 function overdue(s: TangaroaState): readonly ClientRequest[] {
   const { monotonicMs } = s.now;

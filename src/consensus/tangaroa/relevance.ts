@@ -34,15 +34,16 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   const { signer, statement } = message.signed;
   if (s.halted) return false;
   if (signer === s.self) return isForgottenOwnResponse(s, message);
-  // M5: a message of another epoch does not count, but is a reason to prove this epoch, or to ask for a proof.
+  // M5: the content of a message from another epoch is ignored. The message only prompts this node to send or request
+  // an epoch proof, at a limited rate.
   if ('epoch' in statement && statement.epoch !== s.epoch)
     return isActionDue(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
   if (isUsefulForRollbackCheck(s, message, from)) return true;
   if ('term' in statement) {
     if (isFromEarlierTerm(s, statement)) return mayAnswerStale(s, signer, from);
     if (isWrongCandidate(s, signer, statement)) return false;
-    // M5: entries of a later term do not count before the term is proven, and that term's candidate could send them
-    // indefinitely. So without a vote bundle or certificate, they only trigger a rate-limited request for a proof.
+    // M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
+    // rate-limited request for one, because that term's designated leader could send such messages indefinitely.
     if (statement.term > s.term)
       return (
         message.kind !== 'append-entries' || bringsProof(s, message) || isActionDue(s, 'ask', from)
@@ -73,7 +74,8 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
     case 'succession': {
       const { index, epoch } = message.body.entry.header;
       const { committed } = s.chain;
-      // G6: the log begins with the entry that ends this epoch, and the proof is missing.
+      // G6: the proof is also needed if the entry that ends this epoch is already the commit position, as when the log
+      // begins with that entry.
       return index > committed.index || (index === committed.index && epoch === s.epoch);
     }
     case 'ready':
@@ -122,8 +124,9 @@ function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
 }
 
 /**
- * A Response is worth verifying in three cases: it could raise a q-th highest value and exceeds all that is known of
- * its signer; it is timed (S5); or it contradicts the log or an earlier statement of its signer (V1).
+ * A Response is worth verifying in three cases. It may advance the prepared or commit index, and names more than its
+ * signer did before. Or it is the leader's, whose latency this voter measures (S5). Or it contradicts this node's log
+ * or an earlier statement of its signer (V1).
  */
 function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): boolean {
   const { signer, statement } = message.signed;
@@ -145,8 +148,8 @@ function isOffChain(s: TangaroaState, { index, hash }: Position): boolean {
 }
 
 /**
- * S4: whether at least half of the new requests fit the sender's share and their clients' parts of it. So this node
- * keeps at least half of the requests that it verifies.
+ * S4: whether this node is the term's designated leader, and its pool would accept at least half of the new requests,
+ * by size. This bounds the work of verifying requests that are then dropped.
  */
 function isRelevantForward(s: TangaroaState, { body }: ForwardMessage, from: NodeId): boolean {
   if (candidateOf(s, s.term) !== s.self) return false;

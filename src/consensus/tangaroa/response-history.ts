@@ -8,19 +8,21 @@ import type { RecoveredState } from '../model/record.ts';
 import { rankOf } from '../model/certificate.ts';
 import type { ResponseStatement } from '../model/statement.ts';
 
-/** How many terms a node remembers. Peers never show Responses of much older terms. */
+/** How many terms a node remembers. Peers never send back Responses of much older terms. */
 const TERMS_MAX = 64;
 
 export class ResponseHistory {
   /**
-   * By term, ascending: the highest index that this node may have named. The node knows nothing about terms below the
-   * first one here. If this is empty, the node has entered no term of this epoch and has signed nothing in it.
+   * For each term, in ascending order, the highest index that this node's Responses may have named. The node knows
+   * nothing about terms before the first one in the map. An empty map means that the node has entered no term of this
+   * epoch, and has signed nothing in it.
    */
   readonly named: Map<Term, LogIndex> = new Map();
   readonly highestBySigner: Map<NodeId, AppendEntriesResponse> = new Map();
   /**
-   * When the link to each other voter came up after this node started. The node withholds its promises until these
-   * voters have had time to show it any statements that it has forgotten. After that, the field is null.
+   * When the link to each other voter came up after this node started; null once the rollback check is over. During the
+   * check, the node sends no binding messages, so that the voters have time to send back any Response that it has
+   * forgotten.
    */
   linkedAtMs: Map<NodeId, number> | null;
 
@@ -28,7 +30,8 @@ export class ResponseHistory {
     this.linkedAtMs = withholdsPromises ? new Map() : null;
     if (term === null) return;
     this.named.set(term.term, 0 as LogIndex);
-    // V3: after a change of chains, only `silentUpTo` shows which indexes were named before.
+    // V3: includes `silentUpTo`, because after a switch of chains it is the only record of the indexes named on the old
+    // chain.
     if (accepted !== null)
       raiseNamedIndex(this.named, accepted.term, accepted.position.index, accepted.silentUpTo);
     if (prepared !== null)
@@ -43,7 +46,7 @@ export class ResponseHistory {
     if (this.named.size > TERMS_MAX && oldest !== undefined) this.named.delete(oldest);
   }
 
-  /** This node must have signed the statement. */
+  /** Whether a Response that bears this node's signature goes beyond what the node remembers signing. */
   hasForgotten(statement: ResponseStatement): boolean {
     const { term } = statement;
     const [oldest = 0] = this.named.keys();
@@ -51,7 +54,10 @@ export class ResponseHistory {
   }
 }
 
-/** Ignores a term that the node has not entered, because the stored certificate may be of an earlier term. */
+/**
+ * Raises the highest index recorded for `term`. Does nothing for a term that is not in the map, such as the earlier
+ * term of a stored certificate.
+ */
 function raiseNamedIndex(
   named: Map<Term, LogIndex>,
   term: Term,

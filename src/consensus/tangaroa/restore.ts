@@ -59,14 +59,14 @@ export function createTangaroaState(
     resentAtMs: now.monotonicMs,
   };
   if (recovered.accepted?.term === s.term) restoreAcceptance(s, recovered.accepted);
-  // Entries of this term that are committed count as accepted (N2's exception), even if only the machine's state shows
-  // the commit.
+  // A committed entry of this term counts as accepted (N2), even if its certificate was lost and only the state machine
+  // shows that it committed.
   const { committed } = s.chain;
   if (s.chain.headerAt(committed.index)?.header.term === s.term) {
     acceptCertified(s, committed);
     s.leader.proven = true;
   }
-  // E5: a stored entry of kind `term` contains this term's vote bundle, even if the term record does not.
+  // E5: restores the proof of the leader's election from the term's first entry, because the term record may lack it.
   for (const { content } of recovered.tail)
     if (content.kind === 'term') applyTermProof(s, { type: 'bundle', bundle: content.bundle });
   return s;
@@ -76,8 +76,9 @@ function restoreAcceptance(s: TangaroaState, { position, silentUpTo }: AcceptedR
   s.leader.proven = true;
   s.acceptance.silentUpTo = silentUpTo;
   if (s.chain.isCommitted(position) === false && !s.chain.follow(position)) {
-    // The committed position is on another chain, so this node never again names an index that it may have named (V3).
-    // A leader has one chain per term, so only a certificate can have moved the node.
+    // The stored accepted position conflicts with the committed chain, so a certificate must have moved this node to
+    // another chain. To avoid contradicting itself, the node names no index up to that position again in this term
+    // (V3).
     s.acceptance.silentUpTo = Math.max(silentUpTo, position.index) as LogIndex;
     s.acceptance.certifiedOnly = true;
     return;

@@ -1,7 +1,7 @@
 /**
  * B6: detects that a node's data directory was rolled back to an old copy. Each node keeps the highest Response of
- * every other voter, and sends it back if that voter later names a lower position. A voter that does not remember a
- * Response with its own signature has forgotten promises.
+ * every other voter, and sends it back if that voter later names a lower position. A voter that receives its own
+ * Response, and does not remember signing it, knows that it has lost data.
  */
 import type { Effect, CurrentTime } from '../core.ts';
 import { halt, send } from '../effects.ts';
@@ -25,7 +25,8 @@ export function createResponseHistory(
 ): ResponseHistory | null {
   if (!noticesCopies) return null;
   const { voters, parameters } = configuration;
-  // In an epoch that has just begun, no voter has signed anything that it could have forgotten.
+  // Skips the check at startup if the epoch has just begun, because no voter has yet signed anything that it could have
+  // forgotten.
   const ageMs = Math.abs(wallMs - recovered.genesis.header.timestamp);
   const isNew = recovered.term === null && ageMs < parameters.electionTimeoutMs;
   const withholds = votes && voters.includes(self) && voters.length > 1 && !isNew;
@@ -73,7 +74,10 @@ export function checkVoterForRollback(
   }
 }
 
-/** Halts if a peer presents a Response that this node signed and has forgotten. Otherwise it would equivocate. */
+/**
+ * Halts if a peer presents a Response that this node signed and has forgotten. If the node continued, it could
+ * equivocate.
+ */
 export function haltOnRollback(s: TangaroaState, message: Verified<PeerMessage>): void {
   if (!isForgottenOwnResponse(s, message) || message.kind !== 'append-entries-response') return;
   const { term, accepted } = message.signed.statement;
@@ -83,7 +87,10 @@ export function haltOnRollback(s: TangaroaState, message: Verified<PeerMessage>)
   halt(s, 'restored-copy', text, [message]);
 }
 
-/** Called when a link comes up. A node without a Response to send signs one that names no position. */
+/**
+ * Starts the rollback check with a peer whose link came up. The check needs a Response to send to the peer, so a node
+ * that has none signs one that names no position.
+ */
 export function startRollbackCheck(s: TangaroaState, peer: NodeId): void {
   if (s.history === null || !s.isVoter) return;
   const { linkedAtMs } = s.history;
@@ -92,7 +99,10 @@ export function startRollbackCheck(s: TangaroaState, peer: NodeId): void {
   s.acceptance.response ??= signResponse(s, NO_POSITION, NO_POSITION);
 }
 
-/** Messages other than Responses (see `respondIfDue`) that bind their signer to a promise. */
+/**
+ * The kinds of messages that bind their signer, and so must wait for the rollback check. Responses wait too, but are
+ * held back in `sendResponseIfDue`.
+ */
 const BINDING: readonly PeerMessage['kind'][] = [
   ...(['append-entries', 'suspect', 'transfer-leadership'] as const),
   ...(['request-vote', 'vote', 'vote-refusal'] as const),
@@ -114,8 +124,8 @@ export function withholdPromises(s: TangaroaState, effects: readonly Effect[]): 
 }
 
 /**
- * Ends the check once f+1 other voters, at least one of them honest, have had time to answer. The check also times out.
- * Otherwise a cluster whose nodes all start together might never begin.
+ * Ends the rollback check once f+1 other voters, at least one of them honest, have had time to answer. The check also
+ * ends after an election timeout, because otherwise a cluster whose nodes all start together might never begin.
  */
 export function finishRollbackCheck(s: TangaroaState): void {
   if (s.history === null || s.history.linkedAtMs === null) return;
@@ -129,7 +139,7 @@ export function finishRollbackCheck(s: TangaroaState): void {
     monotonicMs - s.startedAtMs >= parameters.electionTimeoutMs;
   if (!isOver) return;
   s.history.linkedAtMs = null;
-  // S1: while this node withheld its votes, an election may have been impossible. So its timeouts start now.
+  // S1: restarts the term's timeouts, because an election may have been impossible while this node withheld its votes.
   s.enteredAtMs = monotonicMs;
   s.resentAtMs = -Infinity;
 }

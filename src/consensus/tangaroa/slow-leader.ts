@@ -1,6 +1,7 @@
 /**
- * S5: detects a slow leader. A voter compares the times for which the leader alone is responsible with two times that
- * need no leader: the round trip to a quorum, and the round in which voters prepare and execute an entry.
+ * S5: detects a slow leader. A voter measures three delays that only the leader causes: ping, disk and ordering. It
+ * derives their limit from two times that do not depend on the leader: the round trip to a quorum, and the _round_, the
+ * time in which voters prepare and execute an entry.
  */
 import { limits } from '../../base/limits.ts';
 import { report } from '../effects.ts';
@@ -12,21 +13,24 @@ import { describeSlowLeader, SLOW_LEADER_CAUSES } from '../model/slowness.ts';
 import type { TangaroaState } from './state.ts';
 import { knownCommitIndex, LeaderDelayStats, withBackoff } from './state.ts';
 
-/** The median of this many rounds counts, because a faulty leader can prolong some of them. */
+/** The voter uses the median time of this many consensus rounds, because a faulty leader can prolong some of them. */
 export const ROUND_SAMPLES = 9;
 /**
- * The leader may take this multiple of a round plus a round trip. With a factor of two or more, no voter finds the most
- * central voter too distant.
+ * The leader's delays may reach this multiple of (consensus round + round trip to a quorum). With a factor of two or
+ * more, every voter finds at least the most centrally located voter fast enough.
  */
 const TOLERANCE = 3;
-/** The share of the time for which a leader may be late. */
+/** The fraction of the time for which a leader may exceed its latency limit without being suspected. */
 const LATE_SHARE = 1 / 4;
 /**
  * A leader that sends its peers new requests at this rate (6 Mbit/s) is busy rather than slow: its successor would have
  * the same load.
  */
 const BUSY_BYTES_PER_MS = 750;
-/** A doubled limit is halved once the leader has met the lower limit for this many request timeouts. */
+/**
+ * The latency limit doubles after a term with a slow leader. It halves again once a leader has met the lower limit for
+ * this many request timeouts.
+ */
 const RECOVERY_TIMEOUTS = 50;
 
 /** The time within which a quorum answers this node's pings; Infinity if no quorum does. `f` nodes cannot prolong it. */
@@ -37,8 +41,9 @@ export function quorumRoundTripMs({ self, activity, configuration }: TangaroaSta
 }
 
 /**
- * Times one entry after another: from its arrival until it is prepared, and from its commit until it is executed. The
- * time in between does not count, because voters may hold back their Responses (N3). Called after every input.
+ * Measures consensus rounds, for one entry at a time. A round is the time from the entry's arrival until it is
+ * prepared, plus the time from its commit until it is executed. The time from prepared to committed is left out,
+ * because voters may defer their Responses (N3). Called after every input.
  */
 export function measureRound({ timing, chain, now, best, term, applied }: TangaroaState): void {
   const head = chain.path.at(-1)?.header.index ?? 0;
@@ -73,8 +78,8 @@ export function isLeaderSlow(
   if (isLate) lateMs[longest.cause] += passedMs;
   timing.debtMs = Math.max(0, timing.debtMs + passedMs * (Number(isLate) - LATE_SHARE));
   recover(s, passedMs, longest.ms > allowedMs / 2);
-  // The threshold includes S3's backoff factor, so this rule ends no term earlier than a waiting request would. It
-  // therefore cannot harm liveness.
+  // The threshold is the request timeout with S3's backoff. So a slow leader is suspected no sooner than one that
+  // ignores a request, and S5 cannot harm liveness.
   const isFull = timing.debtMs >= withBackoff(s, parameters.requestTimeoutMs);
   if (isLate && isFull && timing.slowness === null) {
     const times = { tookMs: Math.round(longest.ms), allowedMs: Math.round(allowedMs) };
@@ -91,14 +96,14 @@ function limitMs(s: TangaroaState): number {
   return (tickMsOf(s.configuration.parameters) + TOLERANCE * withoutLeaderMs) * 2 ** s.slowTerms;
 }
 
-/** The longest of the three times for which the leader is responsible. */
+/** The longest of the leader's three delays: ping, disk and ordering. */
 function longestWait(
   s: TangaroaState,
   leader: NodeId,
   hasUnreadFrames: boolean,
 ): { readonly cause: SlowLeaderCause; readonly ms: number } {
   const responseMs = responseWaitMs(s);
-  // N1: the leader may accumulate requests for one tick.
+  // Subtracts one tick, for which the leader may hold requests back to batch them (N1).
   const orderingMs =
     (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickMsOf(s.configuration.parameters);
   s.timing.isRequestWaiting = orderingMs > 0;
@@ -113,17 +118,18 @@ function longestWait(
 }
 
 /**
- * Whether f+1 voters have prepared entries that this one lacks. Then its own link or processor may be the slow one, and
- * the pongs of the leader wait behind entries.
+ * Whether f+1 voters have prepared entries that this voter lacks. Then this voter's own link or processor may be slow,
+ * and the leader's answers to pings may be queued behind entries.
  */
 function isLagging({ tally, chain, configuration }: TangaroaState): boolean {
   const prepared = new Map(tally.progress().map(({ node, prepared: index }) => [node, index]));
   return blockingSetValue(configuration.voters, (id) => prepared.get(id) ?? 0) > chain.head.index;
 }
 
-/** For how long the oldest request of this voter's clients has been in no entry. */
+/** The longest time for which a request of this voter's clients has waited to be put into an entry. */
 function orderingWaitMs(s: TangaroaState): number {
-  // The request may be in a committed entry that this voter has yet to fetch or execute.
+  // Reports no wait while this voter is behind the commit index, because the request may be in an entry that it has yet
+  // to fetch or execute.
   if (s.pool.oldestMs() === null || s.applied < knownCommitIndex(s)) return 0;
   const ordered = new Set<Hash>();
   for (const { content } of s.chain.path)
@@ -159,7 +165,7 @@ function noteSlowness(s: TangaroaState, slowness: SlowLeaderReport): void {
   report(s, 'warn', 'slow-leader', text, { ...slowness });
 }
 
-/** Halves a doubled limit, but only if this leader would not be slow by the lower one. */
+/** Halves a doubled latency limit once the leader has stayed within the lower limit for long enough. */
 function recover(s: TangaroaState, passedMs: number, isLateByHalf: boolean): void {
   if (s.slowTerms === 0) return;
   const { timing } = s;
@@ -174,9 +180,9 @@ function recover(s: TangaroaState, passedMs: number, isLateByHalf: boolean): voi
 }
 
 /**
- * Called when the term ends. Doubles the limit if the leader was slow, so that elections stop if all leaders are
- * equally slow. The former leader, and voters that only joined the suspicion, double it too. Otherwise each of them
- * would start another election.
+ * Called when the term ends. Doubles the latency limit if the leader was slow, so that elections stop if all leaders
+ * are equally slow. A node that did not find the leader slow itself, such as that leader, also doubles its limit if f+1
+ * voters reported `stalled`. Otherwise each such node would start another election.
  */
 export function endLeaderTiming(s: TangaroaState): void {
   const { slowness } = s.timing;

@@ -8,17 +8,17 @@ import { report, store } from '../effects.ts';
 import type { PendingCommit, TangaroaState } from './state.ts';
 
 /**
- * G2: the first entry, up to a held position, that ends the epoch. A certificate for a later entry also proves this
- * one, but no entry after it counts.
+ * G2: the first uncommitted entry, up to `position`, that ends the epoch; null if there is none. A commit certificate
+ * for a later entry commits the log only up to this entry.
  */
 export function findEpochEnd(s: TangaroaState, position: PendingCommit['position']): Entry | null {
   return s.chain.ascend(position)?.find(endsEpoch) ?? null;
 }
 
 /**
- * G6: whether the state contains the entry that ends this epoch, while the proof is missing. If the log begins with
- * that entry, because a snapshot came from peers (K6), the node cannot commit it again. It waits for the proof from its
- * peers instead.
+ * G6: whether the entry that ends this epoch is already the commit position, although the proof of the next epoch is
+ * missing. This happens if the log begins with that entry, after a snapshot from peers (K6). The node cannot commit the
+ * entry again, so it waits for the proof from its peers.
  */
 export function isPastEpochEnd({ chain, genesis }: TangaroaState): boolean {
   const last = chain.headerAt(chain.committed.index);
@@ -26,14 +26,14 @@ export function isPastEpochEnd({ chain, genesis }: TangaroaState): boolean {
 }
 
 /**
- * G6: stores the proof before the node sends anything in the next epoch. The node sends nothing more in this one.
- * Returns false if the entry conflicts with committed entries.
+ * G6: commits the entry `end`, stores the proof of the next epoch, and stops this core. The proof is stored before the
+ * node sends anything in the next epoch. Returns false if the entry conflicts with committed entries.
  */
 export function endEpoch(s: TangaroaState, end: Entry, one: PendingCommit): boolean {
   const { certificate, headers } = one;
   const held = s.chain.ascend(one.position, positionOf(end)) ?? [];
   const certified = certifiedPosition(certificate).index;
-  // Only `term` entries follow the end of the epoch (G2), and D5 keeps them few enough for the headers of a proof.
+  // These headers fit into a proof: only `term` entries follow the end of the epoch (G2), and D5 bounds their number.
   const above = [...held.map(({ header }) => header), ...headers];
   const proof: EpochProof = {
     entry: end,

@@ -18,9 +18,9 @@ import { candidateOf, applyTermProof, sendTermProof } from './term.ts';
 const DIAL_ROUND_TRIPS = 5;
 
 /**
- * S1: signs, once, that this voter asks for term `wanted`. The voter never asks for a lower term than before, nor for
- * one above the highest encodable term. Only more than f faulty nodes can bring a cluster to that term, and the cluster
- * then stays there.
+ * S1: signs and broadcasts a Suspect, by which this voter asks for the term `wanted`. Does nothing if the voter has
+ * already asked for that term or a later one, or if `wanted` is above `limits.termMax`. Only more than f faulty nodes
+ * can bring a cluster to `termMax`, and the cluster then stays in that term.
  */
 export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectReason): void {
   if (!s.isVoter || wanted <= s.term || wanted > limits.termMax) return;
@@ -34,7 +34,8 @@ export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectRea
   s.suspectsChanged = true;
   // The certificate in the message must be durable before the message is sent.
   send(s, 'all', message, s.ticket);
-  // The nodes of a new cluster start one after the other, so its first leader is often not there yet.
+  // Logs no warning in a new cluster. Its nodes start one after the other, so the first leader is often not running
+  // yet.
   const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
   const level = reason === 'resigned' || isNew ? 'info' : 'warn';
   report(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
@@ -44,7 +45,10 @@ export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
   return s.suspects.get(voter)?.signed.statement.wanted ?? (0 as Term);
 }
 
-/** S1 `rogue`: there is evidence against the leader of this term, or it signed something invalid. */
+/**
+ * S1: if `culprit` is this term's designated leader, suspects it with the reason `rogue`. Called when there is evidence
+ * against a node, or the node signed something invalid.
+ */
 export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string): void {
   if (culprit !== candidateOf(s, s.term)) return;
   const text = `${culprit} broke the protocol under its own signature: ${reason}`;
@@ -64,8 +68,8 @@ export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<Susp
 }
 
 /**
- * S1 `joined` and S2: asks for the term that f+1 voters ask for, and enters the term that a quorum asks for. Returns
- * whether it entered a term.
+ * Joins the suspicion once f+1 voters ask for a later term (S1), and enters a term once a quorum asks for it (S2).
+ * Returns whether this node entered a term.
  */
 export function enterRequestedTerm(s: TangaroaState): boolean {
   if (!s.suspectsChanged) return false;
@@ -79,7 +83,9 @@ export function enterRequestedTerm(s: TangaroaState): boolean {
 }
 
 /**
- * S1 `resigned`: asks for the next term at once, but for a later one only if nothing was overdue for a request timeout.
+ * S1: handles the leader's resignation. If the leader names the next term, this voter asks for that term at once. If
+ * the leader names a later term, to choose its successor, the voter follows only if it has been in this term for a
+ * request timeout and nothing is overdue.
  */
 export function onTransferLeadership(
   s: TangaroaState,
@@ -90,12 +96,15 @@ export function onTransferLeadership(
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
   const stableMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const isStable = s.now.monotonicMs - s.enteredAtMs >= stableMs && overdueSinceMs(s) === null;
-  // S5: otherwise two slow leaders could keep handing over to each other before either is late long enough to be
-  // suspected.
+  // S5: the leader must also have no accumulated delay. Otherwise two slow leaders could keep handing over to each
+  // other before either is late long enough to be suspected.
   if (isStable && s.timing.debtMs === 0) suspectLeader(s, wanted, 'resigned');
 }
 
-/** E6, SIGTERM: the term's candidate gives up its term, and asks for the next one. */
+/**
+ * If this node is the term's designated leader, gives up the term and asks for the next one. Called after a restart
+ * (E6) and at shutdown.
+ */
 export function resignTerm(s: TangaroaState): void {
   if (!s.isVoter || s.transfer !== null || candidateOf(s, s.term) !== s.self) return;
   const wanted = (s.term + 1) as Term;
@@ -106,14 +115,19 @@ export function resignTerm(s: TangaroaState): void {
   suspectLeader(s, wanted, 'resigned');
 }
 
-/** S1 `silent`: no fresh AppendEntries, or no proven leader, within the election timeout. */
+/**
+ * S1: whether the election timeout has passed without a new AppendEntries, or without proof that a leader was elected.
+ */
 function isSilent(s: TangaroaState): boolean {
   if (s.role.type === 'leader') return false;
   const since = s.leader.proven ? Math.max(s.leader.freshAtMs, s.enteredAtMs) : s.enteredAtMs;
   return s.now.monotonicMs - since >= withBackoff(s, s.configuration.parameters.electionTimeoutMs);
 }
 
-/** S1 `silent`: the link to the candidate has closed and did not come back, while a quorum is linked. */
+/**
+ * S1: whether the link to the term's designated leader has been closed for longer than a redial takes. Always false
+ * while this node has no links to a quorum.
+ */
 function isUnlinked(s: TangaroaState, passedMs: number): boolean {
   const link = s.activity.get(candidateOf(s, s.term));
   if (link?.connected !== false || link.lastHeardMs === null) {
@@ -129,8 +143,8 @@ function isUnlinked(s: TangaroaState, passedMs: number): boolean {
 }
 
 /**
- * S1, S3: since when a request has exceeded the request timeout; null if none has. The timeout starts no earlier than
- * the term.
+ * S1, S3: when the oldest waiting request became overdue; null if none is overdue. Time before the start of this term
+ * does not count towards the request timeout.
  */
 function overdueSinceMs(s: TangaroaState): number | null {
   const oldest = oldestPendingSinceMs(s);
@@ -141,9 +155,9 @@ function overdueSinceMs(s: TangaroaState): number | null {
 }
 
 /**
- * S1 `stalled`: a voter that is behind first applies the log up to the commit index that it knew when it found a
- * request overdue. Then it judges only requests that were overdue by then. Otherwise a slow voter would always find an
- * overdue request.
+ * S1: whether the leader has failed to get a request executed in time. When the voter finds a request overdue, it notes
+ * the known commit index, and first applies the log up to that index. It blames the leader only for a request that was
+ * overdue at that moment and is still waiting. Otherwise a slow voter would always blame the leader.
  */
 function isStalled(s: TangaroaState): boolean {
   const sinceMs = overdueSinceMs(s);
@@ -158,20 +172,24 @@ function isStalled(s: TangaroaState): boolean {
 /** Checks the timers of section 4, once a tick. */
 export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean): void {
   const next = (s.term + 1) as Term;
-  // A node that was paused could neither dial nor read, so a pause counts as one tick.
+  // If this process was paused, the pause counts as only one tick, because the node could neither dial nor read during
+  // it.
   const passedMs = Math.min(s.now.monotonicMs - s.tickedAtMs, tickMsOf(s.configuration.parameters));
   s.tickedAtMs = s.now.monotonicMs;
   const silent = isSilent(s);
   if (isUnlinked(s, passedMs) || silent) suspectLeader(s, next, 'silent');
   const stalled = isStalled(s);
   s.wasStalled ||= stalled;
-  // S5 has no reason of its own, because nodes of earlier releases would close the link for an unknown one.
+  // S5: a slow leader is also reported as `stalled`. A new reason would make nodes of earlier releases close the link.
   const slow = isLeaderSlow(s, candidateOf(s, s.term), { passedMs, hasUnreadFrames });
   if (stalled || slow) suspectLeader(s, next, 'stalled');
   reduceBackoff(s, silent || overdueSinceMs(s) !== null);
 }
 
-/** S3: k falls by one after four times the longer timeout in one term with nothing overdue. */
+/**
+ * S3: halves the timeouts once nothing has been overdue, within one term, for four times the longer of the election and
+ * request timeouts.
+ */
 function reduceBackoff(s: TangaroaState, overdue: boolean): void {
   if (overdue) s.stableSinceMs = s.now.monotonicMs;
   const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;

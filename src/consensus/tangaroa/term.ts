@@ -20,7 +20,10 @@ import {
   oldestPendingSinceMs,
 } from './state.ts';
 
-/** E1: the candidate of a term is fixed by rotation. */
+/**
+ * E1: the only node that may lead a term, whether or not it has been elected yet. The voters take turns in a fixed
+ * order.
+ */
 export function candidateOf(s: TangaroaState, term: Term): NodeId {
   const turn = (term - s.firstTerm) % s.order.length;
   const candidate = s.order[turn];
@@ -79,13 +82,17 @@ export function provenTerm(s: TangaroaState, proof: TermProof): Term {
       if (statement.epoch === s.epoch) wanted.set(signer, statement.wanted);
     return quorumValue(s.configuration.voters, (id) => wanted.get(id) ?? 0) as Term;
   }
-  // M6 calls this before anything is verified, so a bundle may be empty.
+  // A bundle may have no votes here, because the relevance check (M6) calls this function before the message is
+  // verified.
   const [vote] = proof.type === 'bundle' ? proof.bundle.votes : [];
   const proven = proof.type === 'bundle' ? vote?.statement : rankOf(proof.certificate);
   return proven?.epoch === s.epoch ? proven.term : (0 as Term);
 }
 
-/** M4: enters the term of a verified proof if it is higher. A vote bundle also proves the term's leader (E5). */
+/**
+ * M4: enters the term of a verified proof if it is higher. If the proof is a quorum's votes, it also proves that the
+ * term's leader is elected (E5).
+ */
 export function applyTermProof(s: TangaroaState, proof: TermProof): void {
   const term = provenTerm(s, proof);
   if (term > s.term)
@@ -103,7 +110,8 @@ function learnLeader(s: TangaroaState, bundle: VoteBundle): void {
   const [vote] = bundle.votes;
   const { base } = (vote as Signed<VoteStatement>).statement;
   if (s.leader.proven && s.leader.base !== null) {
-    // There may be two bundles for a term (E7). The bundle with the higher base determines how far the leader may go.
+    // A leader may be elected on two bases in one term (E7). The node keeps the higher base, which determines how far
+    // ahead it stores the leader's entries.
     if (base.index > s.leader.base.index) s.leader.base = base;
     return;
   }
@@ -115,8 +123,9 @@ function learnLeader(s: TangaroaState, bundle: VoteBundle): void {
 }
 
 /**
- * S2, E3: enters a higher term, and fixes the node's certificate for it. The node takes no more part in lower terms, so
- * it drops statements for them that were not sent. The new term is durable before anything is sent in it.
+ * S2, E3: enters a higher term, and fixes `lock`, the certificate with which the node compares the candidate's base.
+ * The node takes no more part in lower terms, so it drops its unsent statements for them. The new term is durable
+ * before anything is sent in it.
  */
 function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   if (!hasServed(s)) s.backoff = Math.min(s.backoff + 1, limits.backoffMax);
@@ -140,7 +149,7 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   report(s, 'info', 'entered-term', `entered term ${term} (${proof.type})`, detail);
 }
 
-/** Stores the new term, and becomes its candidate if it is this node's turn. */
+/** Stores the new term. If this node is the term's designated leader, it becomes a candidate. */
 export function openTerm(s: TangaroaState): void {
   if (s.isVoter && candidateOf(s, s.term) === s.self)
     s.role = {
@@ -154,16 +163,17 @@ export function openTerm(s: TangaroaState): void {
   s.termTicket = store(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
 }
 
-/** M3: the highest term of which this node knows a committed entry. */
+/** M3: the highest term in which this node knows that an entry was committed. */
 export function committedTerm(s: TangaroaState): Term {
   const certificate = s.committable.at(-1)?.certificate ?? s.newestCommit;
   return certificate === null ? (0 as Term) : rankOf(certificate).term;
 }
 
 /**
- * S3: whether the ending term has served clients. A starving request soon exceeds the base timeout, however many terms
- * begin. A term in which requests were overdue has not served, even if they were executed later, because the network or
- * the load then needs longer timeouts.
+ * S3: whether the ending term made enough progress that the timeouts need not double. It must have committed an entry.
+ * This voter must not have suspected the leader for an overdue request, even one that was executed later, because then
+ * the network or the load needs longer timeouts. And no request may have waited for the base request timeout, counted
+ * across terms, so that frequent elections cannot hide a starving request.
  */
 function hasServed(s: TangaroaState): boolean {
   const own = s.suspects.get(s.self)?.signed.statement;
@@ -179,8 +189,8 @@ export type TermStatement = Extract<NodeStatement, { readonly term: Term }>;
 const CANDIDATE_ONLY: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
 
 /**
- * E1: whether a node other than the term's candidate signed a statement that only the candidate may sign. Applies to
- * this term and later ones.
+ * E1: whether a statement that only its term's designated leader may sign was signed by another node. Always false for
+ * past terms.
  */
 export function isWrongCandidate(
   s: TangaroaState,
