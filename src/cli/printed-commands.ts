@@ -1,6 +1,7 @@
 /**
- * Makes the commands in messages ready to paste. The source writes them as `tangaroa status`. Before printing, each
- * gets the name with which this program was called, and the current flags for the cluster and the key.
+ * Makes the commands that messages suggest ready to paste. The source writes them in the form `tangaroa status`. Before
+ * printing, `tangaroa` is replaced by the name with which this program was called, and the current flags for the
+ * cluster and the key are added.
  */
 import { shellQuote } from '../base/text.ts';
 import type { AccessLevel } from './cluster/files.ts';
@@ -9,7 +10,7 @@ import { DEFAULT_CLUSTER_DIRECTORY } from './flags.ts';
 
 const COMMANDS =
   'dev|init|join|start|gateway|doctor|status|why|explain|member|client|leader|change|evidence|receipt|put|delete|increment|get|scan|watch|txn|import|export|backup|restore|audit|keys|seal|cert|completion';
-/** Does not match a name that is already complete: `npx tangaroa start`, or a path that ends with `tangaroa`. */
+/** Matches `tangaroa` before a command, except in `npx tangaroa` and at the end of a path. */
 const PROGRAM = new RegExp(`(?<![\\w/.-]|npx )tangaroa(?= (?:${COMMANDS})\\b)`, 'gu');
 /** Any client may run these commands, so they get the current `--key`. */
 const FOR_ALL =
@@ -26,7 +27,10 @@ function formatFlags(flags: Readonly<Record<string, string | undefined>>): strin
     .join('');
 }
 
-/** `use`: the access level of the current command, which its key must have. */
+/**
+ * Adds the program's name and the current flags to the commands in `text`. `use` is the access that the running command
+ * needs, and so shows whether its key is an administrator's.
+ */
 export function expandCommands(
   text: string,
   {

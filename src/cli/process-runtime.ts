@@ -73,8 +73,8 @@ export function createProcessRuntime(): CliRuntime {
   let isServer = false;
   const serve = async (work: () => Promise<void>): Promise<void> => {
     isServer = true;
-    // Makes writes to a stopped terminal fail or wait, instead of stopping this process. Node does the same for pipes
-    // and sockets.
+    // Makes the terminal non-blocking, so that a paused terminal cannot freeze the server. Node.js does the same for
+    // pipes and sockets.
     const { _handle: handle } = process.stderr as { readonly _handle?: Handle };
     if (process.stderr.isTTY) handle?.setBlocking?.(false);
     stopWithNpm();
@@ -84,7 +84,9 @@ export function createProcessRuntime(): CliRuntime {
       setTimeout(() => process.exit(), FLUSH_TIMEOUT_MS).unref();
     }
   };
-  /** Ends the process when a write fails, because no caller waits for the result. */
+  /**
+   * Ends the process when a write to standard output or standard error fails, because writers do not check for errors.
+   */
   const endOnError = (name: string, error: unknown): void => {
     // If the reader has ended (`| head`), the process ends quietly, as filters do.
     if (isSystemError(error, 'EPIPE')) process.exit();

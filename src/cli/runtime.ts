@@ -22,13 +22,14 @@ export interface CliRuntime {
   /** Standard error, for messages, progress and logs. */
   readonly err: OutputSink;
   /**
-   * Aborted by the first SIGINT or SIGTERM, and by the end of the terminal (SIGHUP). The name of the signal is the
-   * reason. A second SIGINT or SIGTERM exits at once.
+   * Aborted by the first SIGINT or SIGTERM, or when the terminal closes (SIGHUP). The abort reason is the signal's
+   * name. A second SIGINT or SIGTERM exits at once.
    */
   readonly stop: AbortSignal;
   /**
-   * Runs a server. A slow reader of its standard error does not delay the server, and a write error there does not end
-   * it. Under `npm start` and npx, `stop` is also aborted when the shell that npm used has ended.
+   * Runs `work` as a long-running server. A slow reader of standard error then does not delay the process, and a failed
+   * write to standard error does not end it. Under `npm start` and npx, `stop` is also aborted when npm's shell has
+   * exited.
    */
   serve(work: () => Promise<void>): Promise<void>;
   /** Registers a callback that runs synchronously when the process exits, for whatever reason. */

@@ -8,12 +8,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
 /**
- * npm forwards signals that the terminal has already sent to every process. A second signal within this time is
- * ignored.
+ * Under npm, a second signal within this time is ignored, because npm forwards signals that the terminal has already
+ * sent to every process.
  */
 const DUPLICATE_SIGNAL_MS = 500;
 const PARENT_POLL_MS = 1_000;
-/** If a hangup has reached this process, npm ends within this time. */
+/**
+ * If npm exits within this time after a SIGHUP, the hangup counts as the cause, and the exit of npm does not stop this
+ * process.
+ */
 const HANGUP_MS = 5_000;
 /**
  * The npm scripts under which this process stops when npm's shell exits: `npm start` and npx. Other scripts may start a
@@ -35,7 +38,7 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
   const parent = process.ppid;
   let stoppedMs = 0;
   let hungUpMs = -Infinity;
-  // Each write in flight adds a listener, and an import has many.
+  // Removes the limit on listeners, because each write in flight adds one, and an import has many writes in flight.
   setMaxListeners(0, stop);
   const onSignal = (name: NodeJS.Signals): void => {
     if (!stop.aborted) {
@@ -48,17 +51,17 @@ export function stopOnSignals(): { readonly stop: AbortSignal; stopWithNpm(): vo
   process.on('SIGTERM', onSignal);
   // Without a listener, Node would open its debugger, through which every local user could read this process's keys.
   process.on('SIGUSR1', () => undefined);
-  // Node receives SIGHUP even under nohup. But nohup detaches standard input from the terminal, so SIGHUP is only
-  // obeyed if the input is a terminal.
+  // SIGHUP stops this process only if standard input is a terminal. This keeps nohup working: Node.js still receives
+  // SIGHUP under nohup, but its input is not a terminal.
   const hasTerminal = isatty(0);
   process.on('SIGHUP', () => {
     hungUpMs = performance.now();
-    // The kernel and the shell may both send SIGHUP when the terminal closes.
+    // A repeated SIGHUP is ignored, because the kernel and the shell may both send one when the terminal closes.
     if (hasTerminal && !stop.aborted) controller.abort('SIGHUP');
   });
   const stopWithNpm = (): void => {
     if (!ENDS_WITH_SHELL.includes(process.env['npm_lifecycle_event'] ?? '')) return;
-    // When npm ends, its shell ends, too, but many shells do not forward the signal.
+    // Polls whether the parent shell has exited. It exits with npm, but many shells do not forward the signal.
     const timer = setInterval(() => {
       if (process.ppid === parent) return;
       clearInterval(timer);
@@ -74,7 +77,10 @@ export async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-/** An error after the abort is ignored, because stopping is the normal end. */
+/**
+ * Runs `work` repeatedly until `stop` is aborted. An error after the abort is ignored, because the abort is the normal
+ * end.
+ */
 export async function repeatUntilAborted(
   stop: AbortSignal,
   everyMs: number,

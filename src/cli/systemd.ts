@@ -32,7 +32,8 @@ export function createSystemdNotifier(
       }
     });
   };
-  // systemd restarts a process that sends nothing for `WATCHDOG_USEC`, so this one sends twice as often.
+  // systemd restarts a process that sends nothing for `WATCHDOG_USEC`, so this process sends a keep-alive at half that
+  // interval.
   const isForThis = Number(env['WATCHDOG_PID'] ?? process.pid) === process.pid;
   const everyMs = isForThis ? Number(env['WATCHDOG_USEC'] ?? 0) / 1_000 / 2 : 0;
   let watchdog: NodeJS.Timeout | undefined;

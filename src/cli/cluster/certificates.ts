@@ -59,7 +59,7 @@ export async function makeCertificates(
     made.push(id);
   }
   for (const { name, publicKey: clientKey } of clients) {
-    // The key of a node's own client is in the node's directory.
+    // The key of a node's own client is in the node's directory, so its certificate is written there, too.
     const home = path.join(directory, name);
     const isOwn = existsSync(clientKeyFile(home, name));
     const file = clientCertificateFile(isOwn ? home : directory, name);
@@ -88,8 +88,8 @@ async function writeCertified(
 }
 
 /**
- * Reads the certificate request inside a join request. The certificate is bound to the name and key in the join
- * request. `file`: the name of the request in messages.
+ * Reads the certificate request inside a join request. The certificate will be bound to the name and key in the join
+ * request. Error messages call the request `file`.
  *
  * @throws TlsError, CliError `input` if the request does not ask for a certificate
  */
@@ -112,8 +112,8 @@ export function readJoinCertificateRequest(
 }
 
 /**
- * Refuses to certify the name of a listed client that has another key, or the host of another node. Anybody can write a
- * request, so it may be an impersonation.
+ * Throws if a certificate request names a listed client with a different key, or the host of another node. Anybody can
+ * write a request, so such a request may be an impersonation.
  *
  * @throws CliError `input`
  */
@@ -132,7 +132,7 @@ export function refuseImpersonation(
     throw refusal(`asks for the name ${name}, which has another key`);
   const hostOf = ({ address }: Member): string => stripTrailingDot(parseUserAddress(address).host);
   const own = members.filter(({ id }) => id === name).map(hostOf);
-  // The authority of a node may also certify the subdomains of its hosts.
+  // Subdomains count as requested, because a node's certificate authority may also certify the subdomains of its hosts.
   const isRequested = (host: string): boolean =>
     hosts.map(stripTrailingDot).some((each) => host === each || host.endsWith(`.${each}`));
   const other = members.find(

@@ -1,7 +1,7 @@
 /**
  * Lets only one command at a time write to a backup directory. The lock is a subdirectory, because creating one is
  * atomic, even if containers share a volume. The holder updates the lock's modification time every second, so the lock
- * of a killed process soon becomes stale. A holder that was suspended for longer detects from a changed time that it
+ * of a killed process soon becomes stale. If that time changes while the holder is suspended, the holder knows that it
  * has lost the lock.
  */
 import { mkdirSync, realpathSync, rmSync, statSync, utimesSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { displayPath } from './files.ts';
 
 const RETRY_MS = 50;
 const RENEW_MS = 1_000;
-/** A lock is stale after several missed renewals, because a busy machine may delay some. */
+/** A lock becomes stale only after several missed renewals, because a busy computer may delay a few. */
 const STALE_AFTER_MS = 5_000;
 
 function tryCreateDirectory(directory: string): boolean {
@@ -28,16 +28,16 @@ function tryCreateDirectory(directory: string): boolean {
   }
 }
 
-/** Undefined if there is no lock. */
+/** When the lock was last renewed; undefined if there is no lock. */
 const renewedAt = (lock: string): number | undefined =>
   statSync(lock, { throwIfNoEntry: false })?.mtimeMs;
 
 function tryLock(lock: string): boolean {
   if (tryCreateDirectory(lock)) return true;
   const renewedMs = renewedAt(lock);
-  // The lock was just released, and another command may take it before this one does.
+  // The lock was just released. The caller retries, because another command may have taken it again.
   if (renewedMs === undefined) return false;
-  // The clock may have been set back since, so the difference may have either sign.
+  // Uses the absolute difference, because the clock may have been set back since the last renewal.
   const isStale = Math.abs(Date.now() - renewedMs) > STALE_AFTER_MS;
   // Several commands may find the same stale lock. Only one of them can create the subdirectory, which also renews the
   // lock.

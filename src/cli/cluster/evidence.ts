@@ -42,7 +42,7 @@ export async function warnIfNodesMissing(
     );
 }
 
-/** @throws CliError `not-found` */
+/** @throws CliError `not-found` if the cluster runs plain Raft, which has no evidence */
 export function requireEvidenceSupport({ signs }: EvidenceView): void {
   const reason = 'the protocol is plain Raft: its nodes sign nothing, so there is no evidence';
   if (!signs) throw new CliError('not-found', reason, { code: 'no-evidence' });
@@ -64,9 +64,9 @@ export async function fetchProvenEvidence(session: CliSession): Promise<readonly
 }
 
 /**
- * Finds the piece whose id begins with this text. Without an id, there must be only one piece.
+ * Finds the piece of evidence whose id begins with `id`. If `id` is undefined, `all` must contain exactly one piece.
  *
- * @throws CliError `usage` if the id is invalid or ambiguous, `not-found` if there is none
+ * @throws CliError `usage` if the id is invalid or ambiguous, `not-found` if nothing matches
  */
 export function pickEvidence(
   all: readonly HeldEvidence[],

@@ -27,8 +27,8 @@ export const ALL_KEYS_HERE_WARNING =
   'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
 
 /**
- * Creates the cluster in `directory`, which must be empty or not exist. `extend`: adds further files to the staging
- * directory. `finish`: runs before the files are moved to `directory`.
+ * Creates the cluster in `directory`, which must be empty or not exist. The files are first written to a staging
+ * directory, to which `extend` may add more. `finish` runs just before they are moved to `directory`.
  *
  * @throws CliError `usage` if the plan makes no valid genesis, `environment` if the directory cannot be written
  */
@@ -107,7 +107,7 @@ export function startInstructions(
   const isEtcd = service === 'etcd';
   const shown = displayPath(directory, cwd);
   const writer = isEtcd ? null : findExampleWriter(directory, clients);
-  // All loopback addresses are on one machine.
+  // The computer on which each node runs. All loopback addresses count as the same computer.
   const machines = voters.map(({ address }) => {
     const { host } = parseUserAddress(address);
     return isLoopback(host) ? 'this' : host;
@@ -116,7 +116,7 @@ export function startInstructions(
     'start each node, on its machine:',
     ...voters.map(({ id, address }, at) => {
       const home = shellQuote(path.join(shown, id));
-      // Nodes on one machine cannot share a port.
+      // Counts the earlier nodes on the same computer, so that each node gets its own etcd port.
       const before = machines.slice(0, at).filter((each) => each === machines[at]).length;
       // W1: a node without its own client cannot serve the etcd API, and would refuse to start with `--etcd`.
       const isServing = isEtcd && clients.some(({ name }) => name === id);

@@ -41,12 +41,12 @@ export function knownConfigurations({ client, cluster }: CliSession): Configurat
 
 const FINGERPRINT_CHARACTERS = 16;
 
-/** The beginning of a public key or an id, which is enough to distinguish them. */
+/** The first hexadecimal digits of a public key or an id, which are enough to tell it from others. */
 export function fingerprint(key: PublicKey | string): string {
   return (typeof key === 'string' ? key : toHex(key)).slice(0, FINGERPRINT_CHARACTERS);
 }
 
-/** `id`: a member of the newest configuration. */
+/** Derives the details of the node `id`, which must be a member of the newest configuration. */
 export function memberView(
   protocol: ProtocolName,
   history: ConfigurationList,

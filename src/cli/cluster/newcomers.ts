@@ -1,6 +1,6 @@
 /**
- * Builds the instructions for a newly added node or client. It needs the proofs of the current configuration (G5), and
- * with TLS also its certificate.
+ * Builds the instructions for a newly added node or client. The new member needs the proofs of the current
+ * configuration (G5). With TLS, it also needs its certificate.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -31,7 +31,10 @@ import type { CliSession } from './session.ts';
 
 type Newcomer = Pick<JoinRequest, 'join' | 'name'>;
 
-/** G5: the argument of `join --from` for the newest known epoch. It names a reachable voter if there is one. */
+/**
+ * G5: returns the value for `tangaroa join --from`: a voter's address and the fingerprint of the newest known epoch. A
+ * reachable voter is preferred.
+ */
 export function joinFromArgument({ client, cluster }: CliSession): string {
   const { members, voters } = client.known;
   const voting = members.filter(({ id }) => voters.includes(id));
@@ -39,7 +42,10 @@ export function joinFromArgument({ client, cluster }: CliSession): string {
   return `${(up ?? voting[0])?.address}/${clusterFingerprint(cluster.genesis, client.epochs)}`;
 }
 
-/** `answer`: the file with the new member's certificate, if it needs one. */
+/**
+ * Tells the user how a new member gets the cluster's files. `answer` is the path of the member's certificate, if it
+ * needs one.
+ */
 export function copyFilesInstruction(
   { join, name }: Newcomer,
   session: CliSession,
@@ -60,8 +66,9 @@ export function copyFilesInstruction(
 }
 
 /**
- * The instructions for a join request in `file`. If the root key is here, this validates the certificate request now,
- * and the returned function issues the certificate. @throws TlsError, CliError
+ * Returns a callback that gives the instructions for the join request in `file`. If the root key is in the cluster's
+ * directory, the certificate request is validated now, and the callback issues the certificate. @throws TlsError,
+ * CliError
  */
 export async function joinInstructions(
   request: JoinRequest,
@@ -77,7 +84,7 @@ export async function joinInstructions(
   return async (isInForce) => {
     if (!isInForce) return without(false);
     const target = certificateAnswerPath(directory, request.name);
-    // A node's client has the same name as the node, so the file must keep both certificates.
+    // Keeps the file's earlier certificates, because a node and its client have the same name, and so share this file.
     await writePem(target, await issuePendingCertificate(order), await earlierAnswer(target));
     return [copyFilesInstruction(request, session, target)];
   };
@@ -89,7 +96,8 @@ async function earlierAnswer(file: string): Promise<string> {
 }
 
 /**
- * Like `joinInstructions`, for a client whose key was generated here. A cluster without a root certificate needs none.
+ * Like `prepareJoinFollowUp`, but for a client whose key this command generated. If the cluster has no root
+ * certificate, the client needs no certificate.
  * @throws TlsError
  */
 export async function certificateInstructions(
@@ -118,8 +126,9 @@ export async function certificateInstructions(
 }
 
 /**
- * The instructions for each node and client that a change has added or given a new key. Their join requests may be on
- * other machines. This issues certificates for clients whose keys are here.
+ * Returns the instructions for each node and client that a change has added or given a new key. It does not read their
+ * join requests, which may be on other computers. It also issues certificates for clients whose keys are in the
+ * cluster's directory.
  */
 export async function instructionsAfterChange(
   before: Configuration,
@@ -144,7 +153,7 @@ export async function instructionsAfterChange(
   return steps;
 }
 
-/** This issues nothing, so it can be repeated. */
+/** Returns the instructions for a new member. This issues no certificate, so it is safe to call repeatedly. */
 export function newMemberInstructions(newcomer: Newcomer, session: CliSession): readonly string[] {
   const { directory } = session.cluster;
   const answer = certificateAnswerPath(directory, newcomer.name);
@@ -154,8 +163,8 @@ export function newMemberInstructions(newcomer: Newcomer, session: CliSession): 
 }
 
 /**
- * Explains how to get a certificate that could not be issued here. `file`: the request; `-` if its name is unknown,
- * null if there is none.
+ * Explains how to get a certificate that this command could not issue. `file` is the path of the certificate request,
+ * `-` if the path is unknown, or null if there is no request.
  */
 function uncertifiedInstructions(
   newcomer: Newcomer,

@@ -1,7 +1,7 @@
 /**
  * Creates a cluster without a trusted founder. Each party generates its keys with `join`, and sends the others a file
- * with its requests. The genesis depends only on these files and the flags, so all parties that agree compute the same
- * one.
+ * with its join requests. The genesis depends only on these files and the flags, so parties with the same files and
+ * flags compute the same genesis.
  */
 import { fromHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -22,13 +22,19 @@ import { keyCreationTimeOf, parseJoinRequest, readJsonTexts } from './join-reque
 import type { JoinRequest } from './join-request.ts';
 import { addressWarnings, HOST_DEFAULT, parseClientArguments, PORT_DEFAULT } from './plan.ts';
 
-/** A party's file has a line for each of its requests, and one with a genesis document for each attempt to restore. */
+/**
+ * The size limit of a party's file. It is large, because each attempt to restore appends a line with a whole genesis
+ * document.
+ */
 const BYTES_MAX: number = 16 * limits.genesisBytesMax;
 
 export interface PartyFiles {
   /** The join requests without duplicates, each with the name of its file. */
   readonly requests: readonly (JoinRequest & { readonly file: string })[];
-  /** The signatures that `restore` has appended, each with its file and line for messages. */
+  /**
+   * The lines with signatures that `tangaroa restore` has appended. `location` names the file and line number in error
+   * messages.
+   */
   readonly consents: readonly (readonly [location: string, text: string])[];
 }
 
@@ -72,7 +78,10 @@ export interface GenesisSettings extends Omit<
   GenesisDocument,
   'nonce' | 'createdMs' | 'voters' | 'clients'
 > {
-  /** When restoring, the clients of the old cluster. A request with the same name replaces such a client. */
+  /**
+   * The clients of the old cluster, if a cluster is being restored. A join request replaces the old client with the
+   * same name.
+   */
   readonly known?: readonly GenesisClient[];
   /** Extra input for the nonce, which distinguishes this cluster from others with the same keys. */
   readonly seed?: string;
@@ -94,7 +103,8 @@ export function genesisFromRequests(
   }));
   const keys = nodes.map(({ publicKey }) => publicKey).sort();
   const random = fromHex(nativeDigest(Buffer.from([seed, ...keys].join()))) as Uint8Array;
-  // The median, so that a single party with a wrong clock does not set the time of the log.
+  // Uses the median creation time of the nodes' keys, so that a single party with a wrong clock cannot set the log's
+  // first timestamp.
   const createdMs = nodes.map(keyCreationTimeOf).sort((a, b) => a - b)[
     (nodes.length - 1) >> 1
   ] as number;

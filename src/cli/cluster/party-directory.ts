@@ -1,4 +1,7 @@
-/** A party's directory. `join` generates the party's keys in it, and later commands add the cluster's public files. */
+/**
+ * The directory of one party, which is an operator that shares the cluster with others. `join` generates the party's
+ * keys in it, and later commands add the cluster's public files.
+ */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -67,7 +70,10 @@ export async function openPartyDirectory(
   return { directory, shown, keys };
 }
 
-/** Whether a node has run in this directory. If so, its log is bound to its key and its cluster. */
+/**
+ * Whether a node has ever run in this directory. Such a directory has a log, which is bound to the node's key and
+ * cluster.
+ */
 export function hasNodeRunIn(directory: string): boolean {
   return [WRITE_COUNTER_FILE, 'log', REMOVAL_REASON_FILE].some((trace) =>
     existsSync(path.join(directory, trace)),
@@ -126,8 +132,8 @@ export function checkOwnKeysListed(home: PartyDirectory, { configuration }: Gene
 }
 
 /**
- * Writes the genesis document and the epoch proofs. Files of another cluster are replaced, unless a node has run with
- * them. Returns the genesis that was replaced, or null.
+ * Writes the genesis document and the epoch proofs. Files of another cluster are replaced, unless a node has already
+ * run in the directory. Returns the genesis that was replaced, or null.
  *
  * @throws CliError, DiskError
  */
@@ -152,7 +158,7 @@ export async function savePublicFiles(
           hint: 'compare the fingerprint with that of other parties. Nothing was changed',
         },
       );
-    // L4: a client never returns to an older epoch.
+    // L4: the stored proofs are only replaced by more proofs, because a client must never return to an older epoch.
     if (epochs.length > proofs.length) await writeEpochsFile(directory, epochs);
     return null;
   }

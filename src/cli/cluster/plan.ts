@@ -1,6 +1,6 @@
 /**
- * Derives from the flags of `init` and `restore` the cluster that they will create. The plan is checked before any file
- * is written.
+ * Builds the plan of a new cluster from the flags of `init` and `restore`. The plan is checked before any file is
+ * written.
  */
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
@@ -38,7 +38,7 @@ export const HOST_DEFAULT = '127.0.0.1';
 
 export const PORT_DEFAULT = 7101;
 
-/** Converts a cluster's name to the form that SPIFFE requires. */
+/** Converts a cluster's name to a SPIFFE trust domain, for the names in its certificates. */
 export function trustDomainOf(name: string): string {
   return name.toLowerCase().replaceAll(/[^a-z0-9._-]/gu, '-');
 }
@@ -48,7 +48,7 @@ export interface ClusterPlan extends NewClusterPlan {
   readonly trustDomain?: string | undefined;
 }
 
-/** One client of each role, and as many administrators as must sign a change: admin, admin2 … */
+/** One client of each role, and further administrators (admin2, admin3 …) if several must sign a change. */
 export function defaultClients(administrators = 1): readonly PlannedClient[] {
   const others = Array.from({ length: administrators - 1 }, (_, at) => `admin${at + 2}`);
   return [
@@ -77,7 +77,10 @@ export function consecutivePorts(first: number, count: number): readonly number[
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-/** 0.0.0.0/8 means "this machine". Addresses from fe8 to feb, or with a zone, are only valid in one network. */
+/**
+ * Hosts that other computers cannot dial. 0.0.0.0/8 and `::` mean "this computer". IPv6 addresses that begin with fe8
+ * to feb, or have a zone, are link-local.
+ */
 const UNSPECIFIED = /^(?:0\.|::$)/u;
 const LINK_LOCAL = /^fe[89ab]|%/u;
 
@@ -155,8 +158,8 @@ export function addressWarnings(nodes: readonly PlannedNode[]): readonly string[
 }
 
 /**
- * Commas separate clients, but also the parts of a role with prefixes. So a text such as `reader:shared/` continues the
- * role before it.
+ * Rejoins roles that were split at their commas, because commas separate both clients and the parts of a role. A piece
+ * such as `reader:shared/` is appended to the previous client's role.
  */
 function joinRoles(texts: readonly string[]): readonly string[] {
   const joined: string[] = [];
@@ -206,7 +209,10 @@ export function clusterParameterFlags(): readonly Option[] {
   ];
 }
 
-/** `known`: an existing cluster provides the values of missing flags. */
+/**
+ * The flags that describe a new cluster. If `known` is true, they have no defaults, because an existing cluster
+ * provides the missing values.
+ */
 export function newClusterFlags(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
@@ -234,7 +240,10 @@ export function newClusterFlags(known = false): readonly Option[] {
   return known ? flags.map((flag) => flag.default(undefined)) : flags;
 }
 
-/** `known`: the nodes to use if no flag describes any. */
+/**
+ * Plans the nodes that the flags describe. If the flags describe none, this returns `known`, or the default nodes if
+ * `known` is null.
+ */
 export function nodesFromFlags(
   { address, nodes, host, port }: CliFlags,
   known: readonly PlannedNode[] | null = null,

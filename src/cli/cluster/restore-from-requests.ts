@@ -57,8 +57,9 @@ import type { PartyFiles } from './parties.ts';
 import { parametersFromFlags } from './plan.ts';
 
 /**
- * W16: the only time on which the parties agree is that of their requests, and the old cluster may have run after it.
- * The bound on revisions is so generous that this margin covers more than a year.
+ * W16: how long the old cluster is assumed to have run after the time of the join requests, the only time on which all
+ * parties agree. The new cluster skips so many revisions per millisecond that this margin in practice covers more than
+ * a year.
  */
 const TIME_MARGIN_MS: number = 30 * DAY_MS;
 
@@ -72,7 +73,10 @@ interface SignatureLine extends FoundingSignatures {
   readonly genesis: Genesis;
 }
 
-/** `old`: the directory of the old cluster, from which client keys are copied. */
+/**
+ * Restores the cluster into the party's directory `target`. Client keys are copied from `old`, the directory of the old
+ * cluster.
+ */
 export async function restoreFromRequests(
   cli: CliContext,
   source: RestoreSource,
@@ -119,7 +123,8 @@ export async function restoreFromRequests(
   const equal = theirs.filter((each) => verifyFoundingSignatures(founding, each));
   if (equal.every(({ signer }) => signer !== own.signer)) await cli.out.write(formatSigned(own));
   const consents = new Map([...equal, own].map((each) => [each.signer, each]));
-  // A party that has repeated the command has several lines, of which the last one counts.
+  // The parties that signed something else. A party that has repeated the command has several lines, and only its last
+  // line counts.
   const others = new Map(
     theirs.filter(({ signer }) => !consents.has(signer)).map((each) => [each.signer, each]),
   );
@@ -166,8 +171,8 @@ function genesisFor({ flags }: CliContext, parties: PartyFiles, origin: RestoreI
     limits: flags.limits === undefined ? configuration.limits : withoutRemovedLimits(flags.limits),
     parameters: parametersFromFlags(flags, configuration.parameters),
     known: inheritedClients(origin, []),
-    // V1: if a party repeats the command with another source, the cluster id changes. So its two signatures do not
-    // count as equivocation.
+    // V1: the seed makes the cluster id depend on the source. So if a party repeats the command with another source,
+    // its two signatures do not count as equivocation.
     seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
   });
 }

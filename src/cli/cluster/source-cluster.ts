@@ -1,6 +1,6 @@
 /**
- * B5: a backup or a node's directory proves only that it comes from the cluster in its own genesis document, and
- * anybody can create a cluster. So commands compare that document with the one of `--cluster`.
+ * B5: checks that a backup or a node's directory belongs to the cluster of `--cluster`. Its own signatures are not
+ * enough: they only match its own genesis document, and anybody can create a cluster.
  */
 import { existsSync } from 'node:fs';
 import { clusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
@@ -10,9 +10,8 @@ import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
 import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
 
 /**
- * Checks that `found`, the genesis of the directory `path`, is that of `--cluster`. Returns a warning if the user has
- * named no cluster and the default one does not match. `mayBeLost`: also only warns if the named cluster does not
- * exist.
+ * Checks that `found`, the genesis of the directory `path`, is the genesis of `--cluster`. Returns a warning instead of
+ * throwing if the user has named no cluster, or if the named cluster does not exist and `mayBeLost` is true.
  *
  * @throws BackupError `other-cluster`; CliError
  */

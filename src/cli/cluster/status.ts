@@ -45,13 +45,13 @@ export interface ClusterStatus extends ClusterView {
   /** The highest commit index that f+1 nodes report. */
   readonly committed: number;
   readonly leader: NodeId | null;
-  /** Whether a quorum of voters answered and takes part. */
+  /** Whether a quorum of voters has answered, not counting those that are repairing their logs. */
   readonly hasQuorum: boolean;
   /** Clocks that differ by more than the allowed drift (N2). */
   readonly clocks: readonly ClockDifference[];
 }
 
-/** `tookMs`: how long it took to query all nodes. */
+/** Combines the nodes' answers into the cluster's status. `tookMs` is how long it took to query all nodes. */
 export function buildClusterStatus(
   protocol: ProtocolName,
   history: ConfigurationList,
@@ -88,7 +88,8 @@ export function buildClusterStatus(
     };
   });
   const serving = reports.map(([id]) => id).filter((id) => !isRepairing(view, id));
-  // Each node read its clock at an unknown moment during the query. Earlier versions do not report the clock.
+  // Each node read its clock at an unknown moment during the query, so each reading becomes a range. Nodes of earlier
+  // versions report no clock, and are skipped.
   const clocks = reports.flatMap(([id, { clockMs }]) =>
     clockMs === 0 ? [] : [[id, { leastMs: clockMs - tookMs, mostMs: clockMs }] as const],
   );
@@ -103,10 +104,10 @@ export function buildClusterStatus(
   };
 }
 
-/** A healthy node applies committed entries in less time. */
+/** The pause before lagging nodes are queried again. A healthy node applies committed entries within this time. */
 const SETTLE_MS = 250;
 
-/** Queries all nodes, and waits up to `timeoutMs` for each reachable one; default: the timeout of the client. */
+/** Queries all nodes, and waits up to `timeoutMs` for each reachable one. The default is the client's timeout. */
 export async function fetchClusterStatus(
   session: CliSession,
   timeoutMs?: number,

@@ -21,7 +21,9 @@ export const NO_CERTIFICATES_REASON = 'it has no certificates, and answers witho
 const RATE_LIMITED_REASON =
   'it accepts no connections from this address for now, because too many did not authenticate: see what else runs here, and whether its key or certificate is refused';
 
-/** The probe only sends a Hello, so the answer is not authenticated. */
+/**
+ * Whether any node answers a connection without TLS. The probe only sends a Hello, so the answer is not authenticated.
+ */
 async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Promise<boolean> {
   const hello: HelloFrame = {
     kind: 'hello',

@@ -21,7 +21,10 @@ export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
   return { files, plain: flags.plain, wantsCertificates: flags.clientCertificates };
 }
 
-/** Undefined without these flags. @throws CliError if one of them is missing */
+/**
+ * The files of `--tls-ca`, `--tls-cert` and `--tls-key`; undefined if none is given. @throws CliError if `--tls-key`
+ * comes without `--tls-cert`
+ */
 function tlsFilesFromFlags(
   { tlsCa, tlsCert, tlsKey }: Partial<CliFlags>,
   cwd: string,

@@ -29,7 +29,7 @@ Examples:
 `;
 
 async function backup(session: CliSession, directory: string): Promise<void> {
-  // Nodes often run on the same machine, and clients wait for them, so this command takes the lowest priority.
+  // Lowers this command's priority, so that it does not slow down nodes that run on the same computer.
   session.lowerPriority();
   const { client, cluster, call, cwd, flags } = session;
   const target = path.resolve(cwd, directory);
@@ -56,7 +56,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const options = { ...call, check, onProgress };
     const taken = await takeBackup(client, cluster.genesis, target, options).catch(
       (error: unknown) => {
-        // The failure may be due to another command that has taken over the directory.
+        // If another command has taken over the directory, that is the likely cause, so `check` reports it instead.
         check();
         throw error;
       },

@@ -41,7 +41,10 @@ import { importSource } from './import.ts';
 
 const POLL_MS = 100;
 const TIMEOUT_MS = 60_000;
-/** `dev` uses another key than the user's commands, so that they and its import do not wait for each other. */
+/**
+ * The client that `dev` itself uses. The user's commands use another one, so that they and `dev --import` do not wait
+ * for each other.
+ */
 const DEV_CLIENT = 'admin';
 
 const EXAMPLES = `
@@ -63,7 +66,9 @@ interface DevContext extends CliContext, DevCluster {
   readonly supervisor: NodeSupervisor;
 }
 
-/** Polls the nodes until a condition holds. `what` begins the error message. */
+/**
+ * Polls the nodes until `condition` holds. If a node dies or the time runs out, the error message begins with `what`.
+ */
 async function waitFor(
   { flags, stop, supervisor }: DevContext,
   session: CliSession,
@@ -101,7 +106,10 @@ async function printStarted({ err, cluster, nodes, isNew, shown }: DevContext, l
   await err.write(joinLines([text, ...faultToleranceWarnings(protocol, nodes.length)]));
 }
 
-/** Commands that a client may run. One that is limited to a prefix gets only those for its example key. */
+/**
+ * The commands that `dev` suggests. A client that is limited to a prefix passes a `key` under that prefix, and gets
+ * only `put` and `get`.
+ */
 export function exampleCommands(key = 'greeting'): readonly string[] {
   const common = [`put ${shellQuote(key)} 'kia ora'`, `get ${shellQuote(key)}`];
   return key === 'greeting' ? [...common, 'increment visits', 'scan --limit 10'] : common;
@@ -183,7 +191,10 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
   await supervisor.ended();
 }
 
-/** Probes the voters' ports, because the user may have restarted some by hand. */
+/**
+ * Describes whether a quorum of voters is still running. It probes their ports, because the user may have restarted
+ * some by hand.
+ */
 async function describeQuorum({ genesis, configuration }: ClusterFiles): Promise<string> {
   const { voters, members } = configuration;
   const quorum = quorumSize(voters.length, faultModelOf(genesis.document.protocol));
@@ -221,7 +232,8 @@ async function dev(cli: CliContext): Promise<void> {
       await findCluster(cluster.directory, cwd).catch(() => cluster),
     );
     const command = [program, 'start', shellQuote(directory), ...own].join(' ');
-    // A node with damaged files would fail again, and its error message already says what to do.
+    // Suggests no restart for a node with damaged files, because it would fail again, and its error message already
+    // says what to do.
     const next =
       error.exit === 'damaged' ? '' : `; start it again in a terminal of its own: ${command}`;
     await err.write(`${messageWithHint(error)}; ${left}${next}\n`);

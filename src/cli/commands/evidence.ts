@@ -116,7 +116,7 @@ function summary(evidence: HeldEvidence): string {
   return `${describeEquivocation(evidence)}\n\n${formatFields(fields)}`;
 }
 
-/** A single invalid line is an error. */
+/** Reads and verifies all evidence in a file. Throws if any line is invalid. */
 async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvidence[]> {
   const cluster = await findCluster(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];

@@ -20,7 +20,7 @@ const PIPELINE = {
   inFlightMax: 2_048,
   inFlightBytesMax: 16 * 1024 * 1024,
 } as const;
-/** The timeout for each record. An import should survive a change of leader on a busy machine. */
+/** The timeout for each record. It is long, so that an import survives a change of leader on a busy computer. */
 const IMPORT_TIMEOUT_MS = 60_000;
 
 const LINE_NUMBER = integerParser(1, Number.MAX_SAFE_INTEGER);
@@ -48,7 +48,7 @@ function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unk
 }
 
 /**
- * Imports a source through a client, with a progress line on a terminal.
+ * Imports the records of `source` through a client, and shows a progress line on a terminal.
  *
  * @throws CliError the reason why the import stopped, with the line from which to continue
  */

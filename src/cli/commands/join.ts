@@ -122,7 +122,7 @@ async function joinClient(runtime: CliRuntime, directory: string, client: string
   ]);
 }
 
-/** G5: fetches the public files of a cluster. `from`: `host:port/fingerprint`. */
+/** G5: fetches the genesis document and the epoch proofs from a node. `from` has the form `host:port/fingerprint`. */
 async function joinFrom(runtime: CliRuntime, directory: string, from: string): Promise<void> {
   const [, address, expected] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
   if (address === undefined || expected === undefined)

@@ -30,7 +30,7 @@ function fieldsOf({ kind, name, secretKey }: KeyFile): Fields {
   const { publicKey } = deriveKeyPair(secretKey);
   const shown = { kind, name, publicKey: toHex(publicKey) };
   if (kind === 'node') return shown;
-  // This is the id that the client has if the genesis lists it (C1).
+  // C1: a client's id depends on the epoch that lists it, so this id only holds if the genesis lists the client.
   return { ...shown, clientId: deriveClientId(publicKey, 0 as Epoch, nativeDigest) };
 }
 

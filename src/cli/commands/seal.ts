@@ -104,7 +104,7 @@ async function readLocalKeys(cli: SealCli, prefix: string): Promise<LocalSealing
   }
 }
 
-/** `keys` in the JSON lists all keys of the prefix, the new one last. */
+/** Prints a new file of sealing keys. In the JSON output, `keys` lists all keys of the prefix, the new one last. */
 async function printMade(
   cli: SealCli,
   file: SealingFile,
@@ -140,7 +140,7 @@ function noKey(cli: SealCli, prefix: string): CliError {
 
 interface ClusterSealing {
   readonly sealed: readonly string[];
-  /** The ids of the sealing keys that the first page of values under the prefix uses. */
+  /** The ids of the sealing keys that were used for the first page of values under the prefix. */
   readonly keyIds: readonly string[];
 }
 
@@ -156,7 +156,7 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
     const { sampleSealingKeyIds } = await import('../../server/seal-values.ts');
     const keyIds = await sampleSealingKeyIds(optionsOf(session, prefix), client).catch(
       (error: unknown) => {
-        // This client may lack the right to read there.
+        // Ignores the error, because this client may lack the right to read under the prefix.
         if (error instanceof TangaroaError && error.code !== 'aborted') return [];
         throw error;
       },
@@ -256,7 +256,10 @@ function pendingActivationMs(files: readonly SealingFile[], prefix: string): num
   return latestMs > Date.now() ? latestMs : null;
 }
 
-/** An error states how many values were already sealed, because machines without the key can no longer read them. */
+/**
+ * Seals all values under the prefix. If it fails, the error states how many were already sealed, because programs
+ * without the key can no longer read them.
+ */
 async function sealAll(
   cli: CliContext & SealCli,
   directory: string,

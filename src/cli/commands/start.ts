@@ -40,7 +40,8 @@ async function start(cli: CliContext, directory: string): Promise<void> {
   const shown = displayPath(directory, cwd);
   reduceGcFrequency();
   try {
-    // Loaded on demand, because this is most of the program, and other commands start in half the time without it.
+    // Loaded on demand, because these modules are most of the program, and other commands start in half the time
+    // without them.
     const [{ makeLog }, { startNode }] = await Promise.all([
       import('../../platform/log.ts'),
       import('../../server/node.ts'),
@@ -58,8 +59,7 @@ async function start(cli: CliContext, directory: string): Promise<void> {
     manager.stopping();
     await node.stop();
     const { removed } = node;
-    // The node has logged the removal. The exit code must not look like a failure, or a service manager would restart
-    // the node.
+    // A removed node exits normally, so that a service manager does not restart it. It has already logged the removal.
     if (removed !== null) notifyParent({ ...REMOVED, message: removed });
   } catch (error) {
     // The node was stopped while it waited for its peers (D6).
@@ -70,7 +70,7 @@ async function start(cli: CliContext, directory: string): Promise<void> {
     notifyParent({ exit, code, message, hint });
     throw known;
   } finally {
-    // The open channel would keep this process alive.
+    // Closes the IPC channel, which would otherwise keep this process alive.
     if (isSupervised && process.connected) process.disconnect();
   }
 }

@@ -58,7 +58,8 @@ async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<voi
       const line = `${displayBytes(item.key, flags.keyAs)}${out.isTerminal ? ' (deleted)' : ''}\n`;
       await printResult(session, { ...absentJson(item.key), ...provenanceJson(page) }, line);
     }
-    // A sealed value changes without a new revision when its sealing key arrives.
+    // Compares the text as well as the revision, because a sealed value becomes readable without a new revision when
+    // its sealing key arrives.
     const changed = [...printed].flatMap(([name, now]) => {
       const old = before.get(name);
       return old?.item.revision === now.item.revision && old.text === now.text ? [] : [now];

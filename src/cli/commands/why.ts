@@ -54,7 +54,7 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
   return view;
 }
 
-/** Returns the cause, and the text to print if there is none. */
+/** Returns the cause of the symptom, or null, together with the text to print if no cause was found. */
 function diagnose(
   symptom: Symptom,
   { name, cluster, flags: { look: observeMs } }: CliSession,
@@ -107,7 +107,9 @@ function diagnose(
   }
 }
 
-/** Omits a count of zero, because clients may still be trying to reach the nodes. */
+/**
+ * Describes the pending requests. A count of zero is omitted, because clients may still be trying to reach the nodes.
+ */
 function describePending(view: ClusterView): string {
   const waiting = highestConfirmed(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${pluralize(waiting, 'request')} wait`;
@@ -120,7 +122,7 @@ async function why(session: CliSession, symptom: Symptom | undefined): Promise<v
   let isStalled = false;
   for (const current of symptom === undefined ? SYMPTOMS : [symptom]) {
     if (current === 'slow' && isStalled) continue;
-    // If no node answers, nothing else is known.
+    // If no node answers, every question gets the diagnosis of a stall, which reports just that.
     const isAnswered = view.reports.size > 0;
     const [cause, healthy] = diagnose(isAnswered ? current : 'stalled', session, view, earlier);
     isStalled ||= current === 'stalled' && cause !== null && cause.code !== 'log-ahead';

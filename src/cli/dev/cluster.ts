@@ -29,7 +29,7 @@ export interface DevCluster {
   readonly nodes: readonly Member[];
   readonly isNew: boolean;
   /**
-   * The ports of each kind, in the order of the nodes. The list for etcd is empty if the cluster does not offer that
+   * The admin ports and etcd ports, in the order of the nodes. `etcd` is empty if the cluster does not serve the etcd
    * API.
    */
   readonly ports: Readonly<Record<'admin' | 'etcd', readonly number[]>>;
@@ -48,7 +48,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
   });
 }
 
-/** `dev` cannot change an existing cluster. */
+/** Throws if a flag contradicts the existing cluster, which `dev` cannot change. */
 function refuseConflictingFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
@@ -125,8 +125,8 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
 const ADMIN_OFFSET = 1_000;
 
 /**
- * Chooses the admin and etcd ports. If one default port of a kind is in use, all ports of that kind are chosen from the
- * free ones.
+ * Chooses the admin and etcd ports. If any default admin port is in use, all nodes get free admin ports instead. The
+ * same holds for the etcd ports.
  */
 export async function chooseDevPorts(
   nodes: readonly { readonly address: string }[],

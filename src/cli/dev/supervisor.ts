@@ -1,6 +1,6 @@
 /**
- * The processes of the nodes of `dev`, one for each node. When this process stops, it stops them by their process ids.
- * If this process is killed, each child notices that its IPC channel has ended, and stops.
+ * Runs a child process for each node of `dev`. When the supervisor stops, it signals each child. If the supervisor is
+ * killed, each child sees its IPC channel close, and stops itself.
  */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -107,7 +107,7 @@ export class NodeSupervisor {
           resolve();
           return;
         }
-        // This message already names the node.
+        // Prefixes the node's id, except to the message about a removal, which already names the node.
         const who = message.code === 'removed' ? '' : `${id}: `;
         failure = new CliError(message.exit, who + message.message, message);
       });

@@ -101,13 +101,13 @@ export interface CertificateFindings {
   readonly tls: NodeTls | null;
   /** Why other nodes refuse the client of this node (W1); null if they accept it. */
   readonly refusal: string | null;
-  /** The finding about that client's certificate; null if it has none. */
+  /** The finding about the certificate of the node's own client; null if that client has none. */
   readonly client: DoctorFinding | null;
 }
 
 /**
- * Reads and renews the certificate as a start would, but in a copy, because the user who runs `doctor` may not be the
- * owner of the node's files.
+ * Reads and renews the node's certificate as a starting node would. It works on a copy of the files, because the user
+ * who runs `doctor` may not own them.
  */
 export async function checkCertificate(
   { directory: path, self, known }: ExaminedNode,
@@ -166,7 +166,7 @@ function checkValidity(
 }
 
 /**
- * N1: warns if log timestamps are ahead of this machine's clock. `untilMs`: the latest timestamp in the log of the node
+ * N1: warns if log timestamps are ahead of the local clock. `untilMs` is the latest timestamp in the log of the node
  * `source`.
  */
 export function checkLogTime(

@@ -1,4 +1,4 @@
-/** Checks a node's machine: the disk's sync latency, its free space, and the limit on open files. */
+/** Checks the computer that a node runs on: the disk's sync latency, its free space, and the limit on open files. */
 import { open, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
@@ -12,7 +12,9 @@ const SYNC_BYTES = 4_096;
 /** Above this sync latency, the disk limits the speed of the node. */
 const SYNC_MS_GOOD = 10;
 const FREE_BYTES_MIN = 1_073_741_824;
-/** Two databases have up to 1,000 open tables each; the rest is for connections. */
+/**
+ * The number of open files that a node may need: up to 1,000 tables in each of its two databases, and its connections.
+ */
 const FILES_MIN = 4_096;
 
 export function unwritableDiskFinding(directory: string, error: unknown): DoctorFinding {
@@ -23,7 +25,10 @@ export function unwritableDiskFinding(directory: string, error: unknown): Doctor
   );
 }
 
-/** `heartbeatMs`: if a sync takes longer than this, the node delays every entry. */
+/**
+ * Checks the disk's free space and sync latency. A median latency of `heartbeatMs` or more is a fault, because the node
+ * would delay every entry.
+ */
 export async function checkDisk(directory: string, heartbeatMs: number): Promise<DoctorFinding> {
   const [medianMs, worstMs] = await timeSyncs(path.join(directory, `doctor.${process.pid}.tmp`));
   const { bavail, bsize } = await statfs(directory);

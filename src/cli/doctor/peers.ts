@@ -35,8 +35,8 @@ interface ProbedPeer extends NodeProbeResult {
   readonly id: NodeId;
   readonly address: string;
   /**
-   * Whether the peer would accept a link. Nodes of earlier versions answer `direction` to a node with a higher id,
-   * which has to wait until they dial.
+   * Whether the peer would accept a link. The rejection `direction` counts as yes: earlier versions send it to a node
+   * with a higher id, and then dial that node themselves.
    */
   readonly acceptsLink: boolean;
 }
@@ -47,7 +47,8 @@ const DOCTOR_REJECTION = createRejectFrame(
 );
 
 /**
- * Checks all peers. `listen`: the address on which the node listens, or will listen. `isRunning`: whether it is running now.
+ * Checks all peers. `listen` is the address on which the node listens, or will listen. `isRunning` says whether the
+ * node is running now.
  */
 export async function checkPeers(
   node: ExaminedNode,
@@ -92,7 +93,7 @@ export async function checkPeers(
       members.map((member) => dial(member, { initiate }, tls, encrypted)),
     );
     const peers = dialed.filter(({ id }) => id !== self);
-    // A peer first waits for an election timeout, and then for its next attempt.
+    // How long to wait for peers to dial this node: an election timeout, and then their backoff between attempts.
     const waitMs = parameters.electionTimeoutMs + 4 * REDIAL_BACKOFF.maxMs;
     const endMs = performance.now() + waitMs;
     const isMissing = (): boolean =>
@@ -140,7 +141,7 @@ function judgeAddress(
 ): DoctorFinding {
   if (own === undefined)
     return warningFinding('address', 'this node is not listed yet', 'add it: tangaroa member add');
-  // A node answers `direction` if it is dialed under its own name.
+  // A node that dials itself gets the rejection `direction`, which shows that the address leads to this node.
   if (own.answer === 'direction' || isReached)
     return okFinding('address', `${own.address} leads to this node, which listens on ${listens}`);
   return warningFinding(
@@ -150,7 +151,10 @@ function judgeAddress(
   );
 }
 
-/** `inbound`: the peers that have dialed this node; null if this check could not listen. */
+/**
+ * Returns the finding about one peer. `inbound` has the peers that have dialed this node, and is null if `doctor` could
+ * not listen.
+ */
 function judgePeer(
   { id, address, answer, reason, acceptsLink }: ProbedPeer,
   inbound: ReadonlySet<NodeId> | null,
@@ -180,7 +184,10 @@ const TRUST =
   'docs/tls.md says how nodes come to trust another authority, or get another certificate';
 const LATER = 'start the others, and try again';
 
-/** A node that has run cannot get another genesis, because its log is bound to its cluster. */
+/**
+ * The advice if a peer belongs to another cluster. Copying the peer's genesis is only advised if this node has never
+ * run, because a log is bound to its cluster.
+ */
 function otherClusterAdvice({ directory }: ExaminedNode): string {
   const hasRun = existsSync(join(directory, WRITE_COUNTER_FILE));
   const right = hasRun ? 'start the directory that was made for it' : 'copy its genesis.json';
@@ -195,7 +202,7 @@ const ADVICE: Readonly<Partial<Record<NonNullable<NodeProbeResult['answer']>, st
 
 function judgeGenesis(peers: readonly ProbedPeer[], other: string): DoctorFinding {
   const others = peers.filter(({ answer }) => answer === 'cluster');
-  // A node compares the genesis first. So a peer that gives another reason for its refusal has the same genesis.
+  // Peers check the genesis first, so a peer that refuses the id or the certificate has the same genesis.
   const same = peers.filter(
     ({ answer, acceptsLink }) => acceptsLink || answer === 'unknown-id' || answer === 'certificate',
   );

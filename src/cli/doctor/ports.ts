@@ -32,7 +32,7 @@ export async function checkPorts(
   return found;
 }
 
-/** A running node may itself use the port. */
+/** A port in use is only a warning if the node is running, because the node itself may be using it. */
 export function portInUseFinding(check: string, where: string, isRunning: boolean): DoctorFinding {
   const text = `${where} is taken by another process`;
   return isRunning

@@ -8,7 +8,10 @@ import { EXPIRY_MS_MAX } from '../../key-value/value.ts';
 import type { ByteEncoding } from '../output/encode.ts';
 import { parseBytes, parseInt64 } from './values.ts';
 
-/** An invalid field. The message has no subject, because the caller prefixes the position in the input. */
+/**
+ * An invalid field. The message continues a sentence, such as `has no "key"`, and the caller puts the position in the
+ * input before it.
+ */
 export class JsonFieldError extends Error {
   override readonly name = 'JsonFieldError';
 }
@@ -125,7 +128,7 @@ export class JsonFieldReader {
   valueOrFail(): Value {
     const value = this.value();
     if (value !== null) return value;
-    // All other fields have been read, so a remaining field is probably a misspelt name of the value.
+    // Names any remaining field in the error. All others have been read, so it is probably a misspelling of "value".
     const [other] = this.#fields.keys();
     const unknown = other === undefined ? '' : `, but an unknown field ${quoteValue(other)}`;
     throw new JsonFieldError(`has no "value"${unknown}`);
@@ -138,7 +141,9 @@ export class JsonFieldReader {
   }
 }
 
-/** Reads the fields of an object. @throws JsonFieldError also if `read` has not read all of them */
+/**
+ * Calls `read` with the fields of an object. @throws JsonFieldError if a field is invalid, or `read` leaves one unread
+ */
 export function readJsonFields<T>(value: unknown, read: (fields: JsonFieldReader) => T): T {
   const fields = new JsonFieldReader(value);
   const result = read(fields);

@@ -33,7 +33,8 @@ function lineEnd(chunk: Uint8Array, start: number): number {
  * Reads lines one after the other. Memory is bounded by the longest line and one chunk. A line ends with a newline, a
  * carriage return, or both.
  *
- * @throws CliError `input` naming `name` and the line if one is longer than `bytesMax`, or the encoding is damaged.
+ * @throws CliError `input`, with the input's name and the line number, if a line is longer than `bytesMax` or its
+ * encoding is invalid
  */
 export async function* readLines(
   chunks: AsyncIterable<Uint8Array>,

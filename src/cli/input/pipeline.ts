@@ -23,8 +23,8 @@ export interface ImportDeps {
   readonly put: (record: KeyValueRecord) => Promise<unknown>;
   readonly stop: AbortSignal;
   /**
-   * Called after every line with the number of acknowledged records, and with the part of the input that was read, if
-   * known.
+   * Called after every line with the number of acknowledged records, and the fraction of the input that was read (null
+   * if unknown).
    */
   readonly onProgress: (records: number, share: number | null) => Promise<void>;
 }

@@ -16,8 +16,8 @@ export function describeJoiningNode({ node, caughtUp, lacks }: Joining): string 
 }
 
 /**
- * A key that changes only when a node waits for something else, or has advanced by another tenth. Without a terminal,
- * progress is printed only when this key changes.
+ * Summarizes the progress in a string that changes only when a node waits for something else, or has advanced by
+ * another 10 %. Without a terminal, progress is printed only when this string changes.
  */
 function milestone(nodes: readonly Joining[]): string {
   const marks = nodes.map(({ node, caughtUp, lacks }) => {
@@ -32,7 +32,7 @@ export class ChangeProgressPrinter extends ProgressLine {
   readonly #cli: CliContext<Partial<CliFlags>>;
   readonly #history: () => ConfigurationList;
   #milestone = '';
-  /** The joint epoch of a change of voters that is in progress. */
+  /** The epoch in which the running change of voters began (joint consensus); null if there is none. */
   #joint: number | null = null;
 
   constructor(cli: CliContext<Partial<CliFlags>>, history: () => ConfigurationList) {
@@ -49,7 +49,8 @@ export class ChangeProgressPrinter extends ProgressLine {
     const before = history[type === 'epoch' ? epoch - 1 : (this.#joint ?? epoch)];
     const after = history[epoch];
     const changes = before && after ? describeConfigChanges(before, after) : [];
-    // A change without a joint epoch was already reported in its `epoch` step.
+    // A change of voters is printed when it begins and when it ends. Any other change is printed only once, in its
+    // `epoch` step.
     const isUnreported = type === 'epoch' || this.#joint !== null;
     if (type === 'epoch') this.#joint = step.target === null ? null : epoch;
     const fields = { step: type, epoch, ...(isUnreported ? { changes } : {}) };

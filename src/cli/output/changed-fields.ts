@@ -1,7 +1,6 @@
 /**
- * G3: the complete difference between two configurations, for an administrator who is asked to sign the second. Its
- * author may try to hide a change. So this code has no list of fields: it walks both values, and reports whatever
- * differs.
+ * G3: lists every difference between two configurations, for an administrator who is asked to sign the new one. The
+ * author of a change may try to hide part of it, so this code walks both values instead of relying on a list of fields.
  */
 import { toHex } from '../../base/bytes.ts';
 import { toJsonFields } from '../../base/json.ts';
@@ -14,7 +13,7 @@ import type { ItemColumn } from './table.ts';
 export interface ChangedField {
   /** For example `clients.ben.publicKey`. */
   readonly field: string;
-  /** Null if the configuration has no such field, or it is empty. */
+  /** The old value; null if the field is missing or empty. */
   readonly before: string | null;
   readonly after: string | null;
 }
@@ -46,7 +45,8 @@ function fieldsIn(value: unknown, path: readonly string[]): readonly Field[] {
   if (items.length > 0 && items.every((item) => typeof item === 'string'))
     return field(items.map(textOf).join(' '));
   return items.flatMap((item) => {
-    // The id of a client follows from its other fields (C1). The id of a node is its name.
+    // Names a list item by its name, prefix or id. The id itself is not compared: a client's id follows from its other
+    // fields (C1), and a node's id is its name.
     const { id, prefix = id, name = prefix, ...others } = toJsonFields(item);
     return fieldsIn(others, [...path, textOf(name)]);
   });

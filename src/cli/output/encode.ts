@@ -34,7 +34,7 @@ export function provenanceJson({ index, verified, node }: Provenance): JsonObjec
   return { index, verified, ...(node === null ? {} : { node }) };
 }
 
-/** The names of fields with 64-bit numbers. */
+/** Matches the names of JSON fields that hold 64-bit numbers. */
 const INT64 =
   /^(?:accepted|applied|committed|entries|epoch|index|joined|lag|prepared|sequence|term|wanted)$/u;
 

@@ -46,7 +46,7 @@ const ADVICE =
 const WIDTH = 96;
 const LABEL = 14;
 const CELL = 40;
-/** How many headers are shown at each end of a chain. Only the number of the others is shown. */
+/** How many headers are shown at each end of a hash chain. Headers in between are only counted. */
 const SHOWN_HEADERS = 4;
 const YEAR_10000: number = Date.UTC(10_000, 0);
 
@@ -59,7 +59,10 @@ function hashText(hash: string): string {
   return `${fingerprint(hash)}…`;
 }
 
-/** Fields may differ; `≠` marks those that must not. */
+/**
+ * Formats the two statements in two columns. `≠` marks the fields that contradict each other, and `~` those that may
+ * differ.
+ */
 function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
   const { body, hashes, kind, culprit, epoch, term, index } = evidence;
   const row = (label: string, first: string, second: string, isForbidden = false): string => {
@@ -103,7 +106,10 @@ const CHAIN = [
   leftColumn('parent'),
 ];
 
-/** `top`: the hash of the last header. The hash of each other header is the `parent` of the next. */
+/**
+ * Formats a chain of headers as a table. `top` is the hash of the last header. The hash of each other header is the
+ * `parent` of the next.
+ */
 function chainTable(headers: readonly EntryHeader[], top: string, style: TextStyler): string {
   const rows = headers.map(({ index, kind, timestamp, parent }, at) => {
     // A faulty leader may sign any number as its clock, even one that is not a valid date.
@@ -119,7 +125,10 @@ function chainTable(headers: readonly EntryHeader[], top: string, style: TextSty
   return formatTable(CHAIN, shown, style);
 }
 
-/** The name of the statement's first field that holds this position, in the order in which evidence is verified. */
+/**
+ * The name of the statement's field that holds this position. If several do, this picks the one that the verification
+ * of evidence checks first.
+ */
 function fieldOf(conflicting: ConflictingStatement, index: number, hash: string): string {
   const names =
     conflicting.signed.statement.kind === 'append-entries'

@@ -1,4 +1,7 @@
-/** Shows progress on a terminal, in a line that is redrawn at most ten times a second. Other outputs get nothing. */
+/**
+ * Shows progress on a terminal, in a line that is redrawn at most ten times a second. Nothing is written to a file or
+ * pipe.
+ */
 import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { OutputSink } from '../runtime.ts';
@@ -42,14 +45,17 @@ export class ProgressLine implements AsyncDisposable {
 export class RecordProgressBar extends ProgressLine {
   readonly #startedMs = this.nowMs();
 
-  /** `share`: the part of the input that was read, from 0 to 1; null if the size of the input is unknown (a pipe). */
+  /**
+   * Redraws the bar. `share` is the fraction of the input that was read, or null if the size of the input is unknown,
+   * as for a pipe.
+   */
   update(records: number, share: number | null = null): Promise<void> {
     return this.draw(() => {
       const elapsedMs = this.nowMs() - this.#startedMs;
       const speed = `${groupDigits(perSecondRate(records, elapsedMs))}/s  ${formatSeconds(elapsedMs)}`;
       const text = `${groupDigits(records)} records  ${speed}`;
       if (share === null) return text;
-      // The file may grow during the import.
+      // Caps the fraction at 1, because the file may grow during the import.
       const known = Math.min(1, share);
       const filled = Math.round(known * BAR_WIDTH);
       const bar = '█'.repeat(filled) + '░'.repeat(BAR_WIDTH - filled);

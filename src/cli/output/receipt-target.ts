@@ -28,8 +28,8 @@ async function isReplaceable(file: string): Promise<boolean> {
 type WriteReceipt = (answer: Provenance) => Promise<void>;
 
 /**
- * Returns a function that writes the receipt; null if none is wanted. Commands call this before the operation, because
- * its receipt cannot be obtained later.
+ * Returns a function that writes the receipt; null without `--receipt`. Commands call this before the operation, so
+ * that an unwritable file fails early: a receipt cannot be obtained again later.
  *
  * @throws CliError if the file cannot be written
  */
@@ -46,7 +46,7 @@ export async function prepareReceiptWriter(
   if (found?.isDirectory() === true) throw new CliError('environment', message, { code: 'eisdir' });
   try {
     const { W_OK, X_OK } = constants;
-    // The new file is first written beside the old one.
+    // Replacing a file needs a writable directory, because the new file is first written beside the old one.
     await access(path.dirname(file), (await isReplaceable(file)) ? W_OK | X_OK : X_OK);
   } catch (error) {
     throw wrapSystemError(`write ${name}`, error);

@@ -23,7 +23,9 @@ interface SealingStatus {
   readonly problem: string | null;
 }
 
-/** `sealed`: the prefixes in the newest configuration. */
+/**
+ * Compares the sealing keys in the cluster's directory with `sealed`, the sealed prefixes of the newest configuration.
+ */
 export function readSealingStatus(
   { directory }: Pick<ClusterFiles, 'directory'>,
   { sealed }: Pick<Configuration, 'sealed'>,

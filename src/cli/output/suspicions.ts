@@ -6,7 +6,7 @@ import type { JsonObject } from './encode.ts';
 
 export interface UnprovenSuspicion {
   readonly about: string;
-  /** The nodes that report it; empty if this command itself found it. */
+  /** The nodes that report the suspicion; empty if it is this command's own observation. */
   readonly by: readonly string[];
   readonly text: string;
   readonly detail: JsonObject;

@@ -6,7 +6,10 @@ import type { TextStyler } from './style.ts';
 export interface TableColumn {
   readonly title: string;
   readonly align: 'left' | 'right';
-  /** If the table is too wide, the columns with the lowest numbers are dropped first. Infinity means never. */
+  /**
+   * The order in which columns are dropped if the table is too wide, the lowest first. A column with Infinity is never
+   * dropped.
+   */
   readonly leftOut: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Escapes everything that a command writes as text. Values, reports and files come from other parties, and must not
- * control the terminal. Only byte arrays pass unchanged.
+ * Escapes control characters in all text that a command writes. Values, reports and files come from other parties, and
+ * must not control the terminal. Only byte arrays pass unchanged.
  */
 import { utf8 } from '../../base/bytes.ts';
 import { escapeControls } from '../../base/text.ts';
