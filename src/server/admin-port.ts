@@ -44,14 +44,17 @@ function cachedSealingPrefixes(directory: string): () => readonly string[] {
     try {
       known = readSealingFiles(directory).map(({ prefix }) => prefix);
     } catch (error) {
-      // `doctor` explains what is wrong with the file.
+      // A damaged key file is ignored here, because `doctor` reports it.
       if (!(error instanceof KeyFileError)) throw error;
     }
     return known;
   };
 }
 
-/** `missing`: returns why the node cannot serve applications yet. */
+/**
+ * Lets the admin port report about the running node. `missing` returns the reasons why the node cannot serve
+ * applications yet.
+ */
 export function connectAdminPort(
   admin: AdminPort,
   components: NodeComponents,
@@ -71,7 +74,8 @@ export function connectAdminPort(
     }),
     connections: () => links.counts,
     missing,
-    // The host name comes from the configuration, so a faulty peer cannot make the dashboard link to another machine.
+    // A peer announces only its port. The host name comes from the configuration, so a faulty peer cannot make the
+    // dashboard link to another computer.
     dashboards: () =>
       epochs.configuration.members.flatMap(({ id, address }) => {
         const port = links.adminPortOf(id);

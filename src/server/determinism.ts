@@ -1,6 +1,6 @@
 /**
- * A4, for tests: a machine's command throws if it reads a clock or random numbers, because each node would get other
- * values. Running each command twice finds most other differences.
+ * A4, for tests: makes a state machine's command throw if it reads a clock or random numbers, because each node would
+ * get different values. A separate check runs each command twice, and finds most other nondeterminism.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Rejected } from '../machine/api.ts';
@@ -61,7 +61,7 @@ function setTraps(): void {
   });
 }
 
-/** Runs the host's own code, which may read clocks, without the check. */
+/** Runs Tangaroa's own code, which may read clocks, without the check. */
 function unchecked<T>(work: () => T): T {
   return currentCommand.run(undefined as never, work);
 }
@@ -97,7 +97,7 @@ async function watch<T>(work: () => T | Promise<T>): Promise<T> {
   const command: CheckedCommand = { fault: null };
   const answer = Promise.resolve(currentCommand.run(command, async () => work()));
   const [settled] = await Promise.allSettled([answer]);
-  // The command also fails if the machine has caught the error.
+  // The command fails even if the state machine has caught the error of its forbidden call.
   if (command.fault !== null) throw command.fault;
   if (settled.status === 'rejected') throw settled.reason;
   return settled.value;

@@ -29,18 +29,18 @@ import { toStartupFailure } from './node-failure.ts';
 import { openNodeFiles } from './node-files.ts';
 
 export type StartupPrediction =
-  /** `timeMs`: the timestamp of the last committed entry. */
+  /** The node would start. `timeMs` is the timestamp of the last committed entry. */
   | { readonly type: 'opens'; readonly timeMs: number }
   | { readonly type: 'runs' }
   /** The files have damage that the node repairs when it starts, alone or with the help of peers (D6). */
   | { readonly type: 'repairs'; readonly reason: string }
-  /** Only a program that embeds this state machine can start the node. */
+  /** Only a program that embeds the custom state machine `name` can start the node. */
   | { readonly type: 'needs-machine'; readonly name: string; readonly timeMs: number }
   | { readonly type: 'refuses'; readonly reason: string };
 
 /**
- * The files that a starting node must be able to write. The copies belong to the user who runs `doctor`, so they would
- * not show a wrong owner.
+ * The files that a starting node must be able to write. Their permissions are checked on the originals, because the
+ * copies belong to the user who runs `doctor`.
  */
 const WRITABLE_PATHS = [
   'log',
@@ -87,7 +87,8 @@ export async function predictStartup(
 
 async function openCopy(copy: string, identity: NodeIdentity): Promise<StartupPrediction> {
   const { service = 'key-value' } = identity.genesis.document;
-  // The log of a node that has never run is not bound to a state machine yet.
+  // The name of the node's custom state machine, if it has one. A node that has never run is not bound to a state
+  // machine yet.
   const own = existsSync(join(copy, WRITE_COUNTER_FILE))
     ? customMachineName(service, await readMachineName(copy, service))
     : undefined;
@@ -105,7 +106,7 @@ async function openCopy(copy: string, identity: NodeIdentity): Promise<StartupPr
     );
     timeMs = recent.at(-1)?.header.timestamp ?? 0;
   } catch (error) {
-    // Plain Raft has no message with which a follower could request lost entries.
+    // In plain Raft, lost entries prevent the start, because a follower has no message with which to request them.
     const isRaft = identity.genesis.document.protocol === 'raft';
     if (!(error instanceof LostEntriesError) || isRaft) throw error;
     damage = `${error.record} is lost, and peers are asked for it`;

@@ -1,4 +1,4 @@
-/** The dependencies of a node's host, real or simulated. */
+/** The dependencies of the host, which runs a node's replicas. Real and simulated nodes both provide them. */
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';

@@ -16,7 +16,10 @@ import { trapNondeterminism } from './determinism.ts';
 import { catchUnawaitedErrors } from './machine-errors.ts';
 import { createQueryTimeLimit } from './query-limit.ts';
 
-/** `machine`: the embedding program's own; default: the machine of the service that the genesis names. */
+/**
+ * Wraps `machine`, the embedding program's state machine. If it is undefined, this uses the built-in state machine of
+ * the service that the genesis names.
+ */
 export function createHostedMachine(
   machine: Machine | RawMachine | undefined,
   { service, edition = 1 }: Pick<GenesisDocument, 'service' | 'edition'>,

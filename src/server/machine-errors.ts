@@ -1,7 +1,6 @@
 /**
- * A2: a state machine may start work that fails after it has answered, such as a promise without `await`. Node.js would
- * then end the process. All nodes execute the same command, so all of them would crash at once. These errors go to the
- * node's log instead.
+ * A2: logs errors from work that a state machine started and did not await. Node.js would otherwise end the process,
+ * and since all nodes execute the same command, all of them would crash at once.
  */
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import process from 'node:process';
@@ -16,8 +15,8 @@ const owner = new AsyncLocalStorage<OnError>();
 let isWatching = false;
 
 /**
- * Patches `process.emit` to intercept the unhandled errors of state machines. Node.js treats an error as handled if its
- * event has a listener. So a listener would also swallow the errors of the program that embeds the node.
+ * Patches `process.emit` to intercept the unhandled errors of state machines. An ordinary listener would not do:
+ * Node.js would then also treat the errors of the embedding program as handled.
  */
 function watchProcess(): void {
   if (isWatching) return;
@@ -31,7 +30,7 @@ function watchProcess(): void {
     return true;
   };
   process.emit = answer as typeof process.emit;
-  // Before version 24, Node.js loses the async context of a microtask that throws.
+  // Also wraps `queueMicrotask`, because Node.js before version 24 loses the async context of a microtask that throws.
   const { queueMicrotask: queue } = globalThis;
   globalThis.queueMicrotask = (callback) => {
     const onError = owner.getStore();
@@ -48,7 +47,8 @@ function watchProcess(): void {
 
 export function catchUnawaitedErrors(machine: RawMachine, onError: OnError): RawMachine {
   watchProcess();
-  // Runs outside of the machine's async context, so that errors while logging do not count as the machine's.
+  // Binds `onError` outside of the state machine's async context, so that errors while logging are not attributed to
+  // the state machine.
   const report = AsyncResource.bind(onError);
   return {
     raw: true,

@@ -9,7 +9,7 @@ import { RemovalDetector } from './removal-detector.ts';
 import type { NodeSnapshots } from './snapshots.ts';
 
 export interface MakeHostDeps extends HostComponentDeps {
-  /** Null in plain Raft. */
+  /** The node's snapshots; null in plain Raft, which takes none. */
   readonly kept: NodeSnapshots | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * D6: fetches from peers the entries that this node's disk has lost, and serves the same requests of peers. The node
- * knows the hash of the highest lost entry. So it detects a false answer, which only costs another request.
+ * D6: fetches from peers the entries that this node's disk has lost, and answers such requests from peers. The node
+ * knows the hash of the highest lost entry, so it detects a false answer, and asks again.
  */
 import { backoffMs } from '../base/backoff.ts';
 import { errorText } from '../base/text.ts';
@@ -64,7 +64,7 @@ export class LostEntryFetcher {
       },
       onIdle: () => undefined,
       onFailure: (error) => {
-        // This node has lost some of these entries, too.
+        // Logs no warning if this node has lost some of the requested entries, too.
         if (!(error instanceof LostEntriesError))
           log('warn', 'entries-unread', `entries cannot be read for a peer: ${errorText(error)}`);
       },
@@ -98,8 +98,8 @@ export class LostEntryFetcher {
       });
     const [peer] = peers[this.#failedRequests % peers.length] ?? [];
     if (peer === undefined) return;
-    // An answer must reach the end of the gap, at least with headers. So each failure halves the number of requested
-    // entries.
+    // Each failure halves the number of requested entries, because a valid answer must cover the whole range, at least
+    // with headers.
     const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failedRequests, 31));
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
     this.#pending = { peer, body };

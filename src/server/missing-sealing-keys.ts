@@ -3,8 +3,8 @@ import { keysUnder, mayAccess } from '../base/role.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 
 /**
- * The prefixes that the node's client has the right to write, but where nodes refuse its plain values (Q4). `known`:
- * the prefixes whose sealing keys the node has.
+ * The sealed prefixes (Q4) that the node's client may write, but for which the node has no sealing key. `known` lists
+ * the prefixes for which it has one.
  */
 export function missingSealingKeys(
   { clients, sealed }: Pick<Configuration, 'clients' | 'sealed'>,

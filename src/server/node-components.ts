@@ -63,7 +63,7 @@ export interface NodeComponentDeps extends NodeFilesDeps {
   readonly stop: AbortSignal;
 }
 
-/** After an error, the caller must close `data`. */
+/** Opens and connects the components of a node. If this throws, the caller must close `data`. */
 export async function openNodeComponents(
   data: NodeData,
   options: Pick<ServerOptions, 'listen' | 'tls'> & { readonly machine: RawMachine },
@@ -82,7 +82,7 @@ export async function openNodeComponents(
     { log, clock },
   ] as const;
   const tls = await openNodeTls(...tlsArguments);
-  // A later configuration may have changed the node's address.
+  // Takes the address from the newest known configuration, because the node may have moved since the genesis.
   const listen = parseListenAddress(options.listen ?? newest.addressOf(self) ?? '');
   const links = new NodeLinks(
     { self, clusterId, epochs: newest, listen, filesFor: servePublicFiles(genesis, newest) },
@@ -248,8 +248,8 @@ async function startHost(host: Host, stop: AbortSignal): Promise<void> {
 }
 
 /**
- * L1: the newest of the node's keys that a configuration lists. With a former key, peers only send the node the proof
- * of its removal.
+ * L1: the key for handshakes, which is the newest of the node's keys that any configuration lists. If only an earlier
+ * configuration lists it, peers send the node nothing but the proof of its removal.
  */
 function handshakeKeyOf(self: NodeId, keys: NodeKeys, epochs: EpochHistory): Uint8Array {
   const known = [...epochs.latestKeysOf(self), ...epochs.keysOf('peer', self)];

@@ -1,6 +1,6 @@
 /**
- * Opens a node's log and state, and reads the epochs that they prove, before any link exists. `doctor` does the same
- * with copies.
+ * Opens a node's log and state, and reads the epochs that they prove. This runs before any link exists. `doctor` runs
+ * it on copies of the files.
  */
 import path from 'node:path';
 import { configurationKeyProblem } from '../crypto/key.ts';
@@ -38,7 +38,7 @@ export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
 export interface NodeFilesDeps {
   readonly log: Log;
   readonly ed25519: Ed25519;
-  /** Replaces `composeProtocol`, so that tests and benchmarks can substitute components. */
+  /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
   readonly compose?: (data: NodeData, ed25519: Ed25519) => ReplicaFactory;
 }
 
@@ -75,7 +75,7 @@ export async function openNodeFiles(
     rethrowAsHostFailure('store-failed'),
   );
   const { epochs } = loaded;
-  // A node that has just joined may have proofs of later epochs than its log.
+  // Uses the epochs from epochs.json if they reach further than the log, as they may on a node that has just joined.
   const isBehind = epochs.configuration.epoch < data.known.configuration.epoch;
   const newest = (isBehind ? data.known : epochs).copy();
   checkNodeKeyListed(data.path, data.keys, newest);

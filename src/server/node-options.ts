@@ -16,17 +16,20 @@ export interface ServerOptions {
    * port.
    */
   readonly admin?: string | undefined;
-  /** The addresses of the etcd API, in a cluster of the etcd service: one or several values in the form of `admin`. */
+  /**
+   * The addresses of the etcd API, if the cluster runs the etcd service. Each is `host:port`, or only a port to listen
+   * on 127.0.0.1.
+   */
   readonly etcd?: string | readonly string[] | undefined;
 }
 
 export interface NodeOptions extends ServerOptions {
   /**
-   * The node's data directory, made by `tangaroa init` or `tangaroa join`. For tests, this may be the content of such a
-   * directory instead. Then everything is kept in memory, and the node must never start again with the same key (A5).
+   * The node's data directory, made by `tangaroa init` or `tangaroa join`. Tests may pass a `MemoryStore` instead. Then
+   * everything is kept in memory, and the node must never start again with the same key (A5).
    */
   readonly store: string | MemoryStore;
-  /** Executes the commands. It must be the same on all nodes; default: the key-value service. */
+  /** The state machine that executes commands. It must be the same on all nodes; default: the key-value service. */
   readonly machine?: Machine | RawMachine | undefined;
   /** For tests: rejects commands that read a clock or random numbers, or that are not deterministic (A4). */
   readonly checkDeterminism?: boolean | undefined;

@@ -27,14 +27,14 @@ import { copySealingFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 
-/** What a restored cluster inherits from the old one. `configuration`: its newest configuration. */
+/** The genesis and the newest configuration of the old cluster, from which a restored cluster inherits. */
 export type SourceCluster = Pick<RestoreInput, 'genesis' | 'configuration'>;
 
 type KnownClients = NonNullable<GenesisDocument['clients']>;
 
 /**
- * The clients that the restored cluster keeps. This omits those in `replaced`, and the nodes' own clients, which get
- * new keys (W1).
+ * The clients that the restored cluster keeps. This omits the clients named in `replaced`, and the nodes' own clients,
+ * which get new keys (W1).
  */
 export function inheritedClients(
   { configuration, genesis }: SourceCluster,
@@ -48,8 +48,8 @@ export function inheritedClients(
 }
 
 /**
- * W1: returns a lookup of the role of each node's own client. An old node keeps its role, or has no client if it had
- * none. A new node gets a writer.
+ * W1: returns a function that gives the role of each node's own client. An existing node keeps its client's role, or
+ * gets null if it had no client. A new node's client is a writer.
  */
 export function inheritedNodeRoles({
   configuration,
@@ -75,7 +75,10 @@ export async function isDirectoryOfCluster(
   return found?.clusterId === genesis.clusterId;
 }
 
-/** Copies the existing keys and certificates of these clients, the authority, and the sealing keys. */
+/**
+ * Copies to a new cluster directory the keys and certificates of `clients`, the certificate authority, and the sealing
+ * keys. Missing files are skipped.
+ */
 export async function copyClusterSecrets(
   from: string,
   to: string,

@@ -24,7 +24,7 @@ export async function startNode(
 
 /**
  * Makes a new cluster that continues where the logs of stopped nodes end, as `tangaroa restore` does. The old nodes
- * never start again. `sources`: the data directories of all remaining nodes, or one backup.
+ * never start again. `sources` lists the data directories of all remaining nodes, or one backup.
  *
  * @throws BackupError, DiskError, DamageError, KeyFileError
  */

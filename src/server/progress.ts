@@ -8,8 +8,8 @@ export interface Progress {
   /** The leader of this term; null if this node does not know it. */
   readonly leader: NodeId | null;
   /**
-   * How often the node has replaced its state by a state from its peers. This happens if it was far behind, or if its
-   * state was wrong. In the second case, earlier reads may have been wrong.
+   * How often the node has replaced its state by one from its peers, because its own was far behind or wrong. If it was
+   * wrong, earlier reads may have been wrong, too.
    */
   readonly statesInstalled: number;
 }
@@ -37,7 +37,8 @@ export class NodeProgressFeed {
   }
 
   /**
-   * Called after an entry of `term` was applied. Each term begins with an entry, so this sees every change of leader.
+   * Called after an entry of `term` was applied. Each term begins with an entry, so every change of leader causes a
+   * call.
    */
   applied(term: number): void {
     const isNew = term !== this.#now.term || this.#now.leader === null;
@@ -45,7 +46,9 @@ export class NodeProgressFeed {
     this.#change({ term, leader });
   }
 
-  /** K6: the old state is deleted, and the new one cannot be read yet. Listeners are notified synchronously. */
+  /**
+   * K6: called when the old state is deleted, and the new one cannot be read yet. Listeners are notified synchronously.
+   */
   stateEmptied(): void {
     for (const listener of this.#onEmptied) listener();
   }

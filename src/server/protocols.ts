@@ -1,7 +1,7 @@
 /**
  * Builds a replica for each epoch. Its core, keys, signer and verifier come from the epoch's configuration and the
- * stored data, and never change. The links, store, machine and clock outlive the replicas, and are the same for each
- * protocol.
+ * stored data, and never change. The links, store, state machine and clock outlive the replicas, and are the same for
+ * Tangaroa and plain Raft.
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../base/random.ts';
@@ -40,7 +40,10 @@ export type SharedReplicaDeps = Omit<
 
 export interface ReplicaFactory {
   readonly naming: EntryHasher;
-  /** `recovered`: the data that was stored when the previous replica ended. Its genesis contains the configuration. */
+  /**
+   * Builds the next replica from `recovered`, the data that was stored when the previous replica ended.
+   * `recovered.genesis` contains the epoch's configuration.
+   */
   readonly makeReplica: (recovered: RecoveredState, shared: SharedReplicaDeps) => AnyReplica;
 }
 

@@ -1,7 +1,7 @@
 /**
- * G8: detects that the node was removed when its own log cannot show this. That happens while it waits for lost entries
- * (D6) or a snapshot (K6), because peers send a removed node neither. The node asks its peers whether the newest known
- * epoch has committed an entry.
+ * G8: detects that this node was removed from the cluster while it waits for lost entries (D6) or a snapshot (K6).
+ * Peers send neither to a removed node, so its own log would never show the removal. Instead, the node asks its peers
+ * whether the newest known epoch has committed an entry.
  */
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import { Keyring } from '../crypto/keyring.ts';
@@ -57,7 +57,10 @@ export class RemovalDetector {
     else if (whyRemoved(() => epoch) !== null) this.#ask(epoch);
   }
 
-  /** M5: when an unlisted node sends a Ready, peers answer with the proof of their epoch, or of the next one. */
+  /**
+   * M5: queries all peers by sending a Ready. Peers answer a Ready from an unlisted node with the proof of their epoch,
+   * or of the next one.
+   */
   #ask(epoch: Epoch): void {
     const { clock, signer, links } = this.#deps;
     const timeMs = Math.round(clock.now().wallMs);

@@ -96,7 +96,7 @@ async function administratorIn(
 }
 
 export interface RestoreOptions {
-  /** Executes the commands in the logs of nodes; default: the key-value service. */
+  /** The state machine that executes the commands in the nodes' logs; default: the key-value service. */
   readonly machine?: Machine | RawMachine | undefined;
   /** The directory for the files of the new cluster. It must be empty or not exist. */
   readonly to: string;

@@ -25,15 +25,15 @@ export interface RestoreSource extends SourceCluster, AsyncDisposable {
   /** The recovered logs of nodes; null for a backup. */
   readonly recovery: ClusterRecovery | null;
   /**
-   * Returns the state from which the new cluster starts. `onProgress`: called when entry `index` of `last` was
-   * executed.
+   * Returns the state from which the new cluster starts. While it executes log entries, it calls `onProgress` with the
+   * current index and the last one.
    */
   origin(onProgress?: (index: number, last: number) => void): Promise<RestoreInput>;
 }
 
 /**
- * Opens a backup or the directories of nodes. `scratch`: a directory for temporary copies, which is removed on
- * disposal. `machine`: executes the commands in the logs of nodes; default: the machine of the cluster's service.
+ * Opens a backup or the directories of nodes. `scratch` is a directory for temporary copies, which is removed on
+ * disposal. `machine` is the state machine that executes the nodes' logs, by default that of the cluster's service.
  *
  * @throws BackupError, DiskError, DamageError
  */

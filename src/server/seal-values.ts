@@ -18,7 +18,7 @@ import type { ServiceName } from '../wire/service.ts';
 
 /** Items in a page, which is also the number of writes in flight. */
 const PAGE_ITEMS = 128;
-/** The most attempts for one value, if other clients keep overwriting it with values that need sealing. */
+/** How often sealing one value is attempted, if other clients keep overwriting it with values that need sealing. */
 const TRIES_MAX = 4;
 const LISTED_FAILURES_MAX = 100;
 
@@ -47,7 +47,7 @@ export interface SealSummary {
   /** The number of values that were read. */
   found: number;
   sealed: number;
-  /** Values that other clients kept overwriting, in plain or with an older key. */
+  /** Values that other clients kept overwriting with plain values, or with values under an older key. */
   changed: number;
   /** Counters, which cannot be sealed. */
   counters: number;
@@ -55,10 +55,10 @@ export interface SealSummary {
   tooLarge: number;
   /** Values that would exceed a limit once they are sealed (Q2). */
   noSpace: number;
-  /** Values that the local keys cannot open or seal. `reason` is the error of the first one. */
+  /** Values that the local sealing keys cannot unseal or seal. `reason` is the error for the first such value. */
   unopened: number;
   reason: string | null;
-  /** How many values are still plain or have an older key. `named` lists the first of them. */
+  /** How many values are still plain or have an older key. `named` lists up to 100 of them. */
   left: number;
   readonly named: { readonly key: Uint8Array; readonly why: SealFailureReason }[];
 }
@@ -129,7 +129,7 @@ function readPage(
   );
 }
 
-/** The ids of the sealing keys that the first page of values under the prefix uses. */
+/** The ids of the sealing keys that were used for the first page of values under the prefix. */
 export async function sampleSealingKeyIds(
   options: SealValuesOptions,
   client: TangaroaClient,
@@ -163,7 +163,7 @@ function resealed(
 ): Uint8Array | null {
   let plain = sealer.open(key, value);
   const isCurrent = parseSealed(value)?.keyId === sealer.keyFor(key)?.id && !isSealed(plain);
-  // Release 0.3.0 sealed a value twice when it imported sealed bytes.
+  // Unseals repeatedly, because release 0.3.0 sealed a value twice when it imported sealed bytes.
   while (isSealed(plain)) plain = sealer.open(key, plain);
   const sealed = isCurrent ? value : sealer.seal(key, plain);
   sealer.checkOwnKey(key, sealed, client.known.sealed);
@@ -190,7 +190,10 @@ async function sealOne(
   return 'changed';
 }
 
-/** `onProgress` also gets the last summary before an error ends the run. */
+/**
+ * Seals all values under the prefix. `onProgress` gets the summary after each page, even if an error in that page ends
+ * the run.
+ */
 export async function sealValues(
   options: SealValuesOptions,
   deps: SealValuesDeps,

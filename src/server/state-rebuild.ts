@@ -24,7 +24,10 @@ import type { NodeFilesDeps } from './node-files.ts';
 import { composeProtocol } from './protocols.ts';
 
 const MIB = 1_048_576;
-/** The space for a new state: a multiple of the old one's size, and more for compactions and the log's growth. */
+/**
+ * The disk space that a rebuild needs: `factor` times the old state's size, plus `extraBytes` for compactions and the
+ * log's growth.
+ */
 const SPACE = { factor: 1.25, extraBytes: 32 * MIB } as const;
 const CHECK_MS = 500;
 const REPORT_MS = 2_000;
@@ -71,7 +74,7 @@ function positionOf(state: DataDirectory['state']): Position {
 async function checkFreeSpace(directory: string): Promise<string | null> {
   const { bavail, bsize, blocks } = await statfs(directory);
   const needed = SPACE.factor * (await directorySize(join(directory, 'state'))) + SPACE.extraBytes;
-  // Some network file systems report no size at all.
+  // Skips the check if the file system reports no size, as some network file systems do.
   if (blocks === 0 || bavail * bsize >= needed) return null;
   const free = Math.floor((bavail * bsize) / MIB);
   return `that needs ${Math.ceil(needed / MIB)} MiB on the disk of ${directory}, and ${free} MiB are free. Free some space, and restart the node`;
@@ -87,7 +90,7 @@ async function findMissingData(
   const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
   const opening = openLog(data, { machine: { applied }, context });
   const { store } = await opening.catch(rethrowAsHostFailure('store-failed'));
-  // The node would replace a state from below the beginning of its log anyway (K4).
+  // A state that is older than the log's first entry needs no check, because the node would replace it anyway (K4).
   if (applied.index < (store.base?.header.index ?? 0)) return null;
   const problem =
     (await checkSnapshot(store, await data.openParts(), deps.stop)) ??
@@ -195,8 +198,8 @@ export class StateRebuildMonitor {
   }
 
   /**
-   * Returns 0 while the state is empty, being restored from a snapshot, or unreadable. The node reports an unreadable
-   * state elsewhere.
+   * The applied index of the new state. It is 0 while that state is empty, being restored from a snapshot, or
+   * unreadable. The node reports an unreadable state elsewhere.
    */
   #applied(): number {
     try {

@@ -17,7 +17,7 @@ import type { RunningNode } from './node.ts';
 import type { NodeOptions, StartDeps } from './node-options.ts';
 
 export interface TestClusterOptions extends Pick<NodeOptions, 'machine' | 'checkDeterminism'> {
-  /** The number of nodes; default 4. A single node is enough to test a machine, and starts faster. */
+  /** The number of nodes; default 4. A single node is enough to test a state machine, and starts faster. */
   readonly nodes?: number | undefined;
 }
 
@@ -30,7 +30,9 @@ export interface TestCluster extends AsyncDisposable {
    * them.
    */
   client(role?: PlainRole): TangaroaClient;
-  /** Advances the clocks of all nodes, and thereby the timestamps of the log, which machines see as `context.now`. */
+  /**
+   * Advances the clocks of all nodes, and thereby the timestamps of the log, which state machines see as `context.now`.
+   */
   advance(ms: number): void;
   /** Stops a node, and starts it again with the data that it has stored. */
   restart(id: string): Promise<RunningNode>;
@@ -123,8 +125,8 @@ const REPEAT_MS = 1_000;
 const MACHINE_FAULT_CODES = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
 
 /**
- * Passes on only errors and faults of the state machine, because tests start and stop clusters all the time. Every node
- * reports the same fault, so repetitions are dropped.
+ * Drops all log lines except errors and the state machine's faults, because tests start and stop clusters all the time.
+ * Repetitions of a fault are dropped, too, because every node reports it.
  */
 export function filterTestClusterLog(log: Log, nowMs: () => number): Log {
   const loggedAtMs = new Map<string, number>();

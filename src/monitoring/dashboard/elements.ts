@@ -34,7 +34,10 @@ export function elementById(id: string): HTMLElement {
 
 const shown = new Map<string, string>();
 
-/** Rebuilds an element only if `of` has changed, so that text selections and open details survive a refresh. */
+/**
+ * Rebuilds the element `id` only if the data in `of` has changed, so that text selections and open details survive a
+ * refresh.
+ */
 export function renderIfChanged(
   id: string,
   of: unknown,

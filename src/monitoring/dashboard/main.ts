@@ -48,7 +48,7 @@ function showConnectionStatus(text: string): void {
   document.body.classList.toggle('stale', text !== '');
 }
 
-/** `past` contains the reports after the last known sample. */
+/** Appends `past`, the samples and events that the node has recorded after the page's last sample. */
 function remember(past: NodeHistory): void {
   const lastMs = known.samples.at(-1)?.timeMs ?? 0;
   const events = known.events.filter(({ timeMs }) => timeMs <= lastMs);

@@ -19,7 +19,10 @@ interface Plot {
 }
 
 const [WIDTH, HEIGHT] = [1_000, 100];
-/** Samples come every second. A longer gap means that the node was not running. */
+/**
+ * A line is broken at a gap longer than this. Samples come every second, so such a gap means that the node was not
+ * running.
+ */
 const GAP_MS = 3_000;
 
 export function renderPlots(

@@ -1,4 +1,4 @@
-/** Derives the periods of past leaders from the events that the node or the page has kept. */
+/** Derives from the recorded events which node was the leader in each period. */
 import type { NumberedEvent } from '../health/events.ts';
 import type { PerformanceSample } from '../health/history.ts';
 import type { TimeAxis } from './time-axis.ts';
@@ -33,7 +33,8 @@ export function findLeaderPeriods(
         : { ...current, term: Number(detail['term']), leader: leaderOf(detail) };
     const band = current;
     let toMs = next?.timeMs ?? axis.toMs;
-    // Event numbers restart with the node. Nothing is known about the time for which it was down.
+    // A lower event number means that the node has restarted. Nothing is known about its downtime, so this period ends
+    // at the last sample before the restart.
     if (next !== undefined && next.number <= number) {
       current = UNKNOWN;
       toMs = samples.findLast(({ timeMs }) => timeMs < next.timeMs)?.timeMs ?? fromMs;

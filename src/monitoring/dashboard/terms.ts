@@ -9,7 +9,7 @@ import type { TimeAxis } from './time-axis.ts';
 /** A band shows its leader's name only if it is wider than this fraction of the axis. */
 const NAMED_SHARE = 0.12;
 
-/** `members` are in the order that determines their colours. */
+/** Renders the timeline of leaders. A leader's position in `members` determines its colour. */
 export function renderLeaderTimeline(
   past: NodeHistory,
   axis: TimeAxis,

@@ -1,4 +1,4 @@
-/** The time axis of all plots. It reaches as far back as the node remembers, but at least two minutes. */
+/** The time axis of all plots. It covers the recorded history, but at least 2 minutes and at most 15. */
 
 export interface TimeAxis {
   readonly fromMs: number;

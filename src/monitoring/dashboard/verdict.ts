@@ -19,8 +19,8 @@ export function healthLevelOf(overview: ClusterOverview): HealthLevel {
 }
 
 /**
- * The page's title. A node without links to a quorum may be cut off while the others still have one. So the title then
- * says that this is the node's own view.
+ * The page's title. If the node sees no quorum, the title says that this is the node's own view, because the node may
+ * be cut off while the others still have a quorum.
  */
 export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
@@ -48,7 +48,10 @@ function nearlyFullLimits({ space }: ClusterOverview): ClusterOverview['space'] 
   return space.filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
 }
 
-/** Evidence against a former key does not count against a node that returned with a new one. */
+/**
+ * The members that are faulty because of evidence. Evidence against a former key does not count against a node that
+ * returned with a new one.
+ */
 function faultyIn({ members, evidence }: ClusterOverview): readonly string[] {
   const isCulprit = (id: string): boolean => evidence.some(({ culprit }) => culprit === id);
   return members.filter(({ id, state }) => state === 'faulty' && isCulprit(id)).map(({ id }) => id);
@@ -82,7 +85,10 @@ export function describeHealth(overview: ClusterOverview): string {
   return `${sentences.join('. ')}.`;
 }
 
-/** A lost sealing key cannot be replaced, so operators should know that one is in use. */
+/**
+ * Names the sealed prefixes, so that operators know that a sealing key is in use. A lost sealing key cannot be
+ * replaced.
+ */
 function sealedTexts({ sealed, lacksKeysFor }: ClusterOverview): readonly string[] {
   const named = (prefixes: readonly string[]): string =>
     prefixes.includes('') ? 'of all keys' : `below ${formatList(prefixes)}`;
@@ -96,7 +102,7 @@ function sealedTexts({ sealed, lacksKeysFor }: ClusterOverview): readonly string
   ];
 }
 
-/** Q1: the used fraction of a limit from which the page warns. */
+/** Q1: the page warns once this fraction of a space limit is used. */
 const NEARLY_FULL = 0.8;
 const NOTICE_MS = 30 * 86_400_000;
 

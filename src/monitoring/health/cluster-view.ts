@@ -1,7 +1,7 @@
 /**
- * A cluster as its nodes report it, for commands, the admin port and the client. A claim about another node counts if
- * f+1 voters agree on it, or all nodes that answered if these are fewer. Claims about terms and signatures count only
- * within one epoch.
+ * A cluster as its nodes report it, for commands, the admin port and the client. A claim about another node counts only
+ * if f+1 voters agree on it. If fewer than f+1 nodes answered, all of them must agree. Claims about terms and
+ * signatures count only within one epoch.
  */
 import { limits } from '../../base/limits.ts';
 import {
@@ -39,15 +39,15 @@ export function singleNodeView(report: StatusReport, membership: Membership): Cl
   return { ...membership, reports, unanswered: new Map() };
 }
 
-/** Why a node did not answer. `missing` has the known faults of the link to the node. */
+/** Why a node did not answer. `missing` lists the known reasons why there is no link to the node. */
 export interface NoAnswerReason {
   readonly message: string;
   readonly missing: readonly { readonly reason: string }[];
 }
 
 /**
- * `faulty`: evidence convicts the node (V1), or a quorum has declared it dead (G9). `silent`: the node is down, or cut
- * off.
+ * A node is `faulty` if evidence convicts it (V1), or a quorum has declared it dead (G9). It is `silent` if it is down
+ * or cut off.
  */
 export type NodeState = 'up' | 'silent' | 'faulty';
 
@@ -76,7 +76,8 @@ export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
   const isDead =
     deadAfterMs !== null &&
     isConfirmed(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
-  // The statements of a quorum about a silent node remain valid for a while after the node's return (G9).
+  // A node with recent contact does not count as dead, although the statements that declared it dead remain valid for a
+  // while after its return (G9).
   if (isDead && !hasRecentContact(view, id))
     return { state: 'faulty', fault: `is dead: it has been silent for ${formatAge(deadAfterMs)}` };
   if (!isNodeUp(view, id)) return { state: 'silent', fault: describeSilence(view, id) };
@@ -98,8 +99,8 @@ export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): r
 }
 
 /**
- * The advice depends on whether the node runs: a node that has detected a misuse of its key does not restart with it
- * (B6).
+ * Advises a key rotation for a suspended node that is running, and otherwise a replacement. A node that has detected a
+ * misuse of its key does not restart with that key (B6).
  */
 function suspensionAdvice(view: ClusterView, id: NodeId): string {
   const how = isNodeUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
@@ -114,14 +115,20 @@ export function isRepairing({ reports }: ClusterView, id: NodeId): boolean {
   return reports.get(id)?.core.role === 'repairing';
 }
 
-/** The reports that count. Learners count only if too few voters answer, because any number of them may be faulty. */
+/**
+ * The reports that count when a claim is confirmed. Any number of learners may be faulty, so their reports count only
+ * if fewer than f+1 voters answer.
+ */
 function countedReports({ configuration, faults, reports }: ClusterView): ClusterView['reports'] {
   const { voters } = configuration;
   const ofVoters = [...reports].filter(([id]) => voters.includes(id));
   return ofVoters.length < blockingSetSize(voters.length, faults) ? reports : new Map(ofVoters);
 }
 
-/** Whether enough reports confirm a claim about a node. Its own report counts only if there is no other. */
+/**
+ * Whether enough reports confirm a claim about the node `about`. That node's own report counts only if no other node
+ * has reported.
+ */
 export function isConfirmed(
   view: ClusterView,
   about: NodeId,
@@ -139,7 +146,7 @@ function confirmationsNeeded({ configuration, faults }: ClusterView, answers: nu
 }
 
 /**
- * V1: the node's evidence against members with their present keys. Evidence against a former key does not count,
+ * V1: the evidence in a report that concerns the present keys of members. Evidence against a former key does not count,
  * because a thief may have used that key, or the member may have been replaced.
  */
 export function currentEvidence(
@@ -178,7 +185,10 @@ export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
   return link?.connected === true && (link.lastHeardAgoMs ?? 0) <= limits.peerSilenceMs;
 }
 
-/** For how long a node has had no link to another, and why; undefined if it has one, or does not report it. */
+/**
+ * For how long the reporting node has had no link to the node `id`, and why. Undefined if the link is up, or the report
+ * does not say.
+ */
 export function linkOutage({ links }: StatusReport, id: NodeId): LinkStatus['missing'] {
   return links.find(({ peer, connected }) => peer === id && !connected)?.missing;
 }
@@ -198,10 +208,11 @@ function describeSilence(view: ClusterView, id: NodeId): string {
     isConfirmed(view, id, (report) => linkOutage(report, id)?.reason === text);
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
-  // The node that lost its link last has the most recent information.
+  // Uses the shortest outage, because the node that lost its link last has the most recent information.
   const forMs = Math.min(...missing.map((each) => each.forMs));
   if (forMs === Infinity) return `does not answer${because(reason)}`;
-  // A single node cannot distinguish a failed peer from a failed link.
+  // If only one node reports, the text names it, because a single node cannot distinguish a failed peer from a failed
+  // link.
   const [reporter] = reports.keys();
   const from = reports.size === 1 && !unanswered.has(id) ? ` from ${reporter}` : '';
   return `has been unreachable${from} for ${formatAge(forMs)}${because(reason)}`;
@@ -239,7 +250,7 @@ export function quorumSizeOfView({ configuration, faults }: ClusterView): number
 export interface Leadership {
   readonly epoch: number;
   readonly term: number;
-  /** Null if no f+1 nodes agree on a leader, or if the leader has stopped. */
+  /** Null if fewer than f+1 nodes agree on a leader, or if the leader has stopped. */
   readonly leader: NodeId | null;
 }
 
@@ -259,15 +270,15 @@ export function confirmedLeadership(view: ClusterView): Leadership {
   const enough = confirmationsNeeded(view, counted.size);
   const leader = named.find((id) => named.filter((other) => other === id).length >= enough) ?? null;
   if (leader === null) return { epoch, term, leader };
-  // A single report does not show that the leader has stopped: other nodes may still reach it, and would otherwise
-  // replace it.
+  // An unreachable leader counts as stopped only if more than one node was asked. A single node may be cut off from a
+  // leader that the others still reach.
   const asked = view.reports.size + Number(view.unanswered.has(leader));
   return { epoch, term, leader: asked > 1 && !isNodeUp(view, leader) ? null : leader };
 }
 
 /**
- * The highest value that f+1 nodes have reached, or all nodes that answered if these are fewer. So one faulty node
- * cannot inflate it.
+ * The highest value that at least f+1 nodes have reached, so that faulty nodes cannot inflate it. If fewer than f+1
+ * nodes answered, this is their lowest value.
  */
 export function highestConfirmed(
   view: ClusterView,
@@ -278,8 +289,8 @@ export function highestConfirmed(
 }
 
 /**
- * How long ago f+1 nodes last received a message from a node, or all that ever did if these are fewer; null if none
- * did.
+ * The shortest time within which f+1 nodes have received a message from the node `id`. If fewer nodes ever did, this is
+ * the longest of their times. Null if none did.
  */
 export function lastContactAgoMs(view: ClusterView, id: NodeId): number | null {
   const ages = [...countedReports(view).values()]
@@ -299,7 +310,10 @@ interface StateGroup {
   readonly voters: number;
 }
 
-/** For each index at which nodes report different states: the groups of these nodes, the one with most voters first. */
+/**
+ * For each index at which nodes report different states, this groups the nodes by state. The group with the most voters
+ * comes first.
+ */
 function disputesIn({ reports, configuration }: ClusterView): readonly (readonly StateGroup[])[] {
   const byIndex = new Map<number, Map<string, readonly NodeId[]>>();
   for (const [id, { applied, stateDigest }] of reports) {
@@ -319,8 +333,8 @@ function disputesIn({ reports, configuration }: ClusterView): readonly (readonly
 }
 
 /**
- * Nodes whose states differ at the same index, if more than f voters dissent, so that false reports cannot explain it.
- * The cause may be a nondeterministic state machine, or corruption.
+ * Nodes whose states differ at the same index. Empty unless more than f voters differ from the largest group, because
+ * false reports could explain fewer. The cause may be a nondeterministic state machine, or corruption.
  */
 export function findDivergedNodes(view: ClusterView): readonly NodeId[] {
   const disputes = disputesIn(view);
@@ -331,7 +345,10 @@ export function findDivergedNodes(view: ClusterView): readonly NodeId[] {
   return [...view.reports.keys()].filter((id) => nodes.has(id));
 }
 
-/** Nodes that report another state than f+1 voters do at the same index. Each of them is corrupt or faulty. */
+/**
+ * Nodes whose reported state differs from the one that f+1 voters report at the same index. Each of them is corrupt or
+ * faulty.
+ */
 export function findStateOutliers(view: ClusterView): readonly NodeId[] {
   if (findDivergedNodes(view).length > 0) return [];
   const enough = blockingSetSize(view.configuration.voters.length, view.faults);
@@ -358,7 +375,7 @@ export function describeDivergence({ reports }: ClusterView, nodes: readonly Nod
 
 /**
  * Describes pairs of running nodes that do not reach each other, for example because of a firewall. If both nodes
- * answer, both must say so, because one of them may be faulty.
+ * answer, both must report the broken link, because one of them may be faulty.
  */
 export function describeBrokenLinks(view: ClusterView): readonly string[] {
   const { configuration, reports } = view;
@@ -374,7 +391,7 @@ export function describeBrokenLinks(view: ClusterView): readonly string[] {
 
 function isLinkBroken({ reports }: ClusterView, from: NodeId, to: NodeId): boolean {
   const report = reports.get(from);
-  // A node that does not answer cannot contradict the other one.
+  // If this end of the link does not answer, the report of the other end decides.
   if (report === undefined) return true;
   const isListed = report.links.some(({ peer }) => peer === to);
   return (

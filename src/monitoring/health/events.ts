@@ -1,11 +1,14 @@
-/** The events between two views of a cluster. Each is reported once. */
+/** Derives events by comparing two successive views of a cluster, so that each change is reported once. */
 import { groupDigits } from '../../base/text.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { ClusterOverview } from './overview.ts';
 
 /**
- * `term` and `leader` events may also say that there is no leader. `member`: a node is up again, silent or faulty.
- * `exchange`: a standby has replaced a voter (G9, G10). `writes`: writes have stalled, or succeed again.
+ * The kinds of events:
+ * - `term`, `leader`: a term has begun, or the leader has changed. There may be no leader.
+ * - `member`: a node is up again, silent or faulty.
+ * - `exchange`: a standby has replaced a voter (G9, G10).
+ * - `writes`: writes have stalled, or succeed again.
  */
 export type ClusterEventType =
   'term' | 'leader' | 'member' | 'exchange' | 'writes' | 'evidence' | 'divergence';
@@ -25,7 +28,10 @@ export interface NumberedEvent extends ClusterEvent {
   readonly timeMs: number;
 }
 
-/** `before` is null for the first view, whose events are the leader and all present problems. */
+/**
+ * Returns the events that lead from `before` to `now`. For the first view, `before` is null, and the events report the
+ * leader and all present problems.
+ */
 export function eventsBetween(
   now: ClusterOverview,
   before: ClusterOverview | null,

@@ -21,17 +21,17 @@ export class PerformanceHistory {
   readonly #samples: PerformanceSample[] = [];
   #last: SampledReport | null = null;
 
-  /** Samples after that time, the newest last. */
+  /** The samples after `timeMs`, the newest last. */
   after(timeMs: number): readonly PerformanceSample[] {
     const at = this.#samples.findLastIndex((sample) => sample.timeMs <= timeMs);
     return this.#samples.slice(at + 1);
   }
 
-  /** Adds a sample if a second has passed. It may be called at any time. */
+  /** Adds a sample if a second has passed since the last one, and otherwise does nothing. */
   record(report: SampledReport): void {
     const before = this.#last;
     const tookMs = before === null ? Infinity : report.clockMs - before.clockMs;
-    // If the clock was set back, counting starts again.
+    // Skips reports within a second of the last one. If the clock was set back, a new interval starts with this report.
     if (before !== null && tookMs >= 0 && tookMs < SAMPLE_MS) return;
     this.#last = report;
     if (before === null || tookMs < 0) return;

@@ -1,4 +1,7 @@
-/** N1: the log's time never goes back. So after the clocks were ahead, it stands still until they have caught up. */
+/**
+ * N1: detects that the log's time, the timestamp of its entries, is ahead of the nodes' clocks. The log's time never
+ * goes back, so if wrong clocks are corrected, it stands still until they have caught up.
+ */
 import { formatAge } from '../../base/text.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { highestConfirmed } from './cluster-view.ts';

@@ -68,9 +68,12 @@ export interface ClusterOverview extends ReportedFields {
   readonly applied: number;
   /** When this node's certificate expires, in milliseconds since 1970. Null if the node uses none. */
   readonly certificateEndMs: number | null;
-  /** The same for the certificate of the node's own client, which forwards the writes of its etcd API. */
+  /**
+   * When the certificate of the node's own client expires, in milliseconds since 1970; null if it has none. That client
+   * forwards the writes of the etcd API.
+   */
   readonly clientCertificateEndMs: number | null;
-  /** N1: null unless the log's time is ahead of this node's clock. */
+  /** N1: how far the log's timestamps are ahead of this node's clock; null within the allowed drift. */
   readonly logAhead: (LogClockSkew & { readonly text: string }) | null;
   readonly reserve: FaultTolerance;
   /** Q1: the limit and the used space of each limited prefix. */
@@ -101,7 +104,10 @@ const CLIENTS_LISTED_MAX = 100;
 /** A node counts as ready with up to this many unapplied entries, because applying them takes only a moment. */
 const READY_LAG_MAX = 1_024;
 
-/** `view` contains only this node's report. `earlier` is a view that is at least half a second older. */
+/**
+ * Builds a node's overview from its `report`. `view` contains only that report. `earlier` is a view that is at least
+ * half a second older, and is used to detect stalls.
+ */
 export function buildOverview(
   report: StatusReport,
   view: ClusterView,
@@ -187,7 +193,7 @@ function positionsOf(
 ): Pick<MemberOverview, 'accepted' | 'prepared' | 'heardAgoMs'> {
   if (id === core.id)
     return { accepted: core.accepted.index, prepared: core.prepared.index, heardAgoMs: 0 };
-  // If the node accepted nothing in this term, its statements named no index.
+  // An accepted index of 0 means that the member has signed nothing in this term, so it counts as unknown.
   const held = core.progress.find(({ node, accepted }) => node === id && accepted > 0);
   return {
     accepted: held?.accepted ?? null,
@@ -206,7 +212,8 @@ function notReadyReasons(
   const { leader } = confirmedLeadership(view);
   const preparedBy = (id: NodeId): number =>
     core.progress.find(({ node }) => node === id)?.prepared ?? 0;
-  // At least one of f+1 signers is honest, and holds the certificate.
+  // The log is certified up to an index that f+1 voters report as prepared, because at least one of them is honest, and
+  // holds the certificate.
   const certified = Math.max(
     core.committed.index,
     blockingSetValue(view.configuration.voters, preparedBy),
@@ -219,7 +226,7 @@ function notReadyReasons(
       ? []
       : [`the node has no link to ${leader}, which leads`]),
     ...(snapshots?.fetching ? [`the node ${describeSnapshotDownload(snapshots.fetching)}`] : []),
-    // A stalled cluster already explains why the node's own client gets no answers.
+    // The outage of the etcd API is omitted if the cluster is stalled, because the stall already explains it.
     ...(unserved === null || stalled !== null ? [] : [`the node ${unserved}`]),
     ...(lag <= READY_LAG_MAX
       ? []

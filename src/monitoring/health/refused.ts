@@ -9,7 +9,7 @@ import { highestConfirmed } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { spaceByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
 
-/** Older refusals do not explain present problems. */
+/** Refusals older than this are ignored, because they do not explain present problems. */
 const RECENT_MS = 600_000;
 
 function roleText({ name, role }: ClientRecord): readonly string[] {
@@ -20,8 +20,8 @@ function roleText({ name, role }: ClientRecord): readonly string[] {
 }
 
 /**
- * Returns null if no answering node remembers a refusal, which does not prove that there was none. `client` is the
- * client that asks. `keepsHistory` says that the service keeps old values, as the etcd service does.
+ * Explains why nodes refuse the requests of `client`. Returns null if no answering node remembers a refusal, which does
+ * not prove that there was none. `keepsHistory` is true if the service keeps old values, as the etcd service does.
  */
 export function diagnoseRefusals(
   view: ClusterView,

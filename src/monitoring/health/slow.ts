@@ -20,7 +20,7 @@ const FAST_MS = 50;
 const BUSY_SHARE = 0.85;
 /** At this load average per processor everything takes longer, and even disks seem slow. */
 const HIGH_LOAD = 2;
-/** N4: an entry waits twice for the disks of a quorum, one after the other. */
+/** N4: a commit waits for two successive syncs on a quorum of voters. */
 const SYNCS_PER_COMMIT = 2;
 
 /** For how long `why slow` mentions that a slow leader was replaced. */
@@ -46,7 +46,8 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Diagn
   }
   const all = measureNodes(view, earlier);
   const means = all.flatMap(({ commits }) => meanMs(commits) ?? []);
-  // Measured by the leader's clock if the leader answers. Otherwise this is the shortest time that any node reports.
+  // The mean time to commit, as the leader measured it. If the leader does not answer, this is the shortest mean that
+  // any node reports.
   const led = all.find(({ pace }) => pace.node === leader);
   const commitMs = (led && meanMs(led.commits)) ?? Math.min(...means);
   if (means.length === 0 || commitMs < FAST_MS) return null;
@@ -106,7 +107,7 @@ export function lastSlowLeader({
   return null;
 }
 
-/** Skips nodes that are missing in either view. */
+/** Measures each node's load and commit times between two views. Nodes that are missing in either view are skipped. */
 function measureNodes(
   view: ClusterView,
   earlier: ClusterView,
@@ -127,7 +128,7 @@ export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView)
   return Math.max(0, ...measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)));
 }
 
-/** The disk of the q-th fastest running voter, where q is the quorum size. */
+/** The slowest disk that a commit must wait for: that of the q-th fastest running voter, where q is the quorum size. */
 function slowestQuorumDisk(
   view: ClusterView,
   loads: readonly NodeLoad[],
@@ -140,7 +141,10 @@ function slowestQuorumDisk(
   return ofVoters[quorumSizeOfView(view) - 1] ?? ofVoters.at(-1) ?? null;
 }
 
-/** Names the missing voters if a quorum needs all others, because then the slowest voter determines the latency. */
+/**
+ * Names the voters that are down, if a quorum needs all remaining voters. The slowest of the remaining voters then
+ * determines the latency.
+ */
 function spareText(view: ClusterView): string {
   const { voters } = view.configuration;
   const gone = voters.filter((id) => !isNodeUp(view, id));

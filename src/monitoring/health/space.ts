@@ -7,13 +7,16 @@ import { highestConfirmed } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 export interface PrefixSpace extends SpaceLimit {
-  /** The highest number that f+1 nodes report. */
+  /** The used bytes: the highest value that at least f+1 nodes report. */
   readonly used: number;
 }
 
-/** The used fraction of a limit from which operators are warned, before any write is refused. */
+/** Operators are warned once this fraction of a limit is used, before any write is refused. */
 const NEARLY_FULL = 0.8;
-/** From this used fraction on, a limit may explain refused writes, if the largest value no longer fits. */
+/**
+ * Once this fraction of a limit is used, and a value of the maximum size no longer fits, the limit counts as a possible
+ * cause of refused writes.
+ */
 const TIGHT = 0.5;
 
 export function spaceByPrefix(view: ClusterView): readonly PrefixSpace[] {
@@ -57,7 +60,8 @@ export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): Diagn
   if (full.length === 0) return null;
   const texts = full.map((space) => {
     const { prefix, used, bytes } = space;
-    // The current limit may be far below the usage, so doubling it once may not suffice.
+    // Doubles the suggested limit until the usage fits comfortably, because the current limit may be far below the
+    // usage.
     let suggested = 2 * bytes;
     while (used >= NEARLY_FULL * suggested) suggested *= 2;
     const limit = `${prefix === '' ? '' : `${prefix}=`}${formatExactSize(suggested)}`;

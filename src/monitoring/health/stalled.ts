@@ -29,12 +29,16 @@ interface VoterSignature {
   readonly node: NodeId;
   readonly signed: boolean;
   /**
-   * The end of a sentence that begins with the voter's name. Null if the voter runs and nobody has asked it to sign.
+   * Why the voter has not signed, such as `is still in term 3`. Null if it has signed, or if it is healthy and nothing
+   * was proposed.
    */
   readonly reason: string | null;
 }
 
-/** `earlier` is a view that is at least half a second older. Returns null if nothing is stalled. */
+/**
+ * Explains why nothing is committed; null if nothing is stalled. `earlier` is a view that is at least half a second
+ * older than `view`.
+ */
 export function diagnoseStall(view: ClusterView, earlier: ClusterView): Diagnosis | null {
   const { voters } = view.configuration;
   if (view.reports.size === 0) {
@@ -87,8 +91,8 @@ function isWaiting(view: ClusterView, committed: number): boolean {
 }
 
 /**
- * The voters' signatures at an index. Voters sign each entry twice (N4): when they hold it, and when they know that a
- * quorum does.
+ * Which voters have signed the entry at `index`. Voters sign each entry twice (N4), as accepted and as prepared. Once a
+ * quorum has accepted it, this reports the second signatures.
  */
 function signaturesAt(view: ClusterView, index: number): readonly VoterSignature[] {
   const { configuration, reports } = view;

@@ -45,7 +45,9 @@ export class AdminPort {
   readonly #deps: AdminPortDeps;
   readonly #server: Server;
   readonly #monitor: NodeMonitor;
-  /** Created at the first scrape, because its observer of garbage collections starts running at once. */
+  /**
+   * Created only at the first scrape, so that garbage collections are not observed unless somebody reads the metrics.
+   */
   #metrics: PrometheusMetrics | null = null;
   #openingReason = 'the node checks its log and its state';
 
@@ -70,7 +72,10 @@ export class AdminPort {
     return this.#monitor.events;
   }
 
-  /** The port, if browsers can reach it at this node's host in the configuration; otherwise null. */
+  /**
+   * The admin port's number, if it listens on the host that the configuration lists for this node; otherwise null.
+   * Browsers can then reach it at that host.
+   */
   get portAtListedHost(): number | null {
     const { address: host, port } = this.#server.address() as AddressInfo;
     const listed = parseAddress(this.#options.address ?? '')?.host;
@@ -104,7 +109,7 @@ export class AdminPort {
     this.#openingReason = reason;
   }
 
-  /** Starts to report about the node, which is open now. */
+  /** Starts to monitor the node. Called once the node has opened its data. */
   watch(watched: MonitoredNode): void {
     this.#monitor.begin(watched, (error) => this.#logError(error));
   }

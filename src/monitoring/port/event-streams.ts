@@ -15,7 +15,7 @@ const RETRY_MS = 1_000;
 export class EventStreams {
   /** Identifies this run of the node. Events of earlier runs are forgotten. */
   readonly #run: string;
-  /** The newest last. */
+  /** The recent events, the newest last. */
   readonly kept: NumberedEvent[] = [];
   #count = 0;
   readonly #streams = new Set<ServerResponse>();
@@ -37,7 +37,10 @@ export class EventStreams {
     this.#sendAll(this.#format(event));
   }
 
-  /** `lastId` is the id of the last event that the listener got. Null if it only wants new events. */
+  /**
+   * Starts a stream of events on `response`. `lastId` is the id of the last event that the listener got, or null if it
+   * only wants new events.
+   */
   open(response: ServerResponse, lastId: string | null): void {
     response.writeHead(200, {
       ...SECURITY_HEADERS,
@@ -45,7 +48,8 @@ export class EventStreams {
     });
     if (response.req.method === 'HEAD') return void response.end();
     const seen = lastId === null ? this.#count : this.#numberIn(lastId);
-    // An id without data triggers no event. It gives the listener a position to resume from before its first event.
+    // Sends an id without data, which triggers no event. A listener that reconnects before its first event resumes from
+    // this id.
     response.write(`retry: ${RETRY_MS}\nid: ${this.#run}-${seen ?? 0}\n\n`);
     const missed = this.kept.filter(({ number }) => number > (seen ?? 0));
     if (seen === null || (missed[0]?.number ?? seen + 1) > seen + 1) response.write(GAP);
@@ -79,7 +83,10 @@ export class EventStreams {
   }
 }
 
-/** Notifies a listener that it has missed events. It has no id, so the listener's position stays unchanged. */
+/**
+ * The event that tells a listener that it has missed events. It has no id, so the listener's `Last-Event-ID` stays
+ * unchanged.
+ */
 const GAP = `event: gap\ndata: ${JSON.stringify({
   text: 'the node has restarted, or forgot older events: /status has the present state',
 })}\n\n`;

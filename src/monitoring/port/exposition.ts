@@ -4,7 +4,7 @@ export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
-/** `suffix` is appended to the metric's name, as `_sum` in a histogram. */
+/** One line of a metric. `suffix` is appended to the metric's name, such as `_sum` for a histogram. */
 export type MetricSample = readonly [labels: MetricLabels, value: number, suffix?: string];
 
 export interface Metric {
@@ -18,7 +18,10 @@ export function singleSample(value: number): readonly MetricSample[] {
   return [[{}, value]];
 }
 
-/** `counts` has the observations of each bucket, not cumulated. Its last item counts those above all bounds. */
+/**
+ * Builds the samples of a histogram. `counts` has the observations in each bucket, and is not cumulative. Its last item
+ * counts the observations above all bounds.
+ */
 export function histogramSamples(
   bounds: readonly number[],
   { counts, sum }: { readonly counts: readonly number[]; readonly sum: number },
@@ -32,7 +35,7 @@ export function histogramSamples(
   return [...buckets, [labels, sum, '_sum'], [labels, total, '_count']];
 }
 
-/** `common`: the labels that every sample gets. */
+/** Formats metrics for Prometheus, and adds the labels in `common` to every sample. */
 export function formatMetrics(metrics: readonly Metric[], common: MetricLabels): string {
   const blocks = metrics.map(({ name, help, type, samples }) => {
     const lines = samples.map(([labels, value, suffix = '']) => {

@@ -1,7 +1,7 @@
 /**
- * Decides which requests the admin port answers. It refuses requests from pages of other sites, which a browser could
- * send from the operator's machine. If such a site's host name points to this address (DNS rebinding), the browser
- * would even show the answers to the page.
+ * Decides which requests the admin port answers. It refuses requests that a web page of another site sends through the
+ * operator's browser. It also refuses unknown host names, because a site could point its own name at this address (DNS
+ * rebinding), and then read the answers.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -22,7 +22,8 @@ export function checkAdminRequest(
   if (Number(headers['content-length'] ?? 0) > 0 || headers['transfer-encoding'] !== undefined)
     return { status: 413, reason: 'the admin port takes no request with a body' };
   const { host, origin } = headers;
-  // Browsers always send the host. Old monitors and load balancers with HTTP/1.0 do not.
+  // A request without a Host header is allowed. Browsers always send one, but old monitors and load balancers with
+  // HTTP/1.0 do not.
   const name = host === undefined ? null : nameIn(host);
   if (name !== null && !isOwnName(name, names)) {
     const known = ['its IP address', 'localhost', ...new Set(names)].join(', ');

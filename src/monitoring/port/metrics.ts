@@ -195,7 +195,10 @@ export class PrometheusMetrics {
     this.#labels = { node, cluster };
   }
 
-  /** `scraped` is null while the node is not open. Then only the metrics of the process have values. */
+  /**
+   * Returns all metrics as text. While the node is starting, `scraped` is null, and only the metrics of the process
+   * have values.
+   */
   async scrape(scraped: MetricsInput | null): Promise<string> {
     return formatMetrics(
       [...(await this.#process.read()), ...metricsOfNode(scraped)],

@@ -34,7 +34,7 @@ export class NodeMonitor {
   readonly events: EventStreams = new EventStreams(Date.now());
   readonly history: PerformanceHistory = new PerformanceHistory();
   readonly #options: NodeMonitorOptions;
-  /** Null until the node is open, which may take long (D6). */
+  /** The result of the last poll. Null until the node has opened its data, which may take long (D6). */
   latest: MetricsInput | null = null;
   /** The last views, the oldest first. */
   #views: readonly ClusterView[] = [];

@@ -14,7 +14,10 @@ export interface DashboardFile {
 /** Returns null if there is no such file. */
 export type DashboardFileLoader = (path: string) => Promise<DashboardFile | null>;
 
-/** Compiled scripts keep their paths below `dist`, so that their imports work. */
+/**
+ * Matches the paths of the dashboard's scripts. They are served under the same paths as in `dist`, so that their
+ * imports work.
+ */
 const SCRIPT = /^\/(?:monitoring\/dashboard\/[a-z-]+|base\/text)\.js$/u;
 // Avoids a relative `new URL`, which bundlers would treat as an asset to bundle.
 const DIST = join(dirname(fileURLToPath(import.meta.url)), '../..');

@@ -129,7 +129,7 @@ function linuxMetrics(): readonly Metric[] {
     return [
       gauge('process_virtual_memory_bytes', 'Virtual memory', 1_024 * field('VmSize:')),
       gauge('process_heap_bytes', 'Data segments of the process', 1_024 * field('VmData:')),
-      // Listing the directory takes one descriptor.
+      // Subtracts the descriptor that listing the directory itself uses.
       gauge('process_open_fds', 'Open file descriptors', readdirSync('/proc/self/fd').length - 1),
       gauge('process_max_fds', 'The limit of open file descriptors', field('Max open files')),
     ];

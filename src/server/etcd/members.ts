@@ -16,13 +16,13 @@ export interface MemberAddresses {
   readonly address: string;
   /** The addresses of the etcd API, as the node itself reports them. */
   readonly etcd: readonly string[];
-  /** Whether the node runs on the same machine as the node that answers the etcd client. */
+  /** Whether this member runs on the same computer as the node that builds the list. */
   readonly isHere: boolean;
 }
 
 /**
- * The URLs of a node's etcd API that an etcd client can dial. `reached`: the address at which that client has reached
- * this node. W14: URLs without TLS are only for clients on the node's machine.
+ * The URLs at which an etcd client can dial a member. `reached` is the address at which that client has reached this
+ * node. W14: URLs without TLS are only given for members on the same computer.
  */
 export function clientUrlsOf(
   { address, etcd, isHere }: MemberAddresses,
@@ -32,7 +32,8 @@ export function clientUrlsOf(
   const hostFor = (host: string): string | undefined => {
     if (isLoopback(host)) return isHere ? host : undefined;
     if (!WILDCARD_HOSTS.includes(host)) return host;
-    // The certificate names the host that the configuration lists, so that host is preferred.
+    // Replaces a wildcard address by a real host. The host in the configuration is preferred, because the certificate
+    // names it.
     const known = [...(isLoopback(listed) ? [] : [listed]), ...(isHere ? [reached.host] : [])];
     return known.find((each) => host === '::' || !isIPv6(each));
   };
@@ -51,7 +52,10 @@ export class EtcdMemberDirectory {
   readonly #own: string;
   readonly #configuration: () => Configuration;
   readonly #scheme: () => 'http' | 'https';
-  /** The last known addresses of each node. They are kept while a node is down, because it usually returns there. */
+  /**
+   * The last known etcd addresses of each node. They are kept while a node is down, because it usually restarts with
+   * the same addresses.
+   */
   readonly #etcdAddresses = new Map<string, readonly string[]>();
   #refreshing: Promise<void> | null = null;
 

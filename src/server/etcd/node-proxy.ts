@@ -22,7 +22,10 @@ export interface NodeProxyDeps {
   readonly requestStatus: () => void;
 }
 
-/** K6: the state is missing while the node installs a snapshot from its peers. */
+/**
+ * Converts a query's timeout, or a missing state, to a retryable client error. K6: the state is missing while the node
+ * installs a snapshot from its peers.
+ */
 function asClientError(error: unknown): unknown {
   if (error instanceof QueryTimeout)
     return clientError('timeout', error.message, { retryable: true });

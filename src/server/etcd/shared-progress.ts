@@ -25,8 +25,8 @@ export class SharedProgress {
   }
 
   /**
-   * K6: how often the node has replaced its state since this buffer was created. It increases while no state can be
-   * read. So if it is the same before one query and after another, both have read states of the same history.
+   * K6: how often the node has replaced its state since this buffer was created. The count only increases while no
+   * state can be read. So if it is unchanged across several queries, the state was not replaced between them.
    */
   get statesReplaced(): number {
     return Number(Atomics.load(this.#numbers, STATES_REPLACED));

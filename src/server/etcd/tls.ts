@@ -1,7 +1,7 @@
 /**
  * TLS for the etcd API on addresses other than loopback (W14). The API uses the node's certificate. Each etcd client
- * presents the certificate of one of the cluster's clients, and gets that client's role. In an encrypted cluster, the
- * client's listed key proves who owns a certificate, instead of an authority.
+ * presents the certificate of one of the cluster's clients, and gets that client's role. If the configuration sets
+ * `encrypted`, the certificate must be signed by the client's listed key instead of an authority.
  */
 import { constants } from 'node:crypto';
 import type { X509Certificate } from 'node:crypto';
@@ -30,20 +30,22 @@ const CHECK_MS = 10_000;
  */
 const ETCD_TLS_OPTIONS: SecureContextOptions = {
   minVersion: 'TLSv1.2',
-  // These are for TLS 1.2. TLS 1.3 has its own list.
+  // The cipher suites for TLS 1.2. TLS 1.3 has its own list.
   ciphers: ['ECDHE+AESGCM', 'ECDHE+CHACHA20', 'ECDHE+AES128+SHA1', 'ECDHE+AES256+SHA1'].join(':'),
-  // The same options as for links. Without renegotiation, a client cannot present another certificate later.
+  // Disables session tickets and renegotiation, as links between nodes do. So a client cannot present another
+  // certificate later.
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 };
 
-/** The newest configuration, and the clients in it that had another key before. The fields change with the epoch. */
+/** The newest configuration, and the key rotations of its clients. Both fields are replaced when the epoch changes. */
 interface CurrentConfiguration {
   readonly known: Configuration;
   readonly keyChanges?: ReadonlyMap<string, ClientKeyRotation>;
 }
 
 function byListedKeys(current: CurrentConfiguration): Omit<ServerTls, 'secure'> {
-  // A cache, because each call needs the role of its connection, and finding the signer verifies a signature.
+  // Caches the signer of each certificate, because every call needs its role, and finding the signer verifies a
+  // signature.
   const signers = new WeakMap<X509Certificate, string | undefined>();
   return {
     hasAuthority: false,
@@ -76,12 +78,12 @@ export async function openEtcdTls(
   const credentials = await ReloadingCredentials.open(
     tls.files ?? { ca, own: { cert: node, key: node } },
     owner,
-    // The node's own thread renews the certificates, and warns before they expire.
+    // This thread neither renews certificates nor warns before they expire, because the node's main thread does both.
     { log: () => undefined, clock: systemClock, renew: () => Promise.resolve() },
   );
   const timer = setInterval(() => void credentials.check(), CHECK_MS);
   timer.unref();
-  // A cache, because each call needs the role of its connection, and finding the owner verifies signatures.
+  // Caches the owner of each certificate, because every call needs its role, and finding the owner verifies signatures.
   const owners = new WeakMap<X509Certificate, string | null>();
   return {
     secure: (server) => {
