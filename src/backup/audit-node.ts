@@ -29,11 +29,11 @@ export interface NodeAudit extends LogAudit {
   readonly epoch: Epoch;
   /** The index up to which a quorum is known to have committed the log. */
   readonly certified: LogIndex;
-  /** The snapshot that the log refers to, which voters have signed; null if there is none. */
+  /** The voter-signed snapshot that the node's log refers to; null if there is none. */
   readonly snapshot: OfflineLog['snapshot'];
   /**
-   * The index at which the node's state was verified; null if the node has no state. If a custom state machine produced
-   * the state, it was not checked, and this is the name of that machine.
+   * The log index at which the node's state was verified; null if the node has no state. The state of a custom state
+   * machine is not verified: this field then holds that state machine's name.
    */
   readonly state: LogIndex | null | string;
 }
@@ -81,7 +81,7 @@ export async function auditNode(
   }
 }
 
-/** D1: reads a log as a node does when it starts. */
+/** D1: reads a node's log with the same checks as at the node's start, and throws if the log is damaged. */
 async function readUndamaged(
   node: StoppedNode,
   verifier: VerificationContext,

@@ -40,9 +40,8 @@ export async function auditSnapshot(
 }
 
 /**
- * Returns the index at which the state was verified. Returns null if the node has no state, or one that it will replace
- * at its next start. Works on a copy of the state in `scratch`.
- *
+ * Verifies a copy of the node's state in `scratch`, and returns the log index of that state. Returns null if the node
+ * has no state, or if the node will replace its state at the next start.
  * @throws BackupError `unreadable`
  */
 export async function auditState(

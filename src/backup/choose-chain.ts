@@ -1,7 +1,8 @@
 /**
- * B4: from the logs of stopped nodes, chooses a chain that provably contains every committed entry. Such a chain ends
- * in the highest term: by section 6, a quorum elected that term's leader on a base that includes all earlier commits.
- * Among the chains of that term, the highest certificate decides, and then the length.
+ * B4: from the logs of stopped nodes, chooses a chain of entries that provably contains every committed entry. It
+ * chooses a chain that ends in the highest term, because a quorum elected that term's leader on a base that includes
+ * all earlier commits (section 6 of protocol.md). Among such chains it prefers the highest certificate, and then the
+ * longest chain.
  */
 import type { Certificate } from '../consensus/model/certificate.ts';
 import { certifiedPosition, rankOf } from '../consensus/model/certificate.ts';
@@ -31,7 +32,7 @@ export interface LogChain {
   /** The entries above `log.recovered.committed`. */
   readonly tail: readonly Entry[];
   readonly last: HashedHeader;
-  /** The next entry, if it is left out because its timestamp is in the future. */
+  /** The entry after `last`, if that entry was excluded because its timestamp is in the future. */
   readonly ahead?: Entry | undefined;
 }
 
@@ -46,8 +47,7 @@ export interface ChosenChain extends LogChain {
 }
 
 /**
- * Timestamps are checked against the local time `nowMs`, as a voter would check them (N2).
- *
+ * Checks the timestamps of entries against the local time `nowMs`, as a voter would (N2).
  * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
 export async function chooseChain(
@@ -61,7 +61,8 @@ export async function chooseChain(
   const { configuration, current } = epochs;
   const keyring = new Keyring({ configuration, genesis: current });
   const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
-  // A node in an earlier epoch has no entries above the end of that epoch.
+  // Only logs of the newest epoch are compared, because a log of an earlier epoch has no entries beyond that epoch's
+  // end.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
   const ranked: RankedChain[] = [];
@@ -124,7 +125,10 @@ function certificatesOf(
   return certificates;
 }
 
-/** The chains in a log, each up to its first invalid entry. A faulty node can write anything into its own log. */
+/**
+ * Returns the branches of a log, each truncated before its first invalid entry, because a faulty node can write
+ * anything into its own log.
+ */
 function chainsOf(
   log: OfflineLog,
   signatures: SignatureChecker,
@@ -152,8 +156,8 @@ function chainsOf(
 }
 
 /**
- * N2: finds the first entry whose timestamp is beyond `latestMs`, and for which only its leader vouches. A quorum has
- * accepted the entries up to `accepted`, and those below the last vote bundle.
+ * N2: finds the first entry whose timestamp is later than `latestMs`. Skips the entries that a quorum has accepted:
+ * entries up to the index `accepted`, and entries before the last one that opens a term.
  */
 function findFutureEntry(
   entries: readonly Entry[],
@@ -184,7 +188,8 @@ export async function chainEntryAt(
 }
 
 /**
- * Whether a chain contains a position. Entries below the beginning of the log were committed before they were deleted.
+ * Whether a chain contains a position. A position below the log's first entry counts as contained, because compaction
+ * deletes only committed entries.
  */
 async function containsPosition(
   chain: LogChain,

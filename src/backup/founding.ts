@@ -1,7 +1,7 @@
 /**
- * B3: the proof that a new cluster continues an old log. The genesis of the new cluster is entry 1, as always. The
- * founding entry, an unchanged configuration, follows the last entry of the old log and begins epoch 1. So elections
- * have the same base, and the next entry has the same index, as in a cluster that was never restored.
+ * B3: the proof that a restored cluster continues the log of an old cluster. The restored cluster's genesis is entry 1,
+ * as always. Its next entry, the _founding entry_, follows the last entry of the old log, repeats the configuration,
+ * and begins epoch 1. From there on, elections and indexes work as in a cluster that was never restored.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ChangeReason } from '../consensus/model/change.ts';
@@ -33,7 +33,9 @@ export interface AdministratorKey {
   readonly secretKey: Uint8Array;
 }
 
-/** What the voters of a restored cluster sign: the founding entry, and the snapshot after it. */
+/**
+ * What the voters of a restored cluster sign: the entry that continues the old log, and the snapshot after that entry.
+ */
 export interface FoundingProposal {
   readonly genesis: Genesis;
   readonly entry: Entry;
@@ -41,7 +43,10 @@ export interface FoundingProposal {
   readonly snapshot: Hash;
 }
 
-/** A voter's two signatures for the founding entry: its Response, which commits the entry, and its Checkpoint (K2). */
+/**
+ * A voter's two signatures on a `RestoreProposal`: its Response commits the entry, and its Checkpoint confirms the
+ * snapshot (K2).
+ */
 export interface FoundingSignatures {
   readonly signer: NodeId;
   readonly response: Signature;
@@ -53,8 +58,8 @@ const NEXT_EPOCH = 1 as Epoch;
 const TERM = 1 as Term;
 
 /**
- * N1: the timestamp of the founding entry. The log's time does not go back, unless it is further ahead of the clock
- * than the allowed drift.
+ * N1: the timestamp of the entry that continues the old log: the later of `nowMs` and the last old entry's timestamp.
+ * If the old timestamp is ahead of `nowMs` by more than the allowed clock drift, returns `nowMs`.
  */
 export function foundingTimestamp(
   { header }: HashedHeader,
@@ -69,7 +74,10 @@ function nextConfiguration({ configuration }: Genesis): Configuration {
   return { ...configuration, epoch: NEXT_EPOCH };
 }
 
-/** Builds a `ChangeReason` for the founding entry that clients of all releases can decode. */
+/**
+ * Signs the restored cluster's first configuration change as an administrator, in a form that clients of all releases
+ * can decode.
+ */
 export function signFoundingReason(
   genesis: Genesis,
   { id, secretKey }: AdministratorKey,
@@ -81,7 +89,7 @@ export function signFoundingReason(
   return { type: 'signed', digest: nextDigest, signatures: [{ client: id, signature }] };
 }
 
-/** `last` is the last entry of the old log. */
+/** Builds the founding entry, which follows `last`, the last entry of the old log. */
 export function buildFoundingEntry(
   genesis: Genesis,
   last: HashedHeader,
@@ -166,7 +174,8 @@ export function verifyFoundingSignatures(
 }
 
 /**
- * Builds the proof of epoch 1, and the base of the new logs. `signatures` must come from a quorum of distinct voters.
+ * Builds the proof of epoch 1, and the compaction record with which the new logs begin. `signatures` must come from a
+ * quorum of distinct voters.
  */
 export function certifyFoundingEntry(
   founding: FoundingProposal,

@@ -1,6 +1,6 @@
 /**
- * B4: reads the log of a stopped node, even if records are lost. The node will never run again, so its promises serve
- * only to show which entries existed.
+ * B4: reads the log of a stopped node, even if records are lost. The node will never run again, so its records of
+ * accepted and prepared entries are used only to find out which entries existed.
  */
 import type { DecodeResult } from '../base/binary.ts';
 import { limits } from '../base/limits.ts';
@@ -58,11 +58,11 @@ import type { VerificationContext, VerifierByEpoch } from './proven-snapshot.ts'
 
 /** A working copy of a node's log, which recovery may modify. */
 export interface LogCopy {
-  /** The node's directory, for messages. */
+  /** The path of the node's directory, for error messages. */
   readonly path: string;
   readonly database: LogDatabase;
   readonly damage: string | null;
-  /** The proofs in the `epochs.json` beside the log. */
+  /** The proofs of epochs from the node's `epochs.json`. */
   readonly proofs: readonly EpochProof[];
 }
 
@@ -77,7 +77,7 @@ export interface OfflineLog extends LogCopy {
    * the log's snapshot (K6).
    */
   readonly known: EpochHistory;
-  /** K4: the record about the beginning of the log; null if the log begins with the genesis. */
+  /** K4: the record of the last compaction, after which the log begins; null if the log begins with the genesis. */
   readonly base: CompactionRecord | null;
   /** The snapshot that the log refers to; null if the log was never compacted. */
   readonly snapshot: CertifiedSnapshot | null;
@@ -89,9 +89,8 @@ export interface OfflineLog extends LogCopy {
 type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
 
 /**
- * `others` are logs that may contain entries which this log has lost (D6). If it is null, any loss or damage is an
- * error (B5).
- *
+ * `others` are other nodes' logs, from which lost entries are copied (D6). If `others` is null, any loss or damage is
+ * an error (B5).
  * @throws BackupError `unreadable`, `not-proven`; DamageError
  */
 export async function readOfflineLog(
@@ -185,7 +184,10 @@ export async function readOfflineLog(
   return { ...copy, ...proven, node: owner.id, owner, recovered, warnings };
 }
 
-/** K4: the base record of a log is not signed. A signed snapshot at or above that entry proves it. */
+/**
+ * K4: whether the signed snapshot vouches for the log's compaction record, which is unsigned. The snapshot must be of
+ * the record's entry, or of a later one.
+ */
 function leadsTo(
   { header }: CompactionRecord,
   { index, hash }: CertifiedSnapshot,

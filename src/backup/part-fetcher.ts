@@ -13,7 +13,7 @@ const CHUNK_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const CHUNKS_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
 
-/** `gone`: the node does not have the part, or has deleted it. */
+/** The bytes of a snapshot part, or `gone` if the node does not have the part, or `failed` if the download failed. */
 type PartResponse = Uint8Array | 'gone' | 'failed';
 
 export class SnapshotPartFetcher {
@@ -50,8 +50,8 @@ export class SnapshotPartFetcher {
   }
 
   /**
-   * The order in which to ask the nodes: round robin, with the leader late because it has the most work. Nodes that
-   * have failed or are unreachable come last.
+   * The order in which to ask the nodes: round robin, but the leader after the followers, because it is the busiest.
+   * Nodes that have failed or are unreachable come last.
    */
   #nodes(): readonly NodeId[] {
     const { nodes, leader, missing } = this.#client;

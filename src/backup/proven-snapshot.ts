@@ -57,9 +57,9 @@ export function verificationContextFor(sources: readonly StateDirectory[]): Veri
 }
 
 /**
- * Returns the snapshot that f+1 voters of the Checkpoints' epoch have signed, or null. `path` is the directory with
- * `epochs.json`, and `advice` says where to get another copy of that file.
- *
+ * Returns the snapshot that the given Checkpoints prove, or null unless f+1 voters of their epoch have signed it. For
+ * the error message, `path` is the directory with `epochs.json`, and `advice` says where to get another copy of that
+ * file.
  * @throws BackupError `unreadable` if the voters of that epoch are unknown
  */
 export function findProvenSnapshot(
@@ -112,7 +112,9 @@ export function verifiersByEpoch(
 
 export type VerifierByEpoch = (epoch: Epoch) => SignatureChecker;
 
-/** @throws BackupError `other-cluster` unless the directory `path` belongs to the cluster in the directory `of` */
+/**
+ * @throws BackupError `other-cluster` unless the genesis `found` in `path` is of the same cluster as `expected.genesis`
+ */
 export function requireSameCluster(
   path: string,
   found: Genesis,
@@ -127,7 +129,10 @@ export function requireSameCluster(
   );
 }
 
-/** For example `shop (5d41402abc4b2a76)`. Names need not be unique, so the text includes the start of the id. */
+/**
+ * Returns, for example, `shop (5d41402abc4b2a76)`. Cluster names need not be unique, so the text includes the start of
+ * the cluster id.
+ */
 export function clusterName({ document, clusterId }: Genesis): string {
   return `${document.name} (${clusterId.slice(0, 16)})`;
 }

@@ -28,9 +28,9 @@ export interface ChainReplayDeps {
   readonly genesis: Genesis;
   readonly verifier: VerificationContext;
   readonly machine: RawMachine;
-  /** The parts of snapshots in all directories. */
+  /** Reads snapshot parts from the directories of all stopped nodes. */
   readonly parts: Pick<SnapshotPartStore, 'has' | 'read'>;
-  /** An empty database. Disposing of the result closes it. */
+  /** An empty database for the rebuilt state. It is closed when the result of `replayRecoveryChain` is disposed of. */
   readonly database: StateDatabase;
   readonly onProgress?: ((index: LogIndex, last: LogIndex) => void) | undefined;
 }

@@ -17,7 +17,7 @@ export interface RestoreInput {
   readonly stateDigest: Hash;
   /** The exact or approximate size of all records. */
   readonly bytes: number;
-  /** Yields all records in key order, in batches, including those of sessions. */
+  /** Yields all records of the state, including client sessions, in key order and in batches. */
   records(): AsyncIterable<readonly StateRecord[]>;
 }
 

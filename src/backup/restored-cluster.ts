@@ -1,7 +1,6 @@
 /**
- * B3: creates the directories of a new cluster that continues an old log. Each directory looks as if its node had
- * compacted its log up to the founding entry, and had lost its state (K4). So the node starts by restoring the
- * snapshot.
+ * B3: creates the node directories of a new cluster that continues an old cluster's log. Each directory looks as if its
+ * node had compacted its whole log and then lost its state (K4). So the node starts by restoring the snapshot.
  */
 import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -40,7 +39,10 @@ export interface RestoredClusterOptions {
   readonly onProgress?: ((bytes: number, total: number) => void) | undefined;
 }
 
-/** Restores a cluster when the keys of all its nodes are available. `writeCluster` must have written `directory`. */
+/**
+ * Restores a cluster when the keys of all its nodes are available. The new cluster's keys and genesis must already be
+ * in `directory`.
+ */
 export async function writeRestoredCluster(
   directory: string,
   { genesis, nodes }: NewCluster,
@@ -69,8 +71,8 @@ export async function writeRestoredCluster(
 }
 
 /**
- * Writes the snapshot at the founding entry into a node's directory. W16: `laterMs` is how long the old cluster may
- * have kept running after the timestamp of that entry.
+ * Writes the snapshot with which a restored cluster begins into the node directory `home`. W16: `laterMs` is how long
+ * the old cluster may have kept running after the timestamp of `entry`.
  */
 export async function writeRestoredState(
   home: string,
@@ -95,7 +97,10 @@ export async function writeRestoredState(
   return { genesis, entry, snapshot };
 }
 
-/** Parts never change, so the nodes can share the files until their directories are moved to their machines. */
+/**
+ * Hard-links the snapshot parts into another node's directory. Parts never change, so nodes on one computer can share
+ * the files.
+ */
 async function shareParts(from: string, to: string): Promise<void> {
   await mkdir(to, { mode: 0o700 });
   for (const name of await readdir(from)) {
@@ -134,13 +139,16 @@ export function recordsForRestore(
   return service === 'etcd' ? withNewRevision(items, elapsedMs) : items;
 }
 
-/** C2: drops the sessions, because clients have other ids in the new cluster. Expiry times stay in force (X2). */
+/**
+ * C2: yields the state's records without the client sessions, because clients have other ids in the new cluster. Expiry
+ * times are kept (X2).
+ */
 async function* itemsOf(origin: Pick<RestoreInput, 'records'>): RecordBatches {
   for await (const records of origin.records())
     yield records.filter(([key]) => isMachineDataKey(key));
 }
 
-/** W16: raises the revision of an etcd state. */
+/** W16: raises etcd's revision above any revision that the old cluster can have issued. */
 async function* withNewRevision(items: RecordBatches, elapsedMs: number): RecordBatches {
   const at = itemKey(STATE_KEY);
   let isFound = false;
@@ -150,6 +158,6 @@ async function* withNewRevision(items: RecordBatches, elapsedMs: number): Record
       isFound = true;
       return [key, bumpRestoredRevision(record, elapsedMs)];
     });
-  // The state record sorts before all others, so it is missing only if nothing was ever written.
+  // The record with etcd's revision sorts first, so it is missing only if the state is empty. Then it is created here.
   if (!isFound) yield [[at, bumpRestoredRevision(null, elapsedMs)]];
 }

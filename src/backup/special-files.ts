@@ -19,12 +19,12 @@ import { NODE_KEY_FILES } from '../storage/node-keys.ts';
 import { BackupError } from './backup-error.ts';
 
 export const BACKUP_FILE = 'backup';
-/** This folder exists while a command writes to the directory. */
+/** The lock folder, which exists while a command writes to a directory. */
 export const IN_USE_DIRECTORY = 'in-use';
 
 export const UNSIGNED_MACHINE_WARNING: string = `Nobody signs the file '${MACHINE_NAME_FILE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
 
-/** Files that are read whole. A valid one is never larger than `SMALL_BYTES_MAX`. */
+/** These files are read into memory whole, so their size is checked against `SMALL_BYTES_MAX`. */
 const SMALL_FILES = [
   GENESIS_FILE_NAME,
   MACHINE_NAME_FILE,

@@ -32,15 +32,15 @@ export interface TakeBackupOptions {
   /** Called before the new backup replaces the old one. Throws if another command has taken over the directory. */
   readonly check: () => void;
   /**
-   * Gets the number of bytes copied so far. While the nodes are still building their snapshots, it gets the bytes that
-   * f+1 nodes have read, and a null total.
+   * Called with the number of bytes copied so far. While the nodes are still building their snapshots, `total` is null,
+   * and `bytes` is how much f+1 nodes have read.
    */
   readonly onProgress?: (done: { readonly bytes: number; readonly total: number | null }) => void;
 }
 
 export interface BackupSummary {
   readonly index: LogIndex;
-  /** The entry's timestamp. */
+  /** The timestamp of the log entry at `index`. */
   readonly timestamp: number;
   readonly bytes: number;
   /** The bytes that were not in the earlier backup. */
@@ -52,8 +52,7 @@ interface ProvenSnapshot extends Pick<SnapshotInfo, 'machine'> {
 }
 
 /**
- * `client` must be an administrator's.
- *
+ * `client` must have the role `admin` or `backup`.
  * @throws TangaroaError, DiskError, BackupError
  */
 export async function takeBackup(
@@ -116,8 +115,9 @@ export async function takeBackup(
 }
 
 /**
- * Returns the index of the last backup if the log has no later entry. Otherwise, or if that backup is unreadable,
- * returns null. Ordering a new snapshot would itself change the state, through the client's session (C2).
+ * Returns the log index of the backup in `path` if that backup is readable and the log has not grown since; otherwise
+ * null. The caller can then skip requesting a new snapshot, which would itself change the state through the client's
+ * session (C2).
  */
 async function findCurrentBackup(
   path: string,
@@ -127,8 +127,8 @@ async function findCurrentBackup(
   const last = await openBackup(path).catch(() => null);
   if (last === null) return null;
   const { index } = last.manifest.header;
-  // These queries also wait for the links to all running nodes. If no node has that snapshot, the caller must order a
-  // new one.
+  // Returns null if no node has that snapshot any more. Asking also waits until the client is connected to all running
+  // nodes.
   const reports = [...(await askAll(client, index, signal)).values()];
   if (reports.every(({ checkpoints }) => checkpoints.length === 0)) return null;
   return (await client.snapshots.newest(signal)) === index ? index : null;
@@ -167,7 +167,9 @@ async function waitForProof(
   return null;
 }
 
-/** Returns the answers of all reachable voters. @throws TangaroaError if too few voters support the query */
+/**
+ * Asks all reachable voters about their snapshot at `index`. @throws TangaroaError if too few voters support the query
+ */
 async function askAll(
   client: TangaroaClient,
   index: LogIndex,

@@ -27,7 +27,7 @@ interface Port {
   close(): void;
 }
 
-/** `new TangaroaClient(options, browserDeps(globalThis))`. */
+/** The dependencies of a client in a browser: `new TangaroaClient(options, browserDeps(globalThis))`. */
 export function browserDeps(globals: BrowserGlobals, options: WebSocketOptions = {}): ClientDeps {
   checkArguments('browserDeps', arguments);
   return {
@@ -48,7 +48,8 @@ function browserClock(globals: BrowserGlobals): ClientClock {
     monotonicMs: () => globals.performance.now(),
     wallMs: () => globals.Date.now(),
     every: (intervalMs, callback) => every(globals, intervalMs, callback),
-    // Browsers delay nested timers by 4 ms. A microtask runs after everything that was requested in this turn.
+    // Uses a microtask, because browsers delay nested timers by 4 ms. It still runs after the calling code has started
+    // all its operations.
     defer: (callback) => globals.queueMicrotask(callback),
   };
 }
@@ -103,7 +104,7 @@ const OPEN = 1;
 const PROTOCOL_ERROR = 4002;
 const UNREACHABLE = 'cannot be reached, or the connection broke';
 
-/** `webSocketTransport(WebSocket)` in a browser. */
+/** A transport over standard WebSockets. In a browser, call `webSocketTransport(WebSocket)`. */
 export function webSocketTransport(
   WebSocket: WebSocketConstructor,
   options: WebSocketOptions = {},
@@ -151,11 +152,12 @@ function listen(socket: WebSocketLike, events: ConnectionEvents): void {
     if (isClosed) return;
     if (typeTagOf(data) !== 'ArrayBuffer') return refuse('sent a frame that is not binary');
     const frame = new Uint8Array(data as ArrayBuffer);
-    // The platform has already received the whole frame, and offers no way to limit its size.
+    // The size is checked only after the whole frame has arrived, because the WebSocket API cannot limit it earlier.
     if (frame.length > limits.frameBytesMax) refuse(`sent a frame of ${frame.length} bytes`);
     else events.received(frame);
   };
-  // The event gives no reason, and some platforms do not close the socket after it.
+  // An error ends the connection here, because some platforms send no close event after it. The error event carries no
+  // reason.
   socket.onerror = () => end(UNREACHABLE);
   // Browsers do not say why a connection could not be made: the code is 1006 (RFC 6455, 7.4.1).
   socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) =>

@@ -70,7 +70,7 @@ export function toScanCommand(
   const range = prefixRange(toBytes(prefix ?? ''));
   return {
     type: 'scan',
-    // Within a prefix, a `start` continues after an earlier page.
+    // An explicit `start` overrides the start of the prefix, so that a scan can continue after an earlier page.
     start: start === undefined ? range.start : toBytes(start),
     end: end === null ? range.end : toBytes(end),
     limit,

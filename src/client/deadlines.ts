@@ -22,7 +22,7 @@ export interface OperationCallbacks<T> {
 export class WaitingCaller<T> {
   readonly timeoutMs: number;
   readonly #callbacks: OperationCallbacks<T>;
-  /** All operations with the same deadline. */
+  /** The callers whose deadlines fall on the same tick, including this one. */
   readonly #group: Set<WaitingCaller<never>>;
   #stopListening: (() => void) | null = null;
 
@@ -72,7 +72,7 @@ export class Deadlines {
   readonly #defaultMs: number;
   readonly #onFirst: (() => void) | undefined;
   readonly #clock: ClientClock;
-  /** The callers by the tick of their deadline, so that they need no timers of their own. */
+  /** The waiting callers, grouped by the tick of their deadline, so that they need no timers of their own. */
   readonly #callers = new Map<number, Set<WaitingCaller<never>>>();
   readonly signals: Signals = new Signals();
 
@@ -86,7 +86,7 @@ export class Deadlines {
     return this.#clock.monotonicMs() + timeoutMs;
   }
 
-  /** For an operation of several steps. The returned function gives the options with the remaining timeout. */
+  /** Lets several steps share one timeout. Returns a function that gives `options` with the time that remains. */
   within<O extends CallOptions>(options: O | undefined): () => Partial<O> & { timeoutMs: number } {
     const deadlineMs = this.deadlineMs(options ?? {});
     return () => ({
@@ -126,7 +126,10 @@ export class Deadlines {
   }
 }
 
-/** Operations with the same signal share a listener, because Node warns of more than ten. */
+/**
+ * Operations with the same abort signal share one listener, because Node prints a warning if a signal has more than
+ * ten.
+ */
 interface SharedListener {
   readonly callbacks: Set<() => void>;
   readonly stopListening: () => void;

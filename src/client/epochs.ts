@@ -49,7 +49,7 @@ export function requireValidEpochs(
   throw notSentError('invalid-argument', `epochs are not those of this genesis: ${epochs}`);
 }
 
-/** Returns the texts of the proofs, or what is wrong. */
+/** Returns the base64 proofs in the text of an `epochs.json`, or an error text. */
 function textsIn(text: string): readonly string[] | string {
   try {
     const { epochs } = toJsonFields(parseJson(text));

@@ -27,13 +27,13 @@ export function clientError(
   return new TangaroaError(code, `${message}. ${effect}`, { ...detail, outcome, retryable });
 }
 
-/** `nodes`: the nodes that executed the command. At least one of them is honest. */
+/** The error for a command that `nodes` executed with different results. At least one of these nodes is honest. */
 export function divergedError(nodes: readonly NodeId[], outcome: ErrorOutcome): TangaroaError {
   const message = `${formatList(nodes)} executed it and answered differently: ${DIVERGENCE_CAUSES}`;
   return clientError('diverged', message, { outcome });
 }
 
-/** C2: the write may have been executed before the nodes evicted its session. */
+/** C2: the outcome is unknown, because the write may have been executed before the nodes evicted its session. */
 export function sessionEvictedError(): TangaroaError {
   const message =
     'the nodes no longer know the session of this request, since many other processes use the same client key: give ' +
@@ -81,7 +81,7 @@ const REFUSAL_ERRORS = {
   Record<RefusalCode | ResultCode, readonly [TangaroaErrorCode, string]>
 >;
 
-/** f+1 nodes refuse the request, so at least one honest node will never order it. */
+/** The error for a request that f+1 nodes refuse. At least one of them is honest, so retrying cannot help. */
 export function permanentRefusalError(
   refusal: Exclude<RefusalCode, 'overloaded' | 'stopping'>,
   detail: string,
@@ -97,7 +97,7 @@ export function notExecutedError({ code, operation }: ErrorResult): TangaroaErro
   return clientError(ours, `${where}${reason}`, { retryable: code === 'busy' });
 }
 
-/** C2: the machine gives the same answer if the command is sent again. */
+/** C2: this error is not retryable, because the state machine gives the same answer if the command is sent again. */
 export function rejectedError({ code, text }: Rejection): TangaroaError {
   const why = text === '' ? '' : `: ${sanitize(text)}`;
   return clientError('rejected', `the machine rejected it: ${sanitize(code)}${why}`, {

@@ -11,7 +11,10 @@ import { describeMissingKey } from './sealing/seal-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** `{"key": text}` if the bytes are UTF-8, otherwise `{"keyHex": …}`, as `import` and `export` use it. */
+/**
+ * Returns `{[name]: text}` if the bytes are UTF-8, otherwise `{[name + 'Hex']: hex}`. This is the format of `tangaroa
+ * import` and `export`.
+ */
 export function bytesAsJsonField(name: string, bytes: Uint8Array): Json {
   const text = fromUtf8(bytes);
   return text === null ? { [`${name}Hex`]: toHex(bytes) } : { [name]: text };
@@ -110,7 +113,7 @@ const VALUE_METHODS = {
   },
 };
 
-/** `Object.defineProperties` would take twice as long. */
+/** Defines the methods one by one, because `Object.defineProperties` takes twice as long. */
 function defineMethods<T>(fields: T, { text, json, toJSON }: typeof VALUE_METHODS): T & Readable {
   Object.defineProperty(fields, 'text', text);
   Object.defineProperty(fields, 'json', json);

@@ -1,4 +1,4 @@
-/** R3: verifies receipts with the keys of a genesis and of the epochs that follow from it. It needs no node. */
+/** R3: verifies receipts offline, with the voters' keys from the genesis and from later epochs. */
 import { equalBytes } from '../base/bytes.ts';
 import { formatAge } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
@@ -42,16 +42,16 @@ export type ProvenReceipt = ReceiptContent & {
   readonly clusterId: ClusterId;
   /** The name of the client that made the request. */
   readonly client: string;
-  /** The index of the log entry that executed it. */
+  /** The index of the log entry in which the request was executed. */
   readonly index: bigint;
   /** The entry's timestamp, in milliseconds since 1970. */
   readonly timeMs: number;
-  /** The epoch in which its signers voted. */
+  /** The epoch in which the voters signed the receipt. */
   readonly epoch: number;
   readonly signers: readonly NodeId[];
   /**
-   * The signers whose keys the newest known epoch no longer lists. Anyone who has kept the keys of all signers can have made
-   * the receipt at any later time.
+   * The signers whose keys are no longer listed in the newest known epoch. If all signers are replaced, someone who
+   * kept their old keys could have forged the receipt later.
    */
   readonly replaced: readonly NodeId[];
   /** The number of voters in this epoch. */
@@ -80,9 +80,8 @@ export interface ReceiptDeps extends EvidenceDeps {
 }
 
 /**
- * Verifies the text of a receipt with a genesis.
- * `epochs`: the result of `parseEpochs`. Each proof is verified. Without it, a receipt of a later epoch cannot be
- * judged.
+ * Verifies the text of a receipt against a genesis. For a receipt of a later epoch, pass the result of `parseEpochs` as
+ * `epochs`; these proofs are verified, too.
  */
 export function verifyReceipt(
   text: string,
@@ -151,7 +150,7 @@ function faultOf(
     : `${signers.size} of ${voters.length} voters have signed it, but ${quorumSize(voters.length)} must`;
 }
 
-/** Decodes the command and its result. Returns a text if this fails. */
+/** Decodes the receipt's command and its result. Returns an error text if that fails. */
 function contentOf({ commands, results, header }: Receipt): ReceiptContent | string {
   const [encoded = new Uint8Array()] = commands;
   const asKeyValue = decodeCommand(encoded);
@@ -187,7 +186,8 @@ function unmetDemand(
   if (header.index < minIndex)
     return `it is of entry ${header.index}, where ${minIndex} or a later one was asked for`;
   const ageMs = nowMs - header.timestamp;
-  // N1: the log's time stands still while it is ahead, so such a receipt may be of any age.
+  // N1: a timestamp far in the future is rejected. While the log's time is ahead of real time it does not advance, so
+  // the receipt's age is unknown.
   if (-ageMs > Math.max(maxAgeMs, AHEAD_MS_MAX))
     return `its time is ${formatAge(-ageMs)} ahead of this clock, so its age is unknown`;
   return ageMs > maxAgeMs

@@ -35,7 +35,10 @@ export function translateSealError<T>(seal: () => T): T {
   }
 }
 
-/** Q4: refuses a plain value before it is sent, because nodes store a log entry even if they refuse its command. */
+/**
+ * Q4: throws if the command writes a plain value under a sealed prefix. The client checks before sending, because nodes
+ * would store the plain value in their logs even though they refuse the command.
+ */
 export function checkSealed(
   command: KeyValueCommand,
   prefixes: readonly string[],
@@ -93,7 +96,10 @@ function keyText(key: Uint8Array): string {
   return text === null ? `0x${toHex(key)}` : sanitize(text);
 }
 
-/** Suggests a narrower range. Nodes never trim a range to the readable keys, because the others would look deleted. */
+/**
+ * Returns advice for a forbidden range, such as a permitted prefix. Nodes never trim a range to the readable keys
+ * themselves, because the omitted keys would look deleted.
+ */
 function advice(keys: AccessedRange, role: string): string {
   const prefixes = permittedPrefixes(role, keys.access);
   const warning = prefixes.map(patternWarning).find((each) => each !== null);

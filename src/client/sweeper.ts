@@ -1,7 +1,7 @@
 /**
- * X2: each entry deletes a limited number of expired records, and that limit must be the same in all releases. The
- * remaining records use space and the read budget of scans. So if they may have caused a failure, the client adds
- * entries that delete more, and retries.
+ * X2: each log entry deletes a limited number of expired records, and that limit must be the same in all releases.
+ * Expired records that remain still take up space, and use up the read budget of scans. If they may have made an
+ * operation fail, the client appends dummy entries, which delete more of them, and retries.
  */
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -17,14 +17,17 @@ import { clientError } from './explain.ts';
 import type { CallOptions } from './ports.ts';
 import { fetchAllStatuses, STATUS_TIMEOUT_MS } from './status.ts';
 
-/** The most entries between two attempts. Together they delete twice as many records as a scan can read. */
+/**
+ * The most dummy entries between two attempts of an operation. Together they delete twice as many expired records as a
+ * scan can read.
+ */
 const ENTRIES_MAX = 64;
 
 export class ExpirySweeper {
   readonly #engine: ClientEngine;
-  /** The last entry that left expired records, according to f+1 voters. */
+  /** The index of the last entry that could not delete all expired records, according to f+1 voters. */
   #leftAt = 0;
-  /** The status query in flight, and the next one, which all later callers share. */
+  /** `#asking` is the status query in flight. `#next` is the query that follows it, which all waiting callers share. */
   #asking: Promise<boolean> = Promise.resolve(true);
   #next: Promise<boolean> | null = null;
 
@@ -32,7 +35,10 @@ export class ExpirySweeper {
     this.#engine = engine;
   }
 
-  /** Orders a command. It fails with `no-space` only if unexpired values use up the space. */
+  /**
+   * Sends a command through the log. After a `no-space` error it has expired records deleted and retries, so that error
+   * means that live values fill the space.
+   */
   order<C extends KeyValueCommand>(
     command: C,
     options?: ReceiptOptions,
@@ -57,8 +63,8 @@ export class ExpirySweeper {
   }
 
   /**
-   * Rereads a page while expired records may have shortened it. With `mayBeShort`, a timeout returns the short page and
-   * does not throw.
+   * Reads a page of a scan, and reads it again while expired records may have shortened it. With `mayBeShort`, a
+   * timeout returns the short page instead of throwing.
    */
   async page(
     scan: ScanCommand,
@@ -69,7 +75,7 @@ export class ExpirySweeper {
     const remaining = this.#engine.deadlines.within(options);
     let before = this.#leftAt;
     let page = await read(options);
-    // A local read does not use the log, so it adds no entries.
+    // A local read is not retried, because it must not append entries to the log.
     if (options?.consistency === 'local') return page;
     try {
       for (let round = 0; page.next !== null && page.items.length < scan.limit; round++) {
@@ -84,9 +90,8 @@ export class ExpirySweeper {
   }
 
   /**
-   * If an entry after `before` has left expired records, adds entries, twice as many in each round. Returns whether it
-   * did. `near`: a key that this client may read.
-   *
+   * Appends dummy entries if an entry after the index `before` could not delete all expired records. Their number
+   * doubles with each `round`. Returns whether it did so. `near` is a key that this client may read.
    * @throws TangaroaError
    */
   async #sweep(
@@ -97,7 +102,8 @@ export class ExpirySweeper {
   ): Promise<boolean> {
     if (this.#engine.identity.edition === 1) return false;
     let hasQuorum = await this.#ask();
-    // Expired records keep the nodes busy, so their reports may be late.
+    // Deleting expired records keeps the nodes busy, so their status reports may time out. The client appends entries
+    // until a quorum reports.
     while (!hasQuorum && this.#leftAt <= before) {
       await this.#addEntry(near, remaining());
       hasQuorum = await this.#ask();
@@ -114,7 +120,8 @@ export class ExpirySweeper {
       throw clientError('timeout', 'the nodes are still deleting expired values', {
         retryable: true,
       });
-    // This key has the same prefixes as `near`, so the client may read it. It probably has no value.
+    // The dummy command reads `near` plus a zero byte. The client's role allows that key, and it probably has no value
+    // to transfer.
     const key = near.length < limits.keyBytesMax ? concatBytes(near, Uint8Array.of(0)) : near;
     await pipeline.send('get', pipeline.encode({ type: 'get', key }), { timeoutMs, signal });
   }
@@ -127,7 +134,7 @@ export class ExpirySweeper {
     return this.#next;
   }
 
-  /** Returns whether a quorum has answered. */
+  /** Updates `#leftAt` from the voters' status reports. Returns whether a quorum has answered. */
   async #askVoters(): Promise<boolean> {
     const { identity, links, reads } = this.#engine;
     const { voters } = identity.configuration;

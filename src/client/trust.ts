@@ -19,7 +19,10 @@ import type { Genesis } from '../wire/genesis.ts';
 import { faultModelOf } from '../wire/protocol.ts';
 import type { ProtocolName } from '../wire/protocol.ts';
 
-/** `uncheckable`: the message belongs to another epoch, whose keys this client does not have. */
+/**
+ * The result of checking a node's message. `uncheckable` means that the message belongs to another epoch, whose keys
+ * this client does not have.
+ */
 export type Check = 'valid' | 'uncheckable' | { readonly invalid: string };
 
 export interface Trust {
@@ -28,16 +31,16 @@ export interface Trust {
   readonly check: (message: NodeReply) => Check;
   /** C5: checks the answer of a single node, in any epoch; default: `check`. */
   readonly checkWord?: (message: ReadReply | Refusal) => Check;
-  /** The number f of voters that may be faulty. The client accepts an answer that f+1 voters give. */
+  /** Computes f, the number of voters that may be faulty. The client accepts an answer that f+1 voters give. */
   readonly faults: FaultModel;
-  /** Whether the accepted answers are signed, so that answers to ordered commands count as verified. */
+  /** Whether nodes sign their answers and the client verifies them. False in a Raft cluster. */
   readonly verifies: boolean;
 }
 
 export interface TrustOptions {
   readonly genesis: Genesis;
   readonly client: ClientRecord;
-  /** 32 bytes (RFC 8032). */
+  /** The client's Ed25519 secret key: 32 bytes (RFC 8032). */
   readonly secretKey: Uint8Array;
   readonly linkKeys?: LinkKeyLookup | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The interface of custom state machines, whose state the log replicates. A machine reads and writes records. The node
- * handles sessions, exactly-once execution, roles, limits and digests. Runs in a browser too.
+ * The interface of custom state machines, whose state the log replicates. A state machine only reads and writes
+ * records. The node handles sessions, exactly-once execution, roles, limits and digests. Runs in a browser too.
  */
 
 /** Bytes, or a text that is encoded as UTF-8. */
@@ -8,7 +8,7 @@ export type Bytes = Uint8Array | string;
 
 export type Row = readonly [key: Uint8Array, value: Uint8Array];
 
-/** The records of a machine. Keys sort as bytes. */
+/** Reads the records of a state machine. Keys sort as bytes. */
 export interface Reader {
   get(key: Bytes): Uint8Array | null;
   /** Rows from `start` up to but not including `end`, or up to the last key. They include the command's own writes. */
@@ -22,7 +22,10 @@ export interface Store extends Reader {
   delete(key: Bytes): void;
 }
 
-/** Everything besides the command on which `apply` may depend. It is the same on every node (A1). */
+/**
+ * The inputs of `apply` besides the command. They are the same on every node, and `apply` may depend on nothing else
+ * (A1).
+ */
 export interface Context {
   readonly state: Store;
   /** The index of the log entry with the command. */
@@ -35,7 +38,8 @@ export interface Context {
    */
   readonly written: number;
   /**
-   * The maximum size of the answer in bytes. It is less than a megabyte if other commands in this entry have answers.
+   * The maximum size of the answer in bytes: about a megabyte, minus what earlier answers in the request or entry have
+   * used.
    */
   readonly room: number;
   /** The client that proposed the command. */
@@ -45,7 +49,10 @@ export interface Context {
 type Result<T> = T | Promise<T>;
 
 export interface Machine {
-  /** Identifies the machine and the format of its records. A node refuses the data directory of another machine. */
+  /**
+   * Identifies the state machine and the format of its records. A node refuses a data directory that was written under
+   * another name.
+   */
   readonly name: string;
   /** @deprecated It has no effect. */
   readonly certified?: boolean;
@@ -58,10 +65,13 @@ export interface Machine {
   query?(query: Uint8Array, state: Reader, context: Pick<Context, 'room'>): Result<Bytes | void>;
 }
 
-/** Thrown by a machine to undo its command. The client gets the code and the text as the result. */
+/**
+ * A state machine throws this to reject a command and undo its writes. The client gets the code and the text as the
+ * result.
+ */
 export class Rejected extends Error {
   override readonly name = 'Rejected';
-  /** A code for programs. */
+  /** An error code that the client's program can test. */
   readonly code: string;
 
   constructor(code: string, text = '') {

@@ -1,6 +1,6 @@
 /**
- * The store that a custom state machine sees. It enforces the limits (A3), and closes when the command ends. It
- * remembers an error that aborts the command, because the machine may catch that error.
+ * The store that a custom state machine sees. It enforces the limits (A3), and closes when the command ends. It records
+ * any error that aborts the command, so that the command fails even if the state machine catches the error.
  */
 import { hasLoneSurrogate, prefixRange, utf8 } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -11,7 +11,10 @@ import { ReadBudgetExhausted, type RawQueryContext, type RawStore } from './raw.
 /** Writing this many bytes counts as a step. */
 const STEP_BYTES = 1_024;
 
-/** @throws TypeError, rather than asserting, because untyped JavaScript programs reach this code */
+/**
+ * Converts a text to UTF-8, and passes bytes through.
+ * @throws TypeError for any other value, which an untyped JavaScript program may pass
+ */
 export function requireBytes(given: Bytes, what: string): Uint8Array {
   if (typeof given === 'string') {
     if (hasLoneSurrogate(given)) throw new TypeError(`${what} has half a surrogate pair`);
@@ -42,7 +45,7 @@ export class BoundedStore implements Store {
   #abortCode: ResultCode | null = null;
   #failure: { readonly error: unknown } | null = null;
 
-  /** `onLate` is called if the machine uses the store after its command has ended. Such a call has no effect. */
+  /** `onLate` is called if the state machine uses the store after its command has ended. Such a use has no effect. */
   constructor(context: RawQueryContext, writable: Writable, onLate: () => void) {
     this.#context = context;
     this.#writable = writable;
@@ -54,7 +57,7 @@ export class BoundedStore implements Store {
     if (!this.#step(1)) return null;
     try {
       const record = this.#context.state.get(at);
-      // Copied, so that the machine cannot change the state through the array.
+      // The record is copied, so that the state machine cannot change the state by modifying the array.
       return record === null ? null : new Uint8Array(record);
     } catch (error) {
       throw this.#failed(error);
@@ -102,8 +105,8 @@ export class BoundedStore implements Store {
   }
 
   /**
-   * A6: closes the scans of a canceled query, and charges its full step limit. The steps that it really took differ
-   * between nodes, and would change the budget of the entry's later commands.
+   * A6: closes the scans of a canceled query, and charges the query the maximum number of steps. Its real number of
+   * steps differs between nodes, so later commands of the entry would get different budgets.
    */
   async cancel(): Promise<void> {
     this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
@@ -121,7 +124,7 @@ export class BoundedStore implements Store {
     this.#scansReading++;
     try {
       for await (const [key, value] of this.#context.state.scan(start, end)) {
-        // The budget has already counted the row.
+        // `#step` is not called here, because the scan has already charged the row to the budget.
         if (this.#isLate()) return;
         if (++this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
         this.#scansReading--;
@@ -150,7 +153,10 @@ export class BoundedStore implements Store {
     return true;
   }
 
-  /** Whether the command has ended. A late call must not throw, because that would crash the process on every node. */
+  /**
+   * Whether the command has already ended; if so, reports the late call. Callers must not throw in that case, because
+   * the unhandled error would crash every node.
+   */
   #isLate(): boolean {
     if (this.#hasEnded) this.#onLate();
     return this.#hasEnded;

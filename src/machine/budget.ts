@@ -9,7 +9,10 @@ import type { Budget } from './raw.ts';
 /** Every result of a put, delete or increment, and every error, fits this size. */
 export const SMALL_RESULT_BYTES = 32;
 
-/** Shared by the requests of an entry, so that no batch of reads can block the cluster or fill its memory. */
+/**
+ * The reads and result bytes that all requests of a log entry share, so that no batch of reads can block the cluster or
+ * fill its memory.
+ */
 export class EntryBudget {
   resultBytes: number = limits.entryResultBytesMax;
   reads: number = limits.entryReadsMax;
@@ -40,7 +43,10 @@ export class RequestBudget implements Budget {
     this.#unanswered = commands;
   }
 
-  /** The work so far: operations or reads, whichever are more, and the rows that were read. */
+  /**
+   * The cost of the request so far: for each command the larger of its operations and reads, plus the rows that scans
+   * have read.
+   */
   get work(): number {
     return this.#work;
   }
@@ -82,7 +88,7 @@ export class RequestBudget implements Budget {
     return resultBytes > this.#entry.resultBytes ? 'busy' : null;
   }
 
-  /** Called with the size of the command's result. */
+  /** Ends a command, and charges the size of its result to the request and the entry. */
   end(resultBytes: number): void {
     this.#resultBytes -= resultBytes;
     this.#entry.resultBytes = Math.max(0, this.#entry.resultBytes - resultBytes);

@@ -32,8 +32,8 @@ const NUMBER_MAX = (1n << 64n) - 1n;
 type Numbered = Pick<MachineRequest, 'session' | 'first' | 'acknowledged' | 'commands'>;
 
 /**
- * Whether the request's numbers are valid. In the key's own session they must lie within the window above the
- * acknowledged number. In the session of a process they must only lie above it.
+ * Whether the request's sequence numbers are valid. In a per-process session they must be above the acknowledged
+ * number. In the shared session of the client key they must be at most `limits.sessionWindow` above it.
  */
 export function hasValidNumbers({ session, first, acknowledged, commands }: Numbered): boolean {
   if (commands.length < 1 || commands.length > limits.commandsPerRequestMax) return false;
@@ -69,8 +69,8 @@ export class ClientSessions {
   }
 
   /**
-   * `acknowledged`: the number up to which everything is acknowledged in the key's own session. `executed`: the highest
-   * number of any request.
+   * `acknowledged` is the highest acknowledged sequence number in the client key's shared session. `executed` is the
+   * highest sequence number in any of the key's sessions.
    */
   get numbers(): { readonly acknowledged: bigint; readonly executed: bigint } {
     const { floor, highest } = this.#own.head;
@@ -80,7 +80,7 @@ export class ClientSessions {
     return { acknowledged: floor, executed };
   }
 
-  /** The session executes no more requests at or below this sequence number. */
+  /** The session's floor: it executes no more requests with a sequence number at or below this one. */
   floorOf(session: string | undefined): bigint {
     return this.#sessionOf(session)?.head.floor ?? 0n;
   }
@@ -105,7 +105,8 @@ export class ClientSessions {
     sessions.add(used);
     state.put(keyOf(used, session, request), SESSION_SLOT_LAYOUT.encode(state.arena, slot));
     const passed = used.record(request, acknowledged);
-    // In the key's own session, later requests overwrite the slots, so nothing has to be deleted.
+    // The client key's shared session needs no deletions, because later requests overwrite the records in its ring of
+    // slots.
     if (session === undefined)
       return assert(used.size <= limits.sessionWindow, 'a session keeps one window');
     const oldest = used.size > limits.processRequestsMax ? used.forgetOldest() : [];
@@ -137,8 +138,8 @@ export class ClientSessions {
   }
 
   /**
-   * The session whose newest request has the lowest number. Unlike the order of access in memory, this is the same on
-   * all nodes.
+   * The session whose newest request has the lowest sequence number. Eviction uses this order, because the order of
+   * access in memory differs between nodes.
    */
   #leastUsed(): readonly [string, ClientSession] {
     return [...this.#processes].reduce((a, b) => {
@@ -161,8 +162,8 @@ export class ClientSessions {
   }
 
   /**
-   * The results of a duplicate request. Null if the session has evicted the request since, or another request has taken
-   * its slot.
+   * The stored results of an executed request, for answering a duplicate. Null if they have since been evicted or
+   * overwritten.
    */
   resultsOf(
     session: string | undefined,

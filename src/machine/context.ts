@@ -1,4 +1,4 @@
-/** The context in which a machine executes the commands of a request. */
+/** The context in which a state machine executes the commands of a request. */
 import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
@@ -8,11 +8,11 @@ import type { RequestingClient, KeyRange, RawContext, RawStore } from './raw.ts'
 import { RecordStore } from './records.ts';
 
 /**
- * Opening a scan counts as this many reads. It waits for a thread, which takes as long as 16 reads, or 160 if all
- * threads are busy.
+ * Opening a scan is charged as this many reads, because it waits for a database thread. That takes as long as 16 reads,
+ * or 160 if all threads are busy.
  */
 export const SCAN_OPEN_READS = 64;
-/** Searching this many of the entry's own writes takes as long as one read. */
+/** A scan must also search the entry's pending writes. This many writes are charged as one read. */
 const WRITES_PER_READ = 64;
 
 async function firstMark(
@@ -39,7 +39,10 @@ export class CommandContext implements RawContext {
   readonly #execution: EntryExecution;
   #writesBeforeCommand = 0;
 
-  /** `marks` is the database with the marks. Pass it only for a query that this node answers alone. */
+  /**
+   * `marks` is the database with the node-local index (see `RawStore.mark`). Pass it only for a query that does not go
+   * through the log.
+   */
   constructor(
     execution: EntryExecution,
     client: RequestingClient,
@@ -77,7 +80,7 @@ export class CommandContext implements RawContext {
     return this.#execution.isPast;
   }
 
-  /** Q2: counts the command's writes. Returns an error if the command takes too much space. */
+  /** Q2: charges the command's writes to the space limits. Returns an error if they exceed a limit. */
   charge(): ResultCode | null {
     return this.#execution.usage?.charge(this.#writesBeforeCommand, this.budget) ?? null;
   }

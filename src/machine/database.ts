@@ -1,6 +1,5 @@
 /**
- * The part of the interface of abstract-level databases that the machine uses. `classic-level` and `memory-level`
- * implement it.
+ * The subset of the `abstract-level` interface that this module uses. `classic-level` and `memory-level` implement it.
  */
 
 export interface DatabaseKeyRange {
@@ -24,7 +23,10 @@ export interface DatabaseReader {
 }
 
 export interface SnapshotDatabase extends DatabaseReader {
-  /** D7: only for queries with a time limit, because writes may have to wait until the snapshot is closed. */
+  /**
+   * D7: use a snapshot only for a query with a time limit, because writes may have to wait until the snapshot is
+   * closed.
+   */
   snapshot(): DatabaseSnapshot;
 }
 

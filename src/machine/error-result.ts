@@ -57,10 +57,10 @@ export function errorResult(code: ResultCode, operation: number | null = null): 
   return { type: 'error', code, operation };
 }
 
-/** The first byte of an error, in the results and answers of every machine. */
+/** The first byte of an encoded error. It is the same for every state machine. */
 export const ERROR_RESULT_TAG = 0;
 
-/** 0 for null, otherwise the operation's index plus 1. */
+/** Encodes which operation of a transaction failed: its index plus 1, or 0 for null. */
 const operation: Codec<number | null> = mapCodec(
   withCheck(u8, (position) =>
     position > limits.operationsPerTransactionMax ? 'no such operation' : null,
@@ -69,7 +69,7 @@ const operation: Codec<number | null> = mapCodec(
   (position) => (position === 0 ? null : position - 1),
 );
 
-/** The code of the error in a result or answer of any machine; null if it is no error. */
+/** The error code in an encoded result of any state machine; null if the result is not an error. */
 export function readErrorCode([kind, position = Infinity]: Uint8Array): ResultCode | null {
   return kind === ERROR_RESULT_TAG ? (RESULT_CODES[position] ?? null) : null;
 }

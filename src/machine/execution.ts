@@ -1,5 +1,6 @@
 /**
- * The data that all commands of an entry share. A query runs like the only command of an entry that is never written.
+ * The data that all commands of a log entry share while it is executed. A query is treated as an entry with a single
+ * command, whose changes are never written.
  */
 import { ByteWriter } from '../base/writer.ts';
 import { EntryBudget } from './budget.ts';
@@ -16,7 +17,7 @@ export interface EntryExecutionOptions {
   readonly arena: ByteWriter;
   readonly scans: readonly PlannedScan[];
   readonly sealed?: readonly string[] | undefined;
-  /** By default, records expire by the timestamp. */
+  /** Decides whether an expiry time has passed. By default it compares with `timestamp`. */
   readonly isPast?: RawQueryContext['isPast'];
 }
 
@@ -35,13 +36,13 @@ export class EntryExecution {
   readonly state: WriteOverlay;
   readonly scans: ScanPrefetcher;
   readonly budget: EntryBudget = new EntryBudget();
-  /** Null if there are no limits (Q1). */
+  /** Tracks the space used under key prefixes; null if no prefix has a limit (Q1). */
   usage: SpaceAccounting | null = null;
   /** The sessions that this entry has changed. */
   readonly sessions: Set<ClientSession> = new Set();
   /** The index of the running command among all commands of the entry. */
   commandIndex = 0;
-  /** How many writes the machine has made so far. */
+  /** How many writes the state machine has made in this entry so far. */
   written = 0;
 
   constructor(database: DatabaseReader, options: EntryExecutionOptions = QUERY_EXECUTION_OPTIONS) {

@@ -18,7 +18,10 @@ import type { PendingWrite } from './merge.ts';
 import type { WriteOverlay } from './overlay.ts';
 import type { RawMachine } from './raw.ts';
 
-/** How many expired records an entry deletes before its commands, and how many for each of its own writes after them. */
+/**
+ * An entry deletes up to `DELETED_FIRST` expired records before its commands run. Afterwards it deletes up to
+ * `DELETED_PER_WRITE` more for each write that it made.
+ */
 const DELETED_FIRST = 1_024;
 const DELETED_PER_WRITE = 2;
 
@@ -30,7 +33,10 @@ export type ExpiryFunction = NonNullable<RawMachine['expiryOf']>;
 export interface ExpiryOptions {
   /** The timestamp of the entry. */
   readonly nowMs: number;
-  /** No record expires before this time. It is `Infinity` only if none ever does. This saves the search in most entries. */
+  /**
+   * No record expires before this time, so earlier entries need not search for expired records. It is `Infinity` only
+   * if no record has an expiry time.
+   */
   readonly nextMs: number;
 }
 
@@ -42,7 +48,7 @@ export class RecordExpirer {
   #writesBefore = 0;
   #hasDeleted = false;
 
-  /** Null if no record of the machine can expire. */
+  /** Returns null if the state machine's records never expire. */
   static of(
     state: WriteOverlay,
     { expiryOf }: RawMachine,
@@ -78,8 +84,8 @@ export class RecordExpirer {
   }
 
   /**
-   * Updates the index. Then deletes expired records in proportion to the entry's writes, so that they cannot
-   * accumulate.
+   * Updates the expiry index after the entry's commands. Then deletes expired records in proportion to the entry's
+   * writes, so that they cannot accumulate.
    */
   async end(): Promise<void> {
     const writes = this.#state.count - this.#writesBefore;
@@ -91,7 +97,10 @@ export class RecordExpirer {
       this.#state.delete(EXPIRY_BACKLOG_KEY);
   }
 
-  /** Skips reading the overwritten records if no record of the state can expire. */
+  /**
+   * Updates the expiry index for the entry's writes. Returns early if neither the state nor these writes have a record
+   * that can expire.
+   */
   #index(): void {
     const state = this.#state;
     const endOf = (at: Uint8Array, record: Uint8Array | null): number | null =>
@@ -139,14 +148,17 @@ export class RecordExpirer {
   }
 }
 
-/** How long an answer that hides a record stays valid. The record may reappear if the clock is set back. */
+/**
+ * How long an answer that omits an expired record stays valid. The time is limited, because the record reappears if the
+ * node's clock is set back.
+ */
 const HIDDEN_MS = 10_000;
 
 /** X3: decides which records have expired for a query. It uses the node's clock, or the log's time if that is ahead. */
 export class QueryClock {
   readonly #state: Pick<DatabaseReader, 'getSync'>;
   readonly #clockMs: number;
-  /** Whether the query hid a record that may not have expired by the log's time. */
+  /** Whether the query treated a record as expired. By the log's time, that record may not have expired yet. */
   hasHidden = false;
   /** For how many milliseconds the answer stays valid if nobody writes. */
   holdsMs: number = Infinity;
@@ -166,8 +178,8 @@ export class QueryClock {
   };
 
   /**
-   * The time of the last entry that left expired records behind, or 0. Only such an entry lets a record outlive its
-   * time in the log.
+   * The timestamp of the last entry that could not delete all expired records, or 0. Only after such an entry can the
+   * state hold records that have expired by the log's time.
    */
   #leftBehindMs(): number {
     const record = this.#state.getSync(EXPIRY_BACKLOG_KEY);

@@ -1,6 +1,6 @@
 /**
- * The encoding of commands, queries and results for custom state machines. Runs in a browser too. Codes below 7 belong
- * to the key-value service.
+ * The encoding of commands, queries and results for custom state machines. The first byte is a type code, and codes
+ * below 7 belong to the key-value service. Runs in a browser too.
  */
 import { decode, DecodeError, type DecodeResult } from '../base/binary.ts';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
@@ -20,7 +20,7 @@ import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from './error-re
 import type { WriteFunction } from './raw.ts';
 
 export interface FramedCommand {
-  /** A query is either ordered in the log, or sent to a single node. */
+  /** A `query` only reads. It may go through the log, or be sent directly to a node. */
   readonly type: 'command' | 'query';
   readonly body: Uint8Array;
 }
@@ -56,11 +56,11 @@ export function decodeFramedCommand(encoded: Uint8Array): DecodeResult<FramedCom
 
 export type FramedResult =
   | { readonly type: 'answer'; readonly bytes: Uint8Array }
-  /** The code and text of a `Rejected`. */
+  /** The code and text of the `Rejected` error that the state machine threw. */
   | { readonly type: 'rejected'; readonly code: string; readonly text: string }
   | ErrorResult;
 
-/** The budget of the request limits the size. */
+/** A text without a size limit of its own, because the request's budget already limits the size of results. */
 const unboundedText: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8, (read) => {
   const text = fromUtf8(read);
   if (text === null) throw new DecodeError('text is not UTF-8');
@@ -69,7 +69,10 @@ const unboundedText: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8
 
 const RESULT_CODE = { error: ERROR_RESULT_TAG, answer: 7, rejected: 8 } as const;
 
-/** Whether a result is an answer or a rejection in this encoding. Errors have the same encoding for all machines. */
+/**
+ * Whether a result is a custom state machine's answer or rejection. False for errors, whose encoding all state machines
+ * share.
+ */
 export function isFramedResult([code]: Uint8Array): boolean {
   return code === RESULT_CODE.answer || code === RESULT_CODE.rejected;
 }
@@ -89,7 +92,9 @@ export function encodeFramedResult(one: FramedResult): Uint8Array {
   return encode(result, one);
 }
 
-/** Like `encodeFramedResult` for an answer whose bytes `write` writes. */
+/**
+ * Encodes a result of the type `answer`. The callback `write` serializes the answer's bytes directly into the buffer.
+ */
 export function encodeFramedAnswer(write: WriteFunction): Uint8Array {
   return ByteWriter.toBytes((writer) => write(writer.u8(RESULT_CODE.answer)));
 }

@@ -1,6 +1,6 @@
 /**
- * Adapts a custom state machine to `RawMachine`. An error that the machine throws undoes the command and becomes its
- * result (A2). Only a disk error stops a node.
+ * Adapts a custom state machine to `RawMachine`. An error that the state machine throws undoes the command and becomes
+ * the command's result (A2). Only a disk error stops a node.
  */
 import { limits } from '../base/limits.ts';
 import { isPlainRole } from '../base/role.ts';
@@ -42,7 +42,8 @@ class FramedMachine implements RawMachine {
     const { type, body } = decoded.value;
     if (type === 'query') return this.#ask(body, context, this.#limit);
     const { id, role } = context.client;
-    // P2: only the machine knows what its keys mean, so the node cannot enforce a role that names prefixes.
+    // P2: a role that is limited to key prefixes is refused, because the node cannot know what a custom state machine's
+    // keys mean.
     if (!isPlainRole(role)) return encodeError('forbidden');
     const store = new BoundedStore(context, context.state, this.#onLate);
     const own: Context = {
@@ -67,7 +68,7 @@ class FramedMachine implements RawMachine {
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
     const decoded = decodeFramedCommand(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
-    // The executor already limits the time of a query that is not ordered in the log.
+    // No time limit is passed, because the executor already enforces one for queries that bypass the log.
     return this.#ask(decoded.value.body, context, null);
   }
 
@@ -83,7 +84,8 @@ class FramedMachine implements RawMachine {
     const answer = (): Answer | Promise<Answer> => {
       const asked = machine.query?.(new Uint8Array(body), reader, queryContextOf(context));
       if (limit === null) return asked;
-      // A6: waiting for the disk does not count, or a node with a slow disk would store another result than its peers.
+      // A6: time spent waiting for the disk does not count against the limit. Otherwise a node with a slow disk would
+      // time out, and store a different result than its peers.
       return withQueryTimeout(Promise.resolve(asked), limit, () => !reader.isReading);
     };
     const result = await this.#run(context, reader, answer);
@@ -130,7 +132,7 @@ class FramedMachine implements RawMachine {
         return { type: 'rejected', code: String((error as Rejected).code), text: error.message };
       this.#report('command-failed', isError(error) ? error : new Error(String(error)));
     } catch {
-      // The machine threw a value whose properties cannot be read.
+      // The state machine threw a value whose properties cannot be read, so nothing is logged.
     }
     return errorResult('command-failed');
   }
@@ -145,7 +147,7 @@ function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
   return { room: Math.max(0, budget.room() - FRAME_OVERHEAD_BYTES) };
 }
 
-/** `limit` applies to queries that are ordered in the log. If it is null, they may take any time. */
+/** Adapts a custom state machine. `limit` is the time limit of queries that go through the log; null for no limit. */
 export function toRawMachine(
   machine: Machine,
   report: MachineErrorReporter,

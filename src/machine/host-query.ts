@@ -1,4 +1,4 @@
-/** Queries of the applied state that the executor answers itself, whatever the state machine (C5 `local`). */
+/** Built-in queries of the applied state, which the executor answers for every state machine (C5 `local`). */
 import { decode, type DecodeResult } from '../base/binary.ts';
 import {
   bytes,
@@ -20,7 +20,7 @@ export type HostQuery =
   | { readonly type: 'session' }
   /** The last applied entry, and the digest of the state after it. */
   | { readonly type: 'state' }
-  /** Queries of the machine, all answered from the same state. */
+  /** A batch of queries for the state machine, all answered from the same state. */
   | { readonly type: 'all'; readonly queries: readonly Uint8Array[] };
 
 export interface SessionQueryResult {
@@ -36,21 +36,21 @@ export interface StateQueryResult {
   readonly index: number;
   /** The hash of entry `index`, hexadecimal. */
   readonly hash: string;
-  /** Hexadecimal. All honest nodes have the same digest at the same index. */
+  /** The digest of the state, hexadecimal. All honest nodes have the same digest at the same index. */
   readonly digest: string;
 }
 
 export interface BatchQueryResult {
   readonly type: 'all';
-  /** In the order of the queries. */
+  /** The encoded results, in the order of the queries. */
   readonly results: readonly Uint8Array[];
 }
 
 export type HostQueryResult = SessionQueryResult | StateQueryResult | BatchQueryResult;
 
 /**
- * B1: the command that requests a snapshot. It is not passed to the machine, and all nodes answer it with
- * `invalid-command`. If its client may make backups, they take a snapshot after its entry.
+ * B1: the command that requests a snapshot. If the client may make backups, the nodes take a snapshot after the
+ * command's entry. The state machine never sees the command, and its result is always `invalid-command`.
  */
 export const SNAPSHOT_COMMAND: Uint8Array = Uint8Array.of(NODE_OPCODES.snapshot);
 

@@ -4,8 +4,8 @@ import { compareBytes } from '../base/bytes.ts';
 export type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array];
 
 /**
- * Merges a batch of stored rows with the writes in `own`. An empty batch means the end of the range. `own` is in
- * descending order, and merged writes are removed from it.
+ * Merges a batch of stored rows with the entry's pending writes, `own`, in key order. `own` must be in descending key
+ * order, and is consumed from its end. An empty batch marks the end of the range, and yields the remaining writes.
  */
 export function* mergeWithWrites(
   stored: readonly DatabaseRow[],

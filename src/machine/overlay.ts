@@ -10,7 +10,7 @@ import type {
 import { mergeWithWrites } from './merge.ts';
 import type { PendingWrite } from './merge.ts';
 
-/** A change to a mark; see `RawStore.mark`. */
+/** A change to the node-local index; see `RawStore.mark`. */
 interface Mark {
   readonly key: Uint8Array;
   readonly isSet: boolean;
@@ -30,7 +30,10 @@ export type StateDigestFunction = (bytes: Uint8Array) => string;
 const DIGEST_TAG = 'tangaroa state 1';
 const NO_BYTES = new Uint8Array();
 
-/** An entry's writes over the database below. Later entries read through it, as if this entry were already written. */
+/**
+ * An entry's pending writes, layered over the database or over the previous entry's overlay. Reads see these writes as
+ * if they were already stored.
+ */
 export class WriteOverlay implements DatabaseReader {
   /** One buffer for all records of the entry, to save allocations. */
   readonly arena: ByteWriter;
@@ -39,12 +42,12 @@ export class WriteOverlay implements DatabaseReader {
   readonly #writes: PendingWrite[] = [];
   readonly #marks: Mark[] = [];
   /**
-   * The newest write to each key, among the first `#indexed` writes. This index is only built when something is read,
-   * so that puts stay cheap. Undefined if all writes to the key were undone.
+   * The newest write to each key, among the first `#indexed` writes; undefined if all writes to the key were undone.
+   * The map is updated only on a read, so that puts stay cheap.
    */
   readonly #newest = new Map<string, PendingWrite | undefined>();
   #indexed = 0;
-  /** For each indexed write, the write that it replaced. */
+  /** For each of the first `#indexed` writes, the earlier write to the same key, if any. */
   readonly #replaced: (PendingWrite | undefined)[] = [];
   /** The keys that `#newest` had at the last range query, sorted. */
   #sorted: readonly string[] = [];
@@ -67,7 +70,10 @@ export class WriteOverlay implements DatabaseReader {
     this.#writes.push({ key, value: null });
   }
 
-  /** Sets or deletes a mark. It goes into the database with the writes, but not into the digest. */
+  /**
+   * Sets or deletes a key in the node-local index. The change is stored together with the entry's writes, but does not
+   * affect the state digest.
+   */
   mark(key: Uint8Array, isSet: boolean): void {
     this.#marks.push({ key, isSet, writesBefore: this.#writes.length });
   }
@@ -116,7 +122,10 @@ export class WriteOverlay implements DatabaseReader {
     return write === undefined ? this.#below.getSync(key) : (write.value ?? undefined);
   }
 
-  /** Omits deleted rows. A scan is charged for each row that it visits, so all nodes must visit the same ones. */
+  /**
+   * Iterates over the stored rows merged with this entry's writes. Deleted rows are skipped, so that a scan is charged
+   * for the same rows whether or not this entry is already stored.
+   */
   iterator(range: DatabaseKeyRange): DatabaseIterator {
     const stored = this.#below.iterator(range);
     const writes = this.range(range);
@@ -135,8 +144,8 @@ export class WriteOverlay implements DatabaseReader {
   }
 
   /**
-   * Called when the entry below has been written to `database`. Releases the overlay below, which would otherwise keep
-   * all executed entries in memory.
+   * Called when the previous entry has been written to `database`. Reads now go there directly, so that the previous
+   * entry's overlay can be garbage-collected.
    */
   settle(database: DatabaseReader): void {
     this.#below = database;
@@ -145,7 +154,7 @@ export class WriteOverlay implements DatabaseReader {
   /** The newest write to each key of a range, in descending order of the keys. */
   range({ gte, lt }: DatabaseKeyRange): PendingWrite[] {
     const newest = this.#latest();
-    // An entry may scan after each write, so new keys are merged into those that are already sorted.
+    // The sorted keys are kept and only extended, because an entry may scan after each write.
     if (this.#sorted.length < newest.size)
       this.#sorted = [...this.#sorted, ...[...newest.keys()].slice(this.#sorted.length)].sort();
     const [first, end] = [toBinaryString(gte), toBinaryString(lt)];

@@ -32,9 +32,9 @@ export class QueryRunner {
   }
 
   /**
-   * Answers several queries under one size limit. A query whose result does not fit must be sent again alone. X3: the
-   * client compares the results of nodes whose clocks differ. So a result that hides a record by this node's clock is
-   * replaced by the error `expiring`.
+   * Answers several queries under one size limit. The client must resend a query whose result does not fit.
+   * X3: a result that omits a record as expired by this node's clock is replaced by the error `expiring`, because nodes
+   * with different clocks might not agree on it.
    */
   async all(
     queries: readonly Uint8Array[],
@@ -42,7 +42,8 @@ export class QueryRunner {
     budget: RequestBudget,
   ): Promise<Uint8Array> {
     const answers = await Promise.all(queries.map((query) => this.ask(query, client, budget)));
-    // Expired records may have used up the reads of the other queries, too.
+    // If skipping expired records may have used up the shared read budget, all queries of the batch get the error
+    // `expiring`.
     const isStarved = budget.reads === 0 && answers.some(({ time }) => time.hasHidden);
     let bytes = 0;
     const results = answers.map(({ result: encoded, time }) => {

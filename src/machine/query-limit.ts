@@ -15,7 +15,10 @@ export class QueryTimeout extends Error {
   }
 }
 
-/** The limit counts timer ticks, so that a pause of the whole process counts as one tick, however long it is. */
+/**
+ * The time limit is counted in this many timer ticks. So a pause of the whole process costs a query only one tick,
+ * however long it is.
+ */
 const TICKS = 10;
 
 /**

@@ -1,4 +1,7 @@
-/** The records of a machine, as its commands see and change them. Their keys have a prefix in the database. */
+/**
+ * The records of a state machine, as its commands read and write them. This layer adds and strips the prefix that their
+ * keys have in the database.
+ */
 import { ByteWriter } from '../base/writer.ts';
 import type { RequestBudget } from './budget.ts';
 import type { EntryExecution } from './execution.ts';
@@ -7,7 +10,10 @@ import { mergeWithWrites, type DatabaseRow } from './merge.ts';
 import { ReadBudgetExhausted, type KeyRange, type RawStore, type WriteFunction } from './raw.ts';
 import { PREFETCH_ROWS } from './scan-prefetcher.ts';
 
-/** The growth factor of a scan's batches. Each batch waits for a thread, so a long scan should need few of them. */
+/**
+ * Each batch of a scan is this many times larger than the previous one. Every batch waits for a database thread, so a
+ * long scan should need few batches.
+ */
 const ROWS_GROWTH = 4;
 const ROWS_MAX = 1_024;
 

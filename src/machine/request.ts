@@ -1,6 +1,6 @@
 /**
- * Executes requests exactly once (C2). Each command has its own result, and a failed command neither stops nor undoes
- * the others. The session, however, records the request as a whole.
+ * Executes requests exactly once (C2). Each command of a request has its own result, and a failed command neither stops
+ * nor undoes the other commands. The client's session records the request as a whole.
  */
 import { assert } from '../base/assert.ts';
 import { RequestBudget } from './budget.ts';
@@ -13,7 +13,7 @@ import type { ExecutedRequest } from './layout.ts';
 import type { MachineRequest, RequestOutcome } from './machine.ts';
 import type { RawMachine } from './raw.ts';
 
-/** The results of a void request: a single error. */
+/** The results of a request that the session refuses to execute (C2): a single error. */
 export function voidRequestResults(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }

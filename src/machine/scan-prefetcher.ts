@@ -1,6 +1,6 @@
 /**
- * Prefetches the first rows of an entry's scans, because each scan waits for a thread and for the event loop, and all
- * clients wait for the entry. The rows cannot change in the meantime, because an entry is written only after all its
+ * Prefetches the first rows of an entry's scans in parallel. Otherwise each scan would wait for a database thread in
+ * turn, and delay all clients. The prefetched rows cannot become stale, because an entry is written only after all its
  * commands have run.
  */
 import { compareBytes } from '../base/bytes.ts';
@@ -9,8 +9,8 @@ import { itemRange } from './layout.ts';
 import type { KeyRange } from './raw.ts';
 
 /**
- * How many scans are prefetched. Each holds its first rows in memory. More would delay the log, whose writes use the
- * same threads.
+ * How many scans are prefetched at once. Each holds its first rows in memory, and more scans would delay the log's
+ * writes, which use the same threads.
  */
 const AHEAD = 16;
 /** Most scans end within this many rows. */
@@ -28,7 +28,10 @@ export interface PlannedScan extends KeyRange {
 export class ScanPrefetcher {
   readonly #database: Pick<DatabaseReader, 'iterator'>;
   readonly #planned: readonly PlannedScan[];
-  /** The index of the first planned scan that may still be used, and the scans that were started from there on. */
+  /**
+   * `#at` is the index of the next scan in `#planned`. `#begun` holds the scans from that index on that are already
+   * prefetching.
+   */
   #at = 0;
   readonly #begun: PrefetchedScan[] = [];
   readonly #closing: Promise<void>[] = [];
@@ -39,7 +42,10 @@ export class ScanPrefetcher {
     this.#planned = planned;
   }
 
-  /** The command must close the returned scan. Drops the unused scans of earlier commands. */
+  /**
+   * Returns the command's prefetched scan of `range`, or starts a new scan. The caller must close it. Also closes the
+   * unused scans of earlier commands.
+   */
   take(range: KeyRange, commandIndex: number): PrefetchedScan {
     const ahead = this.#planned;
     let at = this.#at;
@@ -57,7 +63,7 @@ export class ScanPrefetcher {
   #begin({ start, end }: KeyRange): PrefetchedScan {
     const iterator = this.#database.iterator(itemRange(start, end));
     const first = iterator.nextv(PREFETCH_ROWS);
-    // The command that uses the scan gets the error.
+    // This prevents an unhandled rejection. The command that uses the scan still gets the error.
     first.catch(() => undefined);
     return { iterator, first };
   }

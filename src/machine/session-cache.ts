@@ -15,10 +15,13 @@ import {
 import type { ExecutedRequest, ProcessSessionsHead, SessionHead } from './layout.ts';
 import { ClientSession } from './session.ts';
 
-/** How many slots are read per batch. The number is small, because slots hold results, which may be large. */
+/**
+ * How many session records are read per batch. The number is small, because the records hold results, which may be
+ * large.
+ */
 const SLOTS_AT_ONCE = 16;
 
-/** The records of sessions: each head, and then its slots. */
+/** Yields the records in a range of sessions: each session's header, and then its requests. */
 async function* recordsIn(
   database: MachineDatabase,
   range: DatabaseKeyRange,

@@ -1,4 +1,7 @@
-/** One client session (C2): which sequence numbers above its floor are used, and by which requests. */
+/**
+ * One client session (C2). It records which requests have used which sequence numbers. It forgets all numbers up to its
+ * _floor_, the highest number that the client has acknowledged.
+ */
 import type { ExecutedRequest, SessionHead } from './layout.ts';
 
 export type RequestClassification =
@@ -7,13 +10,16 @@ export type RequestClassification =
   | { readonly type: 'void'; readonly code: 'too-old' | 'sequence-reused' | 'superseded' };
 
 export class ClientSession {
-  /** The key of the session's head in the database. */
+  /** The database key of the session's header. */
   readonly key: Uint8Array;
   #head: SessionHead;
-  /** The remembered requests: disjoint, ascending, and each ending above the floor. */
+  /**
+   * The remembered requests, in ascending order. Their sequence numbers do not overlap, and each request ends above
+   * `head.floor`.
+   */
   readonly #executed: ExecutedRequest[];
 
-  /** `executed` is ascending, and above the floor. */
+  /** The requests in `executed` must be in ascending order, and end above `head.floor`. */
   constructor(key: Uint8Array, head: SessionHead, executed: readonly ExecutedRequest[] = []) {
     this.key = key;
     this.#head = head;
@@ -50,14 +56,18 @@ export class ClientSession {
     return this.#executed.length;
   }
 
-  /** How many executed requests end below `number`. If numbers are used in order, these are all requests. */
+  /**
+   * How many executed requests end below the sequence number `number`. It searches from the end, because usually all of
+   * them do.
+   */
   #countBelow(number: bigint): number {
     return this.#executed.findLastIndex(({ last }) => last < number) + 1;
   }
 
   /**
-   * C2: classifies a request as new, duplicate or void. The floor is checked first, because the client needs no answer
-   * to requests that it has acknowledged. A request must either repeat another one exactly, or share no number with it.
+   * C2: classifies a request as new, duplicate or void. An acknowledged request is void even if it is a duplicate,
+   * because the client needs no answer to it. A request is also void if it shares sequence numbers with a different
+   * request.
    */
   classify(first: bigint, count: number, digest: string): RequestClassification {
     if (first <= this.#head.floor) return { type: 'void', code: 'too-old' };
@@ -68,7 +78,7 @@ export class ClientSession {
       : { type: 'void', code: 'sequence-reused' };
   }
 
-  /** Records a new request. Returns the requests that it acknowledges, which the session drops. */
+  /** Records a new request. Drops and returns the earlier requests that end at or below `acknowledged`. */
   record(request: ExecutedRequest, acknowledged: bigint): readonly ExecutedRequest[] {
     this.#executed.splice(this.#countBelow(request.first), 0, request);
     const { floor, highest } = this.#head;
@@ -76,7 +86,7 @@ export class ClientSession {
     return acknowledged > floor ? this.#raise(acknowledged) : [];
   }
 
-  /** Drops the request with the lowest numbers, and raises the floor to its last number. */
+  /** Drops the oldest request, and treats its sequence numbers as acknowledged. */
   forgetOldest(): readonly ExecutedRequest[] {
     const [oldest] = this.#executed;
     return oldest === undefined ? [] : this.#raise(oldest.last);

@@ -18,14 +18,15 @@ export class QuerySnapshot implements DatabaseReader {
   }
 
   /**
-   * Called when a query has to wait. No write can have happened since the query began, because nothing else has run.
+   * Takes the database snapshot, just before the query first yields to the event loop. Nothing else has run since the
+   * query began, so the snapshot matches its earlier reads.
    */
   take(): void {
     this.#snapshot = this.#database.snapshot();
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
-    // Most queries never wait, and a plain read takes half the time.
+    // Without a snapshot the read takes half the time, and most queries never need one.
     if (this.#snapshot === null) return this.#database.getSync(key);
     return this.#database.getSync(key, { snapshot: this.#snapshot });
   }
@@ -46,7 +47,8 @@ export class QuerySnapshot implements DatabaseReader {
     try {
       return await (limit === undefined ? answer : withQueryTimeout(answer, limit));
     } catch (error) {
-      // The query may have an open iterator, which would keep LevelDB from deleting its table files.
+      // The iterators of a timed-out query are closed, because an open iterator keeps LevelDB from deleting its table
+      // files.
       if (error instanceof QueryTimeout)
         await Promise.all(this.#iterators.map((iterator) => iterator.close()));
       throw error;

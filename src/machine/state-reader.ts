@@ -12,17 +12,23 @@ import type { QueryTimeLimit } from './query-limit.ts';
 import type { RequestingClient, RawQueryContext } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
 
-/** `stateId` is the same object for all queries of the same state. */
+/** A function that reads the state. `stateId` is the same object for all queries that see the same state. */
 export type StateQuery<T> = (context: RawQueryContext, stateId: object) => T | Promise<T>;
 
-/** The state does not contain the requested entry. While the node installs a snapshot, it contains none (K6). */
+/**
+ * The requested entry has not been applied to the state. This is also thrown for any entry while the node installs a
+ * snapshot (K6).
+ */
 export class StateMissing extends Error {
   override readonly name = 'StateMissing';
 }
 
 const NO_POSITION = new Uint8Array();
 
-/** The objects through which queries read. Queries share them until one has to wait, and so takes the snapshot. */
+/**
+ * The objects through which queries read the database. Synchronous queries share one instance. An asynchronous query
+ * keeps the instance for its snapshot, and later queries get a new one.
+ */
 interface Access {
   readonly snapshot: QuerySnapshot;
   readonly execution: EntryExecution;
@@ -32,7 +38,7 @@ export class StateReader {
   readonly #database: SnapshotDatabase;
   readonly #client: RequestingClient;
   readonly #limit: QueryTimeLimit | undefined;
-  /** The position record that was read last, and the index in it. */
+  /** The last record of the applied position that was read, and the log index in that record. */
   #position: Uint8Array = NO_POSITION;
   #index = -1;
   #access: Access;
@@ -51,9 +57,9 @@ export class StateReader {
   }
 
   /**
-   * Runs a query on a state that contains the entry `index`. Only queries that scan have to wait. The position that an
-   * earlier query read can be reused, because every later state has a different one.
-   *
+   * Runs a query on a state in which the entry `index` is applied. Returns a promise only if the query scans, or has to
+   * be repeated on a snapshot. The cached applied position can serve for the consistency check, because every later
+   * state has a different position.
    * @throws StateMissing, QueryTimeout
    */
   ask<T>(query: StateQuery<T>, index: number): T | Promise<T> {

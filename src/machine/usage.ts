@@ -14,11 +14,17 @@ import { isItemKey, itemRange, keyOfItem, recordLayout, USAGE_KEY } from './layo
 import type { WriteOverlay } from './overlay.ts';
 import { RECORD_OVERHEAD_BYTES, type RawMachine } from './raw.ts';
 
-/** How many older records an entry counts for a new limit, in addition to two for each of its own writes. */
+/**
+ * When a limit is new, the existing records are counted gradually. Each log entry counts this many, plus two for each
+ * of its own writes.
+ */
 const COUNTED_ROWS = 1_024;
 
 interface Sums {
-  /** The key from which counting continues, for the prefixes that are not completely counted; null if all are. */
+  /**
+   * The key at which the count of existing records continues, for prefixes with a new limit; null once all prefixes are
+   * completely counted.
+   */
   readonly next: Uint8Array | null;
   readonly prefixes: readonly UsedSpace[];
 }
@@ -40,7 +46,10 @@ export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
 
 const EXECUTOR_BUDGET: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
-/** The key under which a record counts, and its size. Null for a record that does not count. */
+/**
+ * Returns a record's size for space limits, and the key whose prefixes are charged. Null for a record that is not
+ * charged.
+ */
 export type RecordSizeFunction = NonNullable<RawMachine['sizeOf']>;
 
 const defaultSizeOf: RecordSizeFunction = (key, record) => ({
@@ -56,7 +65,7 @@ interface PrefixUsage {
   isCounted: boolean;
 }
 
-/** The used space while one entry is executed. */
+/** Tracks the space used under each limited prefix while one log entry is executed. */
 export class SpaceAccounting {
   readonly #state: WriteOverlay;
   readonly #sizeOf: RecordSizeFunction;
@@ -100,8 +109,8 @@ export class SpaceAccounting {
   }
 
   /**
-   * Q2: charges a command's writes, from index `begin` on. Returns an error if they increase the usage of a prefix
-   * beyond its limit. Then nothing is charged, and the caller must undo the command.
+   * Q2: charges the entry's writes from position `begin` on to the space limits. Returns an error if they raise the
+   * usage of a prefix beyond its limit. Then nothing is charged, and the caller must undo the command.
    */
   charge(begin: number, budget: Pick<RequestBudget, 'begin'> = EXECUTOR_BUDGET): ResultCode | null {
     if (this.#state.count === begin) return null;
@@ -128,7 +137,7 @@ export class SpaceAccounting {
     const own = keyOfItem(itemKey);
     const size = this.#sizeOf(own, record);
     if (size === null) return;
-    // The expiry index stores the key a second time (X2).
+    // A record that expires is charged for its key twice, because the expiry index stores the key again (X2).
     const indexed = (this.#expiryOf?.(own, record) ?? null) === null ? 0 : own.length;
     const isBehind = this.#next !== null && compareBytes(own, this.#next) >= 0;
     for (const [i, { start, isCounted }] of this.#limits.entries())
@@ -136,7 +145,7 @@ export class SpaceAccounting {
         sums[i] = (sums[i] as number) + sign * (size.bytes + indexed);
   }
 
-  /** Q3: counts more of the older records for new limits, and writes the sums. */
+  /** Q3: continues to count the existing records for new limits, and then stores the used space. */
   async end(): Promise<void> {
     if (this.#next !== null) await this.#countOlder(this.#next);
     if (!this.#hasChanged) return;
@@ -159,7 +168,8 @@ export class SpaceAccounting {
       while (left > 0) {
         const rows = await iterator.nextv(left);
         if (rows.length === 0) break;
-        // Batch sizes may differ between nodes, but all nodes must count the same number of records.
+        // The batch is cut to `left` rows, because batch sizes may differ between nodes, and all nodes must count the
+        // same records.
         for (const [key, record] of rows.slice(0, left)) {
           this.#add(sums, key, record, 1);
           last = key;
@@ -170,7 +180,7 @@ export class SpaceAccounting {
       await iterator.close();
     }
     const isDone = left > 0;
-    // The lowest possible key after the last one.
+    // The next entry continues at the lowest key after the last counted one.
     this.#next = isDone || last === null ? null : singleKeyRange(keyOfItem(last)).end;
     for (const [i, limit] of this.#limits.entries())
       if (!limit.isCounted) {

@@ -27,9 +27,9 @@ export class AdminClient {
   }
 
   /**
-   * Asks a node to generate a new key, and returns the public key for the edit `rotate-key`. The node discards the key
-   * that this client requested before, unless the configuration lists it. Requires the key of an administrator.
-   *
+   * Asks a node to generate a new key, and returns the public key for the edit `rotate-key`. If this client requested a
+   * key before, the node discards that earlier key, unless the configuration lists it. Requires the key of an
+   * administrator.
    * @example
    * const edit = { type: 'rotate-key', id: 'n4', publicKey: await client.nextKey('n4') };
    */

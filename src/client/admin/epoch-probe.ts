@@ -1,8 +1,8 @@
 import type { KeyValueCommand } from '../../key-value/command.ts';
 
 /**
- * The command that an administrator's client orders to learn the newest epoch. Voters sign their replies in that epoch.
- * So the key and the result do not matter, and a state machine may reject the command.
+ * A dummy command that an administrator's client sends through the log to learn the newest epoch, in which the voters
+ * sign their replies. The result does not matter, so a state machine may reject the command.
  */
 export const EPOCH_PROBE: Extract<KeyValueCommand, { readonly type: 'get' }> = {
   type: 'get',

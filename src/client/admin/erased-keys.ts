@@ -6,7 +6,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
 
-/** `withNext`: also compare the keys that members are about to change to. */
+/** Finds the member that has `key`. With `withNext`, a member that is about to change to `key` matches, too. */
 function ownerIn(
   { members }: Configuration,
   key: PublicKey,
@@ -20,8 +20,8 @@ function ownerIn(
 
 /**
  * Explains why a key was erased. Returns null if the key never belonged to a node, or still does. `history` has all
- * configurations, the newest last. `wasNext` includes the next keys of cancelled changes: a member still has such a
- * key, but a node that was about to join has erased it.
+ * configurations, the newest last. With `wasNext`, a member's next key from a cancelled change counts as erased, too.
+ * That holds for a node that was about to join, but an existing member keeps such a key.
  */
 export function explainErasedKey(
   key: PublicKey,

@@ -16,7 +16,10 @@ const IN_FLIGHT_MAX: number = limits.readsPerClientMax / 4;
 /** After this many late answers the client stops asking a node. */
 const LATE_MAX: number = IN_FLIGHT_MAX;
 
-/** Evidence that a node listed and could not prove. It casts doubt on that node only. */
+/**
+ * Evidence that a node claimed to hold, but could not prove. It says nothing against the accused, and casts doubt only
+ * on `node`.
+ */
 export interface UnprovenEvidence {
   readonly node: NodeId;
   /** Null if the node named no valid id. */
@@ -26,17 +29,22 @@ export interface UnprovenEvidence {
 
 export interface EvidenceHolder {
   readonly node: NodeId;
-  /** The number of valid pieces that the node has served. */
+  /** How many valid pieces of evidence the node has served. */
   served: number;
   late: number;
-  /** Why the client no longer asks this node in this call; null if it still does. Each request may take seconds. */
+  /**
+   * Why the client has stopped asking this node, or null if it still asks. It stops because each failed request may
+   * take seconds.
+   */
   givenUp: string | null;
 }
 
 interface Piece {
   readonly id: EvidenceId;
   readonly holders: readonly EvidenceHolder[];
-  /** The nodes that did not answer the request for this piece, and why. They may be slow and honest. */
+  /**
+   * The nodes that did not answer the request for this evidence, with the reasons. Such a node may be honest but slow.
+   */
   readonly silent: Map<EvidenceHolder, string>;
 }
 
@@ -95,7 +103,7 @@ export class EvidenceFetcher {
     }
   }
 
-  /** @returns why no answer came, or null if one did, valid or not */
+  /** @returns null if the node answered, even with invalid evidence; otherwise the reason why it did not answer */
   async #fetchFrom(id: EvidenceId, holder: EvidenceHolder): Promise<string | null> {
     const servedBefore = holder.served;
     try {
@@ -111,7 +119,8 @@ export class EvidenceFetcher {
       // The error may quote text from the node, so it is escaped.
       const reason = `it did not serve it: ${sanitize(error.message)}`;
       if (!error.retryable) return this.#refute(id, holder, reason);
-      // A node that has served other pieces in the meantime is slow. One that has served none may never answer.
+      // The client gives up on a node that has served nothing during this request, because it may never answer. A node
+      // that is merely slow may be late `LATE_MAX` times.
       if (holder.served === servedBefore || ++holder.late >= LATE_MAX)
         holder.givenUp = 'it was too slow with other evidence';
       return reason;

@@ -1,4 +1,4 @@
-/** V1: verifies evidence with the keys of a genesis and of the epochs that follow from it. It needs no node. */
+/** V1: verifies evidence offline, with the voters' keys from the genesis and from later epochs. */
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { EvidenceId, EvidenceSubject } from '../../consensus/model/evidence.ts';
@@ -17,11 +17,14 @@ import type { TrustDeps } from '../trust.ts';
 
 /** Verified evidence: the culprit signed everything in it. */
 export interface ProvenEvidence extends EvidenceSubject {
-  /** Hexadecimal, and the same on every node and in every file. */
+  /** The id of the evidence in hexadecimal. It is the same on every node and in every file. */
   readonly id: EvidenceId;
   /** The two conflicting hashes of the entry at `index`, from the first and from the second statement. */
   readonly hashes: readonly [Hash, Hash];
-  /** The two statements, with headers that link the index to the signed positions. */
+  /**
+   * The two conflicting signed statements, each with the entry headers that link its signed position to the entry at
+   * `index`.
+   */
   readonly body: EvidenceBody;
   /**
    * The evidence as one line of a file, without the newline. Anybody who has the genesis and the epochs can verify it.
@@ -50,7 +53,10 @@ export class EvidenceChecker {
   readonly #digest: HashFunction;
   readonly #signatures: SignatureChecker;
 
-  /** `epochs`: proofs of later configurations, whose voters have other keys. Each is verified when it is first needed. */
+  /**
+   * `epochs` returns the proofs of later configurations, whose voters may have other keys. Each proof is verified when
+   * it is first needed.
+   */
   constructor(
     genesis: Genesis,
     deps: EvidenceDeps,
@@ -128,8 +134,8 @@ function reasonOf(fault: VerificationFailure): string {
 }
 
 /**
- * Verifies a line of a file with a genesis. For many lines, an `EvidenceChecker` is faster.
- * `epochs`: the result of `parseEpochs`, for evidence of later epochs. Each proof is verified.
+ * Verifies one line of an evidence file against a genesis. For many lines, an `EvidenceChecker` is faster. For evidence
+ * of a later epoch, pass the result of `parseEpochs` as `epochs`; these proofs are verified, too.
  */
 export function verifyEvidence(
   line: string,

@@ -1,7 +1,7 @@
 /**
- * V1, V4: the evidence that the nodes of a cluster hold. Nodes may lie about what they hold, so this client verifies
- * all evidence that it shows as proven. A faulty node can neither show false evidence nor hide evidence that another
- * node shows.
+ * V1, V4: collects the evidence of misbehaviour that the nodes of a cluster hold. The client verifies all evidence
+ * before it reports it as proven. So a faulty node can neither forge evidence nor hide evidence that another node
+ * holds.
  */
 import { limits } from '../../base/limits.ts';
 import type { EvidenceId } from '../../consensus/model/evidence.ts';
@@ -30,7 +30,7 @@ export interface EvidenceReport {
 
 export class EvidenceReader {
   readonly #deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>;
-  /** A cache of verified evidence. A piece stays here as long as some node lists it. */
+  /** A cache of verified evidence. An item stays cached as long as some node lists it. */
   readonly #proven = new Map<EvidenceId, ProvenEvidence>();
 
   constructor(deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>) {

@@ -1,4 +1,4 @@
-/** The progress of the next voters (G7), from the reports of all nodes. */
+/** G7: computes from the status reports of all nodes how far the future voters have caught up. */
 import { limits } from '../../base/limits.ts';
 import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -17,7 +17,7 @@ export interface Joining {
   readonly lacks: string | null;
 }
 
-/** The joining nodes, and other next voters that are not ready. */
+/** The progress of the nodes that are joining as voters, and of any other future voter that is not ready. */
 export function joiningNodes(view: ClusterView): readonly Joining[] {
   const joins = joiningMembers(view.configuration);
   return (view.configuration.target ?? [])
@@ -67,7 +67,7 @@ function clockFault({ clockMs }: StatusReport, view: ClusterView): string | null
   // A node of an earlier version does not report its time.
   if (clockMs === 0 || leaderMs === 0) return null;
   const apartMs = Math.abs(clockMs - leaderMs);
-  // The client asked the two nodes at different times, which adds to the difference.
+  // The tolerance includes the status timeout, because the two nodes read their clocks at different moments.
   return apartMs <= view.configuration.parameters.clockDriftMs + STATUS_TIMEOUT_MS
     ? null
     : `its clock is ${Math.round(apartMs / 1_000)} s apart from the leader's`;

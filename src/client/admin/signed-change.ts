@@ -1,6 +1,6 @@
 /**
- * A configuration change as a text that several administrators sign (G3), each on their own machine. Nobody can change
- * it on the way, because each signature covers the whole next configuration.
+ * A configuration change as a text that several administrators sign (G3), each on their own computer. Nobody can alter
+ * the text in transit, because each signature covers the whole next configuration.
  */
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decode } from '../../base/binary.ts';
@@ -25,7 +25,10 @@ export interface SignedChange {
   readonly missing: number;
 }
 
-/** One `text` that administrators have signed in turn, or several copies that they have signed separately. */
+/**
+ * The `text` of a `SignedChange` that administrators have signed in turn, or several copies that they have signed
+ * separately.
+ */
 export type ChangeTexts = string | readonly string[];
 
 type ParsedChange =

@@ -10,7 +10,7 @@ import { clientError, incompatibleError, notExecutedError } from '../explain.ts'
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
-/** The size of an error result. Parts and manifests are always longer. */
+/** The size of an encoded error, by which errors are recognized: snapshot parts and manifests are always longer. */
 const ERROR_BYTES = 3;
 
 export class SnapshotReader {
@@ -32,9 +32,9 @@ export class SnapshotReader {
     return Number(index) as LogIndex;
   }
 
-  /** The last executed entry according to a quorum (C5); null if the nodes do not agree in time. */
+  /** The index of the last executed entry, from a quorum read (C5); null if the nodes do not agree in time. */
   async newest(signal?: AbortSignalLike): Promise<LogIndex | null> {
-    // Every machine refuses this query in the same way. Only the index of the answer matters.
+    // Every state machine rejects this query with the same error. Only the log index in the answer is used.
     const agreed = await this.#engine.quorumReads.ask('query', SNAPSHOT_COMMAND, signal);
     return agreed === null ? null : (agreed.index as LogIndex);
   }
@@ -48,8 +48,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Reads a chunk of a part or manifest, at the byte offset `from`. The answer is empty if the node does not have it.
-   * The caller must verify the digest of the whole part.
+   * Reads a chunk of a snapshot part or manifest, at the byte offset `from`. The answer is empty if the node does not
+   * have that part. The caller must verify the digest of the whole part.
    */
   piece(node: NodeId, digest: Hash, from: number, options?: CallOptions): Promise<LocalReadAnswer> {
     // Other nodes have the chunk, too, so the client does not wait for a node that has disconnected.

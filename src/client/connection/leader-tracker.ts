@@ -19,8 +19,8 @@ import type { LocalReads } from '../reads/local-reads.ts';
 import { fetchStatus } from '../status.ts';
 
 /**
- * How often the client polls all nodes. The first interval applies while it knows no leader. The second applies while
- * it has requests pending and no reply names the leader's term.
+ * How often a client with pending requests polls all nodes for the leader: `SEARCH_INTERVAL_MS` while it knows no
+ * leader, and `CHECK_INTERVAL_MS` while no reply confirms the leader's term.
  */
 const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
@@ -28,8 +28,8 @@ const CHECK_INTERVAL_MS = 3_000;
 const DISTRUST_MS = 2_000;
 
 /**
- * C2: `not-yet` if the node has no links to a quorum, and so does not know whether its peers support per-process
- * sessions.
+ * C2: whether a node reports that the cluster supports per-process sessions. `not-yet` means that the node cannot tell,
+ * because it is not connected to a quorum.
  */
 type SessionSupport = 'yes' | 'no' | 'not-yet';
 
@@ -69,7 +69,10 @@ export class LeaderTracker {
     return this.#isReported('yes');
   }
 
-  /** C2: whether some node reports `not-yet`, and neither `yes` nor `no` has f+1 reports. */
+  /**
+   * C2: whether it is still unknown if the cluster supports per-process sessions: some node cannot tell yet, and
+   * neither answer has f+1 reports.
+   */
   get isUndecided(): boolean {
     const isAwaited = [...this.#supportByNode.values()].includes('not-yet');
     return isAwaited && !this.#isReported('yes') && !this.#isReported('no');
@@ -84,16 +87,19 @@ export class LeaderTracker {
     return this.#supportByNode.has(node);
   }
 
-  /** Called when the leader has not answered a request in time. The answer will show whether it still leads. */
+  /**
+   * Called when the presumed leader has not answered a request in time. Requests then go to all nodes until an answer
+   * arrives.
+   */
   onTimeout(): void {
     if (!this.#isLate) this.#delays++;
     this.#isLate = true;
   }
 
   /**
-   * Called when a request is answered. `sentTo` is the leader if only the leader got the request. `term` is the term in
-   * which voters prepared the request, if they name one. If that is the presumed leader's term, this leader has ordered
-   * the request, however late the answer is.
+   * Called when a request is answered. `sentTo` is the leader's link if only the leader got the request, otherwise
+   * null. `term` is the term in which the voters prepared the request, if their replies name one. The presumed leader's
+   * own term confirms that leader, even in a late answer.
    */
   onAnswer(sentTo: Link | null, term: Term | undefined): void {
     const wasLate = this.#isLate;
@@ -109,7 +115,7 @@ export class LeaderTracker {
 
   /** Avoids the presumed leader for a while, because it does not serve this client. */
   distrust(): void {
-    // Answers to requests that went to all nodes must not make the client avoid the next leader, too.
+    // The count is reset, so that delays under this leader do not count against the next leader.
     this.#delays = 0;
     const led = this.#presumedLeader();
     if (led === null) return;
@@ -117,13 +123,13 @@ export class LeaderTracker {
     this.#forget();
   }
 
-  /** Another node may lead by now, so the client asks all nodes. */
+  /** Discards the nodes' reports and polls all nodes again, because another node may lead by now. */
   #forget(): void {
     this.#reports.clear();
     this.#askAll(this.#deps.clock.monotonicMs());
   }
 
-  /** The new epoch may have nodes of an earlier release. */
+  /** Forgets whether per-process sessions are supported, because the new epoch may have nodes of an earlier release. */
   onNewEpoch(): void {
     this.#supportByNode.clear();
   }
@@ -145,7 +151,7 @@ export class LeaderTracker {
     for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
   }
 
-  /** Errors are ignored, because the link detects a silent node. */
+  /** Fetches a node's status report. A failure is ignored, because the link itself detects a silent node. */
   async poll(node: NodeId): Promise<void> {
     if (this.#polled.has(node)) return;
     this.#polled.add(node);

@@ -25,10 +25,10 @@ const DEAD_MS = 15_000;
  * Replaces `DEAD_MS` while a large frame may be in transit: the time that a slow network needs for the largest frame.
  */
 const LARGE_FRAME_DEAD_MS = 60_000;
-/** Smaller frames do not need the longer timeout, even on a slow network. */
+/** Frames of at least this size count as large, for `LARGE_FRAME_DEAD_MS`. */
 const LARGE_BYTES = 65_536;
 
-/** Why a node is missing until the first attempt to connect has ended. */
+/** The reason that is reported for a node while the first attempt to connect to it is still running. */
 export const NO_ANSWER_YET = 'no answer yet';
 const ENCRYPTED = 'links are encrypted from now on';
 
@@ -46,10 +46,10 @@ type State =
 
 interface PendingAnswer {
   readonly sinceMs: number;
-  /** Since when no byte has arrived, and how many bytes had arrived by then. */
+  /** The time when bytes last arrived, and the connection's count of received bytes at that time. */
   stillSinceMs: number;
   receivedBytes: number | null;
-  /** Whether a large frame was sent in the meantime, which may delay the query. */
+  /** Whether a large frame was queued on the connection during the wait, which may delay the answer. */
   isBehind: boolean;
 }
 
@@ -89,7 +89,7 @@ export class Link {
     return this.#state.type === 'up';
   }
 
-  /** The code of the last failed handshake. A Reject is not signed, so it may be false. */
+  /** The code of the last failed handshake. It may be false, because the node's Reject message is not signed. */
   get rejectCode(): RejectCode | null {
     return this.#fault?.code ?? null;
   }
@@ -124,14 +124,18 @@ export class Link {
     this.#pending ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
   }
 
-  /** A node that rejected this client may accept it in the new epoch. */
+  /**
+   * Clears the node's last rejection, because the new configuration may list this client. Drops a plain connection if
+   * TLS is now required.
+   */
   onNewEpoch(): void {
     if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
 
   /**
-   * L1: whether the link predates the requirement of TLS. A faulty node could keep it open, so the client checks, too.
+   * L1: whether the configuration requires TLS, but this connection was dialed before it did. The client closes such a
+   * connection itself, because a faulty node might keep it open.
    */
   get #mayBePlain(): boolean {
     return this.#deps.identity.configuration.encrypted && !this.#wasDialedEncrypted;

@@ -91,9 +91,9 @@ export class Links {
   }
 
   /**
-   * Returns an error if waiting cannot help: so many nodes reject this client for the same reason that the others are
-   * no quorum. Then at least one rejecting node is honest, because faulty nodes alone would leave a quorum. If fewer
-   * nodes reject it, the client keeps trying, because a Reject is not signed.
+   * Returns an error if waiting cannot help, because the nodes that reject this client for one reason leave no quorum.
+   * At least one of the rejecting nodes is then honest. If fewer nodes reject the client, it keeps trying, because
+   * their unsigned rejections may be false.
    */
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
     const isRejected = (code: RejectCode): boolean =>

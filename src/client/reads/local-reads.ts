@@ -1,6 +1,6 @@
 /**
- * Local reads (C5): a signed query to one node, and its signed answer. Local reads are not ordered, so the client may
- * ask another node instead, and may send the same bytes again (M3).
+ * Local reads (C5): a signed query to one node, and its signed answer. Local reads bypass the log, so the client may
+ * safely resend a query, to the same node or to another one (M3).
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -29,7 +29,7 @@ export interface ReadGroup {
 }
 
 export interface LocalReadOptions {
-  /** See `LocalReads.ask`. */
+  /** Whether this is an internal query of the client, which bypasses the limits on waiting and in-flight queries. */
   readonly isOwn?: boolean;
   readonly round?: ReadGroup | null;
 }
@@ -45,7 +45,7 @@ interface PendingRead {
   asked: Link | null;
   readonly refusedBy: Set<NodeId>;
   readonly round: ReadGroup | null;
-  /** How many connections to the target had ended when it was asked. */
+  /** The value of `target.ended` when the query began. A higher value shows that a connection has failed since. */
   readonly linksEnded: number;
   attempts: number;
   resendAtMs: number;
@@ -91,7 +91,8 @@ export class LocalReads {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw closedError('not-applied');
       if (!isOwn && this.#pending.size >= PENDING_MAX) throw queueFullError(this.#pending.size);
-      // A Refusal carries only half of a nonce, so both halves are the same 64 random bits.
+      // The nonce repeats the same 64 random bits, so that the client can rebuild it from a Refusal, which carries only
+      // 64 bits.
       const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
       const target = this.#deps.links.get(node);
       const read: PendingRead = {
@@ -133,7 +134,7 @@ export class LocalReads {
     this.#end(read);
     if (read.round !== null) read.round.hasAnswer = true;
     read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
-    // The node has capacity for another query, so the client sends the oldest one that this node may answer.
+    // This answer frees capacity at the node, so the client sends it the oldest waiting query that it may answer.
     for (const next of this.#pending.values())
       if (next.asked === null && next.attempts === 0 && (next.target ?? link) === link)
         return this.#send(next);
@@ -232,7 +233,7 @@ export class LocalReads {
   }
 }
 
-/** A query to one node fails with the fault of that node's link, and not with those of the other nodes. */
+/** For a query to a specific node, narrows the error's list of missing nodes to that node. */
 function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   if (target === null || error.missing.length === 0) return error;
   const { code, message, outcome, retryable } = error;

@@ -1,6 +1,6 @@
 /**
- * C5, C8: one request to all voters of an epoch. It carries the queries of several polls, and each poll evaluates the
- * answers separately.
+ * C5, C8: a round of quorum reads. It sends the queries of several reads (_polls_) to all voters of an epoch in one
+ * request. Each poll evaluates the answers separately.
  */
 import { backoffMs } from '../../base/backoff.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -12,26 +12,29 @@ import type { ClientIdentity } from '../identity.ts';
 import type { CountedAnswers } from '../ports.ts';
 import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
 
-/** The backoff before the client asks again if voters answered before they had applied the entry. */
+/** The backoff before the client asks again, if voters answered from a state that was too old. */
 const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
 
 export interface EncodedResult {
-  /** The index of the last entry in the state that the answer describes. */
+  /** The index of the last entry that the voter had applied when it answered. */
   readonly applied: number;
   readonly bytes: Uint8Array;
 }
 
-/** A query, and the function that decides what the answers prove. */
+/** A query for all voters, and the function that derives a result from their answers. */
 export interface EncodedPoll<T> {
   readonly type: CommandType;
-  /** The same bytes as those of the command that goes through the log. */
+  /** The encoded query. It has the same bytes as the equivalent command that goes through the log. */
   readonly bytes: Uint8Array;
   /**
-   * An answer counts if its state contains this entry. If this is null, the state must contain everything that was
-   * committed before the poll began.
+   * An answer counts only if the voter has applied the entry at this index. If this is null, the voter must have
+   * applied everything that was committed before the poll began.
    */
   readonly since: number | null;
-  /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
+  /**
+   * Derives a result from the answers of different voters, of which up to `faults` may be false. Returns null if the
+   * answers do not suffice.
+   */
   readonly judge: (results: readonly EncodedResult[], faults: number) => T | null;
 }
 
@@ -46,7 +49,7 @@ export interface PollRoundOptions {
   readonly answers: VoterAnswers;
   /** How often the voters have been asked, including this time. */
   readonly round: number;
-  /** Whether the log may not have reached the entry yet. */
+  /** Whether this is a long poll, which waits for an entry that may not be in the log yet. */
   readonly isPatient: boolean;
   readonly endMs: number;
   readonly onCounted: ((counted: CountedAnswers) => void) | undefined;
@@ -70,7 +73,10 @@ export class PollRound {
     this.since = Math.max(...polls.map(({ since }) => since ?? answers.awaited));
   }
 
-  /** `waits`: whether the voter may wait for the entry. Nodes of earlier releases cannot. */
+  /**
+   * Returns the signed request. If `waits` is true, it asks the voter to answer only after applying the entry `since`.
+   * Nodes of earlier releases do not support that form.
+   */
   frame(waits: boolean, identity: Pick<ClientIdentity, 'read'>): Uint8Array {
     const known = this.#frames.get(waits);
     if (known !== undefined) return known;
@@ -90,7 +96,7 @@ export class PollRound {
     const overflowed: PendingPoll[] = [];
     for (const [at, poll] of polls.entries()) {
       const counted = poll.since === null ? latest : answers.since(poll.since);
-      // Up to f answers may all come from faulty voters.
+      // A poll needs more than f answers, because f answers could all come from faulty voters.
       if (!this.open.has(poll) || counted.length <= faults) continue;
       const results = counted.map((answer) => resultAt(answer, at));
       const hasOverflowed = at > 0 && results.filter(didNotFit).length > faults;
@@ -110,9 +116,11 @@ export class PollRound {
   scheduleRetry(nowMs: number): void {
     const { answers, round } = this.options;
     if (!answers.isQuorum) return;
-    // Nodes of earlier releases do not wait for the entry.
+    // Some voters may have answered before applying the entry `since`, because nodes of earlier releases do not wait
+    // for it.
     const isEarly = answers.since(this.since).length < answers.size;
-    // No voter has applied the bound yet. A new round makes all of them wait for it.
+    // If no answer comes from a recent enough state, a new round can start at once: it makes the voters wait for the
+    // required entry.
     const isFutile =
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
@@ -126,7 +134,10 @@ function resultAt({ signed, results }: VoterAnswer, at: number): EncodedResult {
   return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
 }
 
-/** The polls of a round share the size limit of its answer. The first poll may use all of it. */
+/**
+ * Whether a result is an error because the round's answer was full. All polls of a round share one size limit, and the
+ * first poll may use all of it.
+ */
 function didNotFit({ bytes }: EncodedResult): boolean {
   const code = readErrorCode(bytes);
   return code === 'result-too-large' || code === 'busy';

@@ -1,7 +1,7 @@
 /**
- * C5, C8: polls are queries to all voters. Each voter may answer from a different state, so the caller decides what the
- * answers prove together. Waiting polls are batched into one round. A round belongs to one epoch, and restarts in the
- * next.
+ * C5, C8: a _poll_ is a query to all voters. Each voter may answer from a different state, so the caller supplies the
+ * function that derives a result from the answers. Waiting polls are batched into one request, a _round_. A round
+ * belongs to one epoch, and restarts in the next.
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -24,15 +24,18 @@ import { isSignedByVoter, VoterAnswers } from './voter-answers.ts';
 const IN_FLIGHT_MAX = 4;
 const POLLS_PER_ROUND_MAX: number = limits.commandsPerRequestMax;
 /**
- * How long the client waits for voters to agree before it sends the query through the log, and how often it asks them.
+ * The limits of a poll, in time and in rounds. If the voters do not agree within them, the query goes through the log.
  */
 export const POLL_TIMEOUT_MS = 500;
 const ROUNDS_MAX = 8;
-/** How long the client waits for a future entry. This is longer than a node keeps the request. */
+/**
+ * The timeout of a long poll, which waits for a future entry. It is longer than the time for which a node keeps the
+ * request.
+ */
 const LONG_POLL_TIMEOUT_MS = 15_000;
 
 export interface VoterResult {
-  /** The index of the last entry in the state that the answer describes. */
+  /** The index of the last entry that the voter had applied when it answered. */
   readonly applied: number;
   readonly result: FramedResult;
 }
@@ -40,9 +43,12 @@ export interface VoterResult {
 export interface QuorumPoll<T> extends Pick<EncodedPoll<T>, 'since'> {
   /** A query for a custom state machine. */
   readonly query: Uint8Array;
-  /** Whether the log may not have reached the entry `since` yet. Such a poll gets a round of its own. */
+  /** Whether this is a long poll: the entry `since` may not be in the log yet. Such a poll gets a round of its own. */
   readonly isPatient?: boolean;
-  /** Returns what the answers of different voters prove together, or null. Up to `faults` of them may be false. */
+  /**
+   * Derives a result from the answers of different voters, of which up to `faults` may be false. Returns null if the
+   * answers do not suffice.
+   */
   readonly judge: (results: readonly VoterResult[], faults: number) => T | null;
 }
 
@@ -58,9 +64,12 @@ export class QuorumPoller {
   readonly #waiting: CommandQueue<PendingPoll>;
   /** The rounds in flight, by nonce. */
   readonly #rounds = new Map<string, PollRound>();
-  /** Links to nodes of earlier releases, which cannot wait for an entry. */
+  /** Links to nodes of earlier releases, which cannot delay an answer until they have applied a given entry. */
   readonly #cannotWait = new WeakSet<Link>();
-  /** The most polls in the next round. It shrinks to the number that fit into an answer, and doubles when all fit. */
+  /**
+   * The most polls in the next round. If the results of a round overflow its answer, this shrinks to the number that
+   * fitted. Otherwise it doubles.
+   */
   #batchSize = POLLS_PER_ROUND_MAX;
   #isFlushDue = false;
   #isClosed = false;
@@ -86,11 +95,12 @@ export class QuorumPoller {
   }
 
   /**
-   * Returns null if the voters do not agree in time, or cannot be asked. The caller may then send the query through the
-   * log, by `ordered`.
+   * Polls the voters. Returns null if they do not agree in time, or cannot be asked. The caller may then send the query
+   * through the log with `ordered`.
    */
   ask<T>({ query, since, isPatient = false, judge }: QuorumPoll<T>): Promise<T | null> {
-    // C6: an abandoned write may still be applied, unless a read is ordered after it.
+    // C6: while a write that this client abandoned may still be applied, the read must go through the log, which
+    // settles that write.
     if (since === null && !this.#deps.pipeline.isSettled) return Promise.resolve(null);
     const bytes = encodeFramedCommand('query', query);
     const judgeAll: EncodedPoll<T>['judge'] = (encoded, faults) =>
@@ -113,7 +123,7 @@ export class QuorumPoller {
         stopListening?.();
         answer(found as T | null);
       };
-      // A spread would take half of the time of a read.
+      // The fields are listed one by one, because an object spread here would take half of a read's time.
       const poll: PendingPoll = { type, bytes, since, judge, resolve };
       if (isPatient) return this.#begin([poll], true);
       this.#waiting.add(poll);
@@ -159,7 +169,9 @@ export class QuorumPoller {
     this.#send({ polls, answers, round: 1, isPatient, endMs, onCounted });
   }
 
-  /** C5: restarts all rounds, because neither the answers nor the bound of the last epoch count in the new one. */
+  /**
+   * C5: restarts all rounds, because answers and prepared indexes from the previous epoch do not count in the new one.
+   */
   onNewEpoch(): void {
     const pollRounds = [...this.#rounds.values()];
     this.#rounds.clear();
@@ -173,8 +185,8 @@ export class QuorumPoller {
     const pollRound = new PollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
     this.#rounds.set(pollRound.options.nonce, pollRound);
     for (const link of links.all) this.#sendTo(link, pollRound);
-    // A poll that must show everything committed before it needs answers from a quorum. Other polls need f+1 equal
-    // answers.
+    // The round ends at once if too few voters could be asked. A poll without `since` needs a quorum to learn what is
+    // committed. Other polls need f+1 voters.
     const isKnown = options.polls.every(({ since }) => since !== null);
     const enough = isKnown ? options.answers.faults + 1 : quorumSize(voters.length);
     if (pollRound.asked.size < enough) this.#end(pollRound);

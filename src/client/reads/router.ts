@@ -52,8 +52,8 @@ export class ReadRouter {
     const agreed =
       isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
     const result = agreed === null ? null : decodeAnyResult(agreed.result);
-    // Other reads in the same round may have caused the error, so this read goes through the log. For an aborted read,
-    // `send` just throws.
+    // After an error the read is retried through the log, because other reads in the same round may have caused the
+    // error. If the read was aborted, `send` throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
       return pipeline.send(type, query, options);
     const provenance = { index: BigInt(agreed.index), verified: true, node: null };

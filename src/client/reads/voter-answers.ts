@@ -1,6 +1,6 @@
 /**
- * C5: collects the voters' answers to a poll, and decides which of them count. All answers belong to one epoch, because
- * the prepared indexes and agreements of one epoch prove nothing about the next.
+ * C5: collects the voters' answers to a quorum read, and decides which of them count. All answers must come from one
+ * epoch, because answers from one epoch prove nothing about the next.
  */
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
@@ -49,14 +49,18 @@ export class VoterAnswers {
   }
 
   /**
-   * Every entry that was committed before the poll is at or below the highest prepared index of any quorum. The quorum
-   * with the lowest indexes is used, so that f voters cannot delay the read by claiming a high index.
+   * An upper bound on the index of every entry that was committed before the poll. The highest prepared index in any
+   * quorum is such a bound. This uses the quorum with the lowest indexes, so that f voters cannot delay the read by
+   * claiming a high index.
    */
   get bound(): number {
     return -quorumValue(this.#voters, (voter) => -this.#preparedBy(voter, Infinity));
   }
 
-  /** The highest index up to the bound that an honest voter has prepared. Voters can wait until they have applied it. */
+  /**
+   * The index that voters are asked to apply before they answer: the highest one up to `bound` that f+1 voters, and so
+   * an honest one, have prepared.
+   */
   get awaited(): number {
     return Math.min(
       this.bound,
@@ -77,9 +81,7 @@ export class VoterAnswers {
     return undefined;
   }
 
-  /**
-   * The answers from states that contain entry `index`. Null stands for everything that was committed before the poll.
-   */
+  /** The answers of voters that have applied the entry at `index`. If `index` is null, `bound` is used. */
   since(index: number | null): readonly VoterAnswer[] {
     const least = index ?? this.bound;
     return [...this.#answers.values()].filter(
@@ -109,7 +111,10 @@ export function isSignedByVoter(
   return verdict === 'valid';
 }
 
-/** The first group of more than `faults` equal answers, so that an honest voter gave one; empty if there is none. */
+/**
+ * Returns the first group of more than `faults` equal answers, which must include an honest voter's answer; empty if
+ * there is no such group.
+ */
 export function agreeingAnswers<T>(
   answers: readonly T[],
   faults: number,

@@ -35,7 +35,10 @@ export function toWatchTarget(what: Bytes | { readonly prefix: Bytes }): WatchTa
 export interface WatchIteratorOptions<A> extends WatchTarget {
   /** Reads linearizably. */
   readonly read: (isFirst: boolean) => Promise<A>;
-  /** Converts an answer for the caller, for example by unsealing it. C9 needs the original answer. */
+  /**
+   * Converts an answer for the caller, for example by unsealing it. Changes are detected on the unconverted answer
+   * (C9).
+   */
   readonly show: (answer: A) => A;
   readonly signal: AbortSignalLike | undefined;
 }
@@ -60,8 +63,8 @@ export function createWatchIterator<A extends GetAnswer | ScanPage>(
   const answers = answersTo(options, deps, state);
   const end = answers.return.bind(answers);
   return Object.assign(answers, {
-    // A cancelled stream calls this while the generator waits. The generator's own `return` would wait for the next
-    // change.
+    // Overrides the generator's `return`, which would block until the next change. This version first ends that wait,
+    // so that a cancelled stream stops at once.
     return: (): ReturnType<typeof end> => {
       state.hasLeft = true;
       if (state.watched !== null) deps.watches.leave(state.watched);

@@ -17,7 +17,9 @@ import { isSignedByVoter } from './voter-answers.ts';
 
 /** The pause between two reads of a watch. */
 const PAUSE_MS = 100;
-/** A voter that cannot serve a subscription is treated as if it reported a change at this interval. */
+/**
+ * If a voter cannot serve a subscription, the client assumes a change notification from that voter at this interval.
+ */
 const FALLBACK_MS = 1_000;
 /** Subscriptions are renewed before they expire at the voters. */
 const RENEW_MS: number = 0.8 * limits.watchedMs;
@@ -26,12 +28,12 @@ const SUBSCRIPTION_BYTES_MAX = 262_144;
 
 interface Watch {
   readonly watched: WatchedRead;
-  /** The index of the answer that the caller has. */
+  /** The log index of the last answer that the caller received. */
   readonly since: number;
   readonly notBeforeMs: number;
   /** The voters of this epoch that have reported a change. */
   readonly notifiedBy: Set<NodeId>;
-  /** Whether the caller would convert the same answer differently now, for example with a new sealing key. */
+  /** Whether the caller should read again even without a change, for example because a new sealing key has arrived. */
   readonly isStale: () => boolean;
   readonly resolve: () => void;
   readonly reject: (error: TangaroaError) => void;
@@ -51,7 +53,7 @@ export class WatchSubscriber {
   readonly #deps: WatchSubscriberDeps;
   readonly #open = new Set<Watch>();
   readonly #unsubscribed = new Set<Watch>();
-  /** By nonce. */
+  /** The active subscriptions, by nonce. */
   readonly #subscriptions = new Map<string, Subscription>();
   /** The voters that cannot serve a subscription, each with the time of its next assumed notification. */
   readonly #fallbacks = new Map<NodeId, number>();
@@ -62,7 +64,7 @@ export class WatchSubscriber {
     this.#deps = deps;
   }
 
-  /** Whether a watch waits only for the end of its pause. */
+  /** Whether frequent ticks are needed, because a watch has been notified and only waits for `PAUSE_MS` to pass. */
   get isUrgent(): boolean {
     return [...this.#open].some((watch) => this.#isNotified(watch));
   }
@@ -107,7 +109,7 @@ export class WatchSubscriber {
     });
   }
 
-  /** Ends the wait of a call of `changed`, because its caller has left. */
+  /** Resolves the pending `changed` call for `watched`, because the caller has stopped watching. */
   leave(watched: WatchedRead): void {
     for (const watch of this.#open) if (watch.watched === watched) this.#end(watch);
   }
@@ -120,7 +122,8 @@ export class WatchSubscriber {
   }
 
   #isNotified({ notifiedBy }: Watch): boolean {
-    // Every tick calls this for every watch, and most watches have no notification.
+    // The size is tested first for speed: this runs for every watch on every tick, and most watches have no
+    // notification.
     return notifiedBy.size > 0 && this.#deps.identity.isBlockingSet(notifiedBy);
   }
 
@@ -159,7 +162,7 @@ export class WatchSubscriber {
     this.#renew();
   }
 
-  /** Subscribes to all watches again. A voter that had no capacity for the last subscription may have some now. */
+  /** Renews the subscriptions of all watches, also at voters that had no capacity for them last time. */
   #renew(): void {
     this.#subscriptions.clear();
     this.#fallbacks.clear();

@@ -47,8 +47,9 @@ function sealOperation<O extends Machine.KeyValueOperation>(sealer: Sealer, oper
 }
 
 /**
- * Converts the answer of `work`, or the answer inside its error if only the receipt is missing. If `convert` returns
- * null, the operation had no effect, so it needs no receipt and the error is dropped.
+ * Applies `convert` to the answer of `work`. If `work` failed only for lack of a receipt, converts the answer inside
+ * the error and rethrows. If `convert` returns null, the operation had no effect and needs no receipt, so the error is
+ * dropped.
  */
 async function mapAnswer<A extends Provenance, B extends Provenance | null>(
   work: Promise<A>,
@@ -73,7 +74,10 @@ export class SealingLayer {
     this.#deps = deps;
   }
 
-  /** Opens the values in the answer to a watch. A missing key does not end the watch, because it may arrive. */
+  /**
+   * Unseals the values in the answer to a watch. A missing sealing key does not end the watch, because the key may
+   * arrive later.
+   */
   open<C extends Machine.GetCommand | Machine.ScanCommand>(
     query: C,
     answer: AnswerByCommand[C['type']],
@@ -146,7 +150,10 @@ export class SealingLayer {
     return (await attempt()) ?? this.#serialize(toHex(sealedCompare.key), remaining(), repeat);
   }
 
-  /** Serializes this client's retries on a key, because only one of several concurrent transactions can succeed. */
+  /**
+   * Runs this client's transaction retries on one key one at a time, because only one of several concurrent retries
+   * could succeed.
+   */
   async #serialize<T>(name: string, options: ReceiptOptions, work: () => Promise<T>): Promise<T> {
     const before = this.#retries.get(name);
     const done = new Promise<void>((resolve, reject) => {

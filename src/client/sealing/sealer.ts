@@ -1,6 +1,6 @@
 /**
- * Seals the values of some keys before they leave this process, and opens them when they come back. The members of the
- * cluster store, order and prove bytes that they cannot read. Runs in browsers, too.
+ * Seals (encrypts) the values of some keys before they leave this process, and opens (decrypts) them when they come
+ * back. So the nodes store and replicate values that they cannot read. Runs in browsers, too.
  */
 import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/bytes.ts';
 import { formatSealed, SEAL_NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
@@ -24,19 +24,19 @@ export interface SealerDeps {
   readonly wallMs: () => number;
 }
 
-/** The keys in a file, or why it cannot be used. */
+/** The sealing keys from one key file. `fault` says why the file cannot be used, if so. */
 export interface SealingKeyFileState extends SealingKeys {
   readonly fault?: string | undefined;
 }
 
 interface PrefixKeys {
   readonly prefix: Uint8Array;
-  /** The oldest first. */
+  /** The sealing keys of this prefix, oldest first. */
   readonly keys: readonly SealingKey[];
   readonly fault: string | undefined;
 }
 
-/** The longest prefix comes first, because it takes precedence. */
+/** Groups the sealing keys by prefix. The longest prefix comes first, because it takes precedence. */
 function groupByPrefix(files: readonly SealingKeyFileState[]): readonly PrefixKeys[] {
   const prefixes = [...new Set(files.map(({ prefix }) => prefix))];
   return prefixes
@@ -77,8 +77,9 @@ export class Sealer {
   }
 
   /**
-   * Q4: the sealing keys of all prefixes of `key`, because a value may predate the sealing key of the longest prefix.
-   * Sealing keys of other prefixes are excluded, because their holders could otherwise forge values.
+   * Q4: the sealing keys that may open a value of `key`. The keys of all its prefixes qualify, because the value may be
+   * older than the sealing key of the longest prefix. Keys of unrelated prefixes do not, because their holders could
+   * then forge values.
    */
   #openingKeys(key: Uint8Array): readonly SealingKey[] {
     return this.#currentRings().flatMap(({ prefix, keys }) =>
@@ -117,9 +118,8 @@ export class Sealer {
   }
 
   /**
-   * Returns the value unchanged if no sealing key covers `key`, or if the value is already sealed, as in an export from
-   * a machine without the sealing key.
-   *
+   * Encrypts a value. Returns it unchanged if no sealing key covers `key`, or if it is already sealed, as in an export
+   * from a computer without the sealing key.
    * @throws SealError if a key file for `key` cannot be used, or if the value was sealed for another key
    */
   seal(key: Uint8Array, value: Uint8Array): Uint8Array {
@@ -132,7 +132,8 @@ export class Sealer {
       const ring = this.#ringWith(keyId);
       if (ring === undefined) return value;
       const opened = this.open(key, value);
-      // A value under the sealing key of an enclosing prefix is sealed again, because more parties hold that key.
+      // A value that was sealed for a shorter prefix is resealed with the longest prefix's sealing key, which fewer
+      // parties hold.
       return ring === this.#ringOf(key) ? value : this.seal(key, opened);
     }
     const nonce = this.#deps.randomBytes(SEAL_NONCE_BYTES);
@@ -145,9 +146,9 @@ export class Sealer {
   }
 
   /**
-   * Q4: a prefix that the cluster seals has a key of its own, and the key of an enclosing prefix must not stand in for it.
-   * `value`: as `seal` has returned it. `required`: the sealed prefixes in the configuration.
-   *
+   * Q4: throws if `value`, as `seal` returned it, uses the sealing key of a shorter prefix than the configuration
+   * requires for `key`. `required` lists the configuration's sealed prefixes, each of which must use its own sealing
+   * key.
    * @throws SealError
    */
   checkOwnKey(key: Uint8Array, value: Uint8Array, required: readonly string[]): void {
@@ -164,7 +165,7 @@ export class Sealer {
     );
   }
 
-  /** The key that now seals values of `key`. */
+  /** The sealing key with which new values of `key` are sealed. */
   keyFor(key: Uint8Array): SealingKey | undefined {
     return sealingKeyAt(this.#ringOf(key)?.keys ?? [], this.#deps.wallMs());
   }

@@ -20,7 +20,10 @@ export function unsealValue(sealer: Sealer, key: Uint8Array, value: Value): Valu
   }
 }
 
-/** A value that cannot be unsealed must not hide the others. It stays sealed, and its methods throw the reason. */
+/**
+ * Unseals one item. If that fails, the item stays sealed and its `text` and `json` throw, so that the other items of
+ * the answer remain readable.
+ */
 export function unsealItem<T extends { readonly value: Value }>(
   sealer: Sealer,
   key: Uint8Array,

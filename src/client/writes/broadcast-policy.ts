@@ -1,7 +1,7 @@
 /**
- * C11: decides which requests a client broadcasts to all voters at once (the protocol says that it _shows_ them).
- * Voters can monitor the latency only of requests that they have (S5), but each such request costs them work. So a
- * client broadcasts only after slow answers, and clients that share log entries take turns.
+ * C11: decides which requests a client broadcasts to all voters instead of sending them to the leader alone. Voters can
+ * detect a slow leader only by timing requests that they have received (S5), but each such request costs them work. So
+ * a client broadcasts only after slow answers, and clients whose requests share log entries take turns.
  */
 import type { Random } from '../../base/random.ts';
 import { tickMsOf } from '../../consensus/model/configuration.ts';
@@ -11,11 +11,11 @@ import type { ReplyTally } from './tally.ts';
 /** An answer is slow if it takes longer than a tick plus this many round trips. A write needs two round trips. */
 const TOLERANCE = 3;
 /**
- * After a slow answer, the client broadcasts for this many times its duration. So one slow answer costs few frames, and
- * a leader that delays only the other requests can do so for a fifth of the time.
+ * After a slow answer, the client broadcasts for this many times that answer's latency. So one slow answer causes few
+ * broadcasts, and a leader that delays requests only between these periods can do so for just a fifth of the time.
  */
 const BROADCAST_TIME_FACTOR = 4;
-/** Larger requests would fill the client's network link. */
+/** Larger requests are never broadcast, because the copies would saturate the client's network link. */
 const BROADCAST_BYTES_MAX = 32_768;
 /** The weight of the newest sample in a moving average. */
 const WEIGHT = 1 / 4;
@@ -31,7 +31,7 @@ export class BroadcastPolicy {
   readonly #deps: BroadcastPolicyDeps;
   #untilMs = -Infinity;
   #fastestMs = Infinity;
-  /** The average latency of requests that only the leader got, and of those that all voters got. */
+  /** The average latencies of requests that were sent to the leader alone, and of requests that were broadcast. */
   #unicastMs: number | null = null;
   #broadcastMs: number | null = null;
   /** The number of requests that the last shared reply covered (C10). */
@@ -43,7 +43,8 @@ export class BroadcastPolicy {
 
   shouldBroadcast(bytes: number, isBroadcastPending: boolean, nowMs: number): boolean {
     if (nowMs >= this.#untilMs || bytes > BROADCAST_BYTES_MAX) return false;
-    // The leader may delay just those requests that the voters cannot see.
+    // If requests to the leader alone are much slower than broadcast ones, all are broadcast: the leader may be
+    // delaying the requests that other voters cannot time.
     if ((this.#unicastMs ?? 0) > this.#limitMs(this.#broadcastMs ?? Infinity)) return true;
     return (
       !isBroadcastPending &&
@@ -55,7 +56,8 @@ export class BroadcastPolicy {
     if (wasBroadcast) this.#broadcastMs = movingAverage(this.#broadcastMs, tookMs);
     else this.#unicastMs = movingAverage(this.#unicastMs, tookMs);
     this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-    // The status queries may have met busy nodes. The fastest write is another upper bound of the round-trip time.
+    // The round-trip time of status queries is too high if the nodes were busy, so it is capped by the latency of the
+    // fastest write.
     const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#fastestMs);
     if (tookMs > this.#limitMs(roundTripMs)) {
       const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
@@ -73,7 +75,10 @@ function movingAverage(averageMs: number | null, ms: number): number {
   return averageMs === null ? ms : averageMs + WEIGHT * (ms - averageMs);
 }
 
-/** Takes the lowest count among the replies, because a faulty voter may claim any number. */
+/**
+ * The number of requests that a shared reply covered (C10). Takes the lowest count among the replies, because a faulty
+ * voter may claim any number.
+ */
 function sharedReplyCount(tally: ReplyTally): number {
   const counts = [...tally.values()].map(({ reply: { answer } }) =>
     answer?.kind === 'shared-reply' ? answer.signed.statement.count : 1,

@@ -17,19 +17,19 @@ import { BroadcastPolicy } from './broadcast-policy.ts';
 
 /** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
 export interface InFlightRequest extends SignedRequest {
-  /** The commands in the order of their numbers; null for a command whose caller gave up. */
+  /** The commands in the order of their sequence numbers; null for a command whose caller gave up. */
   readonly commands: (QueuedCommand | null)[];
   /** R1: the digest of the receipt query for this request; null if the request cannot have a receipt. */
   readonly receiptQuery: Hash | null;
   readonly tally: ReplyTally;
   readonly firstSentMs: number;
-  /** C11: whether all voters got the request at once. */
+  /** C11: whether the request was broadcast to all voters from the start. */
   readonly isShown: boolean;
   isRepeated: boolean;
   timeoutMs: number;
   resendAtMs: number;
   repliedAtMs: number;
-  /** The leader, while only the leader has the request. Null if all nodes have it, or get it when they connect. */
+  /** The leader's link, while the request has been sent only there. Null once the request goes to all nodes. */
   sentTo: Link | null;
   readonly refusals: Map<NodeId, RefusalCode>;
 }
@@ -42,7 +42,7 @@ export class InFlightRequests {
   readonly #leader: LeaderTracker;
   readonly #roundTrip = new RoundTripEstimator();
   readonly #broadcasts: BroadcastPolicy;
-  /** A few requests, in the order of their numbers. */
+  /** The requests in flight, in the order of their sequence numbers. */
   readonly requests: Set<InFlightRequest> = new Set();
   #answeredMs = -Infinity;
 
@@ -79,7 +79,10 @@ export class InFlightRequests {
     return isLong && this.#deps.clock.monotonicMs() - newestMs >= PACE_MS;
   }
 
-  /** Whether answers take less than twice as long as the quickest one. Otherwise requests queue at the nodes. */
+  /**
+   * Whether the average latency is below twice the minimum. A higher latency means that requests are queueing at the
+   * nodes.
+   */
   get isQuick(): boolean {
     return this.#roundTrip.smoothedMs < 2 * this.#roundTrip.leastMs;
   }
@@ -93,7 +96,7 @@ export class InFlightRequests {
     return [...this.requests].find(fits) ?? null;
   }
 
-  /** `isProvable`: nodes may answer the request with signatures that make a receipt. */
+  /** Signs and sends a new request. `isProvable` says whether nodes may answer it with signatures for a receipt. */
   launch(commands: readonly QueuedCommand[], numbers: RequestNumbers, isProvable: boolean): void {
     const { clock, digest, identity, links, random } = this.#deps;
     const bytes = commands.map((command) => command.bytes);
@@ -146,7 +149,7 @@ export class InFlightRequests {
     if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
   }
 
-  /** `node` refuses the request, so all other nodes get it, unless they have it already. */
+  /** Called when `node` refuses the request. Sends the request to all nodes, unless they have it already. */
   onRefusal(request: InFlightRequest, node: NodeId): void {
     if (this.#leader.current?.id === node) this.#leader.distrust();
     if (request.sentTo !== null) this.#resend(request);
@@ -162,29 +165,29 @@ export class InFlightRequests {
 
   /**
    * Called when a voter has replied, but more replies are needed. C10: if that voter has executed the request, the
-   * others should follow soon. If they do not within the usual round-trip time, the client resends to them.
+   * other voters should reply soon. So the client resends the request to them after one usual round-trip time.
    */
   onReply(request: InFlightRequest, reply: CountedReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
-    // The first request of a process has no earlier samples, so its own time is used.
+    // Before the first round-trip sample, the time that this request has taken so far serves as the estimate.
     const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
     request.repliedAtMs = nowMs;
-    // If the request was sent again, all voters have it already.
+    // A request that was already resent keeps its timer, because all voters have it.
     if (isFinal(reply) && !request.isRepeated)
       request.resendAtMs = Math.min(request.resendAtMs, nowMs + usualMs);
   }
 
   /**
-   * Whether another request was answered after this one was sent. Then the delay of this one is no reason to change the
-   * leader or the reply mode.
+   * Whether another request was answered after this one was sent. If so, this request's delay is no reason to change
+   * the leader or the reply mode.
    */
   isOvertaken({ firstSentMs }: InFlightRequest): boolean {
     return this.#answeredMs > firstSentMs;
   }
 
   /**
-   * C7: whether a request got some early replies, and then no further reply for half of its timeout. A busy cluster
-   * also replies late, but its replies keep arriving.
+   * C7: whether a request has timed out with too few early replies, and got no reply for half of its timeout. This
+   * silence tells missing voters apart from a busy cluster, whose replies keep arriving.
    */
   lacksEarlyReplies(nowMs: number): boolean {
     return [...this.requests].some(
@@ -237,7 +240,7 @@ function isExecuted({ tally }: InFlightRequest): boolean {
   return [...tally.values()].some(({ reply }) => isFinal(reply));
 }
 
-/** C7: an early reply is not final. */
+/** C7: whether the reply is for a committed entry. An early reply is only for a prepared entry. */
 function isFinal(reply: CountedReply | undefined): boolean {
   return reply !== undefined && reply.preparedIn === undefined;
 }

@@ -65,13 +65,14 @@ const QUICK_REQUESTS_MAX = 4;
 /** The most requests in flight if each is full, or if the network latency is high. */
 const REQUESTS_MAX = 8;
 /**
- * With this many bytes in flight, the next request waits. Nodes queue twice as many bytes of a client and drop the rest.
+ * With this many bytes in flight, the next request waits. This is half of what a node queues for a client before it
+ * drops frames.
  */
 const BYTES_MAX: number = limits.clientQueueBytesMax / 2;
 /**
- * R2: each command with a receipt has a request of its own. Up to this many are sent together, so that they share log
- * entries, once at most half as many are unanswered. Nodes remember a few more requests per process, which leaves
- * capacity for requests without receipts.
+ * R2: the most unacknowledged requests while the client asks for receipts, each of which needs its own request. They
+ * are sent in bursts, once at most half this number remain, so that they share log entries. Nodes remember
+ * `REQUESTS_MAX` more requests per process, which leaves capacity for requests without receipts.
  */
 const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
 
@@ -86,8 +87,8 @@ export class RequestPipeline {
   /** The highest sequence number of a write whose caller gave up after it was sent. */
   #abandoned = 0n;
   /**
-   * Whether a request of this process was executed. That voids all outstanding requests of earlier processes with the
-   * same key.
+   * Whether the cluster has executed a request of this process. The first such request voids all outstanding requests
+   * of earlier processes with the same client key.
    */
   #hasBegun = false;
   #isFlushDue = false;
@@ -112,7 +113,10 @@ export class RequestPipeline {
     return this.#waiting.size > 0 || this.#inFlight.oldest !== null;
   }
 
-  /** C6: whether no abandoned write can take effect any more, not even a write of an earlier process with this key. */
+  /**
+   * C6: true if no write that a caller gave up on can still take effect. This includes the writes of earlier processes
+   * with the same client key.
+   */
   get isSettled(): boolean {
     if (!mayWrite(this.#deps.identity.client.role)) return true;
     return this.#hasBegun && this.#abandoned === 0n;
@@ -134,14 +138,14 @@ export class RequestPipeline {
       : inFlight;
   }
 
-  /** Checks and encodes a command of the key-value service. While it waits, only its bytes are kept. */
+  /** Checks and encodes a command of the key-value service, so that the queue has to keep only its bytes. */
   encode(command: KeyValueCommand): Uint8Array {
     checkCommand(command, this.#deps.identity.edition);
     checkSealed(command, this.#deps.identity.configuration.sealed, this.#sealer);
     return encodeCommand(command);
   }
 
-  /** Orders a command. Resolves with the result that f+1 voters agree on (C3). */
+  /** Sends a command through the log. Resolves with the result that f+1 voters agree on (C3). */
   send<K extends CommandType>(
     type: K,
     bytes: Uint8Array,
@@ -226,8 +230,8 @@ export class RequestPipeline {
   }
 
   /**
-   * Handles the refusal of one node (C4), which decides where the request goes next. If f+1 nodes refuse permanently,
-   * the request fails.
+   * C4: handles one node's refusal of a request. Unless the node is merely overloaded, the request goes to all nodes.
+   * If f+1 nodes refuse it permanently, it fails.
    */
   refused(node: NodeId, { first, code, detail }: RefusalBody): void {
     const request = this.#inFlight.find(({ statement }) => statement.first === first);
@@ -325,7 +329,7 @@ export class RequestPipeline {
   #flush(): void {
     if (this.#waiting.size === 0) return;
     if (this.#session.isOutdated) {
-      // Outstanding requests end first.
+      // The switch to a per-process session waits until all outstanding requests have ended.
       if (this.#oldest !== undefined) return;
       this.#session.close({ isForgotten: false });
     }
@@ -346,12 +350,15 @@ export class RequestPipeline {
     }
   }
 
-  /** `areReceiptsDue`: whether enough requests with receipts had been answered when this flush began. */
+  /**
+   * Whether the next request may be sent now. `areReceiptsDue` says whether a new burst of requests with receipts may
+   * start (`RECEIPT_REQUESTS_MAX`).
+   */
   #mayLaunch(areReceiptsDue: boolean): boolean {
     const { requests } = this.#inFlight;
     const oldest = this.#oldest;
-    // C2: a caller that gave up a write and then reads its effect must get a final answer. So each further request has
-    // to acknowledge the abandoned number, which voids the write if it was not executed.
+    // C2: the next request waits until it can acknowledge the sequence number of an abandoned write. That voids the
+    // write if it was not executed, so a caller that reads afterwards gets a final answer.
     if (oldest !== undefined && oldest <= this.#abandoned) return false;
     if (this.#inFlight.bytes > BYTES_MAX) return false;
     if (this.#waiting.next?.wantsReceipt === true)
@@ -377,8 +384,8 @@ export class RequestPipeline {
   }
 
   /**
-   * C2: handles a request that the session voided. Its commands are queued again if it certainly was never executed.
-   * After `too-old` that is unknown, so only reads are queued again.
+   * C2: handles a request that the cluster declared void. If the request was certainly never executed, its commands are
+   * queued again. After the error `too-old` it may have been executed, so only its reads are queued again.
    */
   #onVoid({ commands }: InFlightRequest, reason: Uint8Array | undefined): void {
     const result = decodeAnyResult(reason);
@@ -398,7 +405,8 @@ export class RequestPipeline {
     const { signed, results } = agreed;
     const { commands } = request;
     const { index } = signed.statement;
-    // This request acknowledged the abandoned writes, and thereby voided them (`#mayLaunch`).
+    // This request has acknowledged the sequence numbers of all abandoned writes, so none of them can take effect any
+    // more (see `#mayLaunch`).
     if (index > 0 && request.statement.first > this.#abandoned) this.#abandoned = 0n;
     if (index === 0) return this.#onVoid(request, results[0]);
     this.#hasBegun = true;

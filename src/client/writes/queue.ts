@@ -31,7 +31,7 @@ const READING_TYPES: ReadonlySet<CommandType> = new Set<CommandType>([
   'transaction',
   'query',
 ]);
-/** This many values of 16 KiB fit into an answer. */
+/** The most commands of `READING_TYPES` in one request. This many values of 16 KiB fit into one answer. */
 const READS_MAX = 64;
 
 export class CommandQueue<
@@ -89,8 +89,8 @@ export class CommandQueue<
     const [alone] = this.#alone;
     const bundle = alone === undefined ? this.#bundle(countMax, readsMax) : [alone];
     for (const command of bundle) this.delete(command);
-    // V8's sets keep removed items until the next full garbage collection. Without this copy, that cost a quarter of a
-    // write's time.
+    // The set is copied, because V8's sets keep removed items until the next full garbage collection, which cost a
+    // quarter of a write's time.
     if (this.#commands.size < 1_024) this.#commands = new Set(this.#commands);
     return bundle;
   }
@@ -122,8 +122,8 @@ export class CommandQueue<
 }
 
 /**
- * Q4: rejects queued plain writes under sealed prefixes. A client with outdated epochs learns of such a prefix only
- * when it connects, and its first writes are queued by then.
+ * Q4: rejects queued writes of plain values under sealed prefixes. Such writes can be in the queue if the client
+ * started with an outdated configuration, and learned of the prefix only on connecting.
  */
 export function rejectUnsealedWrites(
   waiting: CommandQueue,

@@ -1,7 +1,7 @@
 /**
- * R2: collects the receipt of a request after the client has accepted its result. Voters sign the result unasked or on
- * request, until a quorum has signed the same one. Meanwhile no later request acknowledges this one, so that nodes keep
- * its result.
+ * R2: collects the signatures for a request's receipt, after the client has accepted the result. Voters send them
+ * unasked or on request, until a quorum has signed the same result. Until then the client does not acknowledge the
+ * request, so that the nodes keep its result.
  */
 import { toHex } from '../../base/bytes.ts';
 import { formatList } from '../../base/text.ts';
@@ -28,13 +28,13 @@ import type { QueuedCommand } from './queue.ts';
 import { isSignedByVoter } from '../reads/voter-answers.ts';
 
 /**
- * When the client asks again those voters that did not answer, or did not know the request yet. Queries are seldom
- * lost.
+ * The interval at which the client asks again the voters whose signatures are missing. It is long, because queries are
+ * seldom lost.
  */
 const ASK_AGAIN_MS = 1_000;
 /**
- * After this time, later requests acknowledge a request whose receipt is still missing. Nodes remember only a few
- * requests per process, so it would block later ones.
+ * After this time, the client acknowledges a request even if its receipt is still missing. Otherwise the request would
+ * block later ones, because nodes remember only a few requests per process.
  */
 const KEEP_MS = 5_000;
 
@@ -66,7 +66,10 @@ export class ReceiptCollector {
     return this.#pending.size;
   }
 
-  /** The lowest number that later requests must not acknowledge yet. */
+  /**
+   * The lowest sequence number of a request that still waits for its receipt. Later requests must not acknowledge this
+   * number yet.
+   */
   get oldest(): bigint | undefined {
     const keptSinceMs = this.#deps.clock.monotonicMs() - KEEP_MS;
     let oldest: bigint | undefined;
@@ -104,8 +107,8 @@ export class ReceiptCollector {
         answersReceiptQuery(counted.answer, request)
       )
         this.#count(pending, node, counted.answer);
-    // The client asks only the voters that have replied, because the others have not executed the request yet. After
-    // shared replies (C10) it asks all, because some voters send none.
+    // The client asks only the voters that have replied, because the other voters have not executed the request yet.
+    // With shared replies (C10), some voters never reply, so it asks all voters.
     const replies = [...request.tally.values()];
     const areShared = replies.some(({ reply: { answer } }) => answer?.kind === 'shared-reply');
     const { voters } = this.#deps.identity.configuration;
@@ -113,7 +116,8 @@ export class ReceiptCollector {
   }
 
   /**
-   * Called for an ordinary reply to a finished request. If the request needs a receipt, the sender can now sign one.
+   * Called when a voter's ordinary reply arrives after the client has accepted the result. If a receipt is pending,
+   * asks that voter for its signature.
    */
   executed({ signed }: ClientReply): void {
     for (const pending of this.#pending)
@@ -137,7 +141,8 @@ export class ReceiptCollector {
   }
 
   received(link: Link, reply: ReadReply): void {
-    // Only answers to the right query count, because any other statement of a faulty node would invalidate the receipt.
+    // Only answers to the request's receipt query count, because a faulty node's signature on anything else would
+    // invalidate the receipt.
     const pending = [...this.#pending].find(({ request }) => answersReceiptQuery(reply, request));
     if (pending === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
     this.#count(pending, link.id, reply);
@@ -149,7 +154,8 @@ export class ReceiptCollector {
     if (!execution.ok) return this.#refused(pending, node, answer.result);
     if (execution.value === null || !this.#agrees(execution.value, pending)) return;
     pending.answers.set(node, answer);
-    // Equal answers may still name different entries at that index.
+    // Answers with the same index and results may still name different entries. So a quorum must have signed the same
+    // digest.
     const { resultDigest } = answer.signed.statement;
     const same = [...pending.answers].filter(
       ([, { signed }]) => signed.statement.resultDigest === resultDigest,
@@ -163,7 +169,10 @@ export class ReceiptCollector {
     return header.index === index && this.#deps.digest(encodeResults(results)) === resultsDigest;
   }
 
-  /** A node of an earlier release rejects the query. The other nodes may still form a quorum. */
+  /**
+   * Records that a node of an earlier release does not support the receipt query. Fails the receipt if the other voters
+   * are too few for a quorum.
+   */
   #refused(pending: PendingReceipt, node: NodeId, result: Uint8Array): void {
     const error = decodeAnyResult(result);
     if (error?.type !== 'error' || error.code !== 'invalid-query') return;
@@ -241,7 +250,10 @@ export class ReceiptCollector {
       }
   }
 
-  /** Fails all pending receipts. The nodes have evicted the results, because too many processes use the client key. */
+  /**
+   * Fails all pending receipts. Called when the nodes have evicted this process's session and its results, because too
+   * many processes use the client key.
+   */
   onSessionEvicted(): void {
     const text = 'the nodes have forgotten the session of this process';
     for (const pending of [...this.#pending])
@@ -275,7 +287,7 @@ export function answersReceiptQuery(
   return queryDigest === receiptQuery && nonce.startsWith(statement.session ?? '');
 }
 
-/** R1: null if the answer is malformed or has no result. */
+/** R1: decodes a voter's answer to a receipt query. Returns null if the answer is malformed or has no result. */
 export function decodeReceiptAnswer({ result }: ReadReply): ReportedResult | null {
   const execution = decodeExecution(result);
   if (!execution.ok || execution.value === null) return null;

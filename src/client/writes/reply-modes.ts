@@ -1,7 +1,7 @@
 /**
- * Chooses the reply mode that this process requests from each voter of a Tangaroa cluster. Early replies save each
- * write one message delay (C7). Under load, only f+1 voters reply (C10). Replies with receipt signatures save a query
- * for each receipt (R2).
+ * Chooses how each voter of a Tangaroa cluster should reply to this process. Early replies, sent before the commit,
+ * save each write one message delay (C7). Under load, only f+1 voters reply: the leader and f _helpers_ (C10). Replies
+ * with receipt signatures save a query for each receipt (R2).
  */
 import type { Hash } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
@@ -21,9 +21,9 @@ import { isSameReply } from './tally.ts';
 import type { CountedReply } from './tally.ts';
 
 /**
- * How often the client resends its reply modes. A node that was still starting has missed them, and a node that serves
- * many processes may evict them. If early replies, or those of f+1 voters, did not suffice, the client also waits this
- * long before it requests them again, since each attempt may cost a timeout.
+ * How often the client resends its reply modes, because a node may have missed them while starting, or evicted them.
+ * After `pause`, the client also waits this long before it tries early replies again, because each failed attempt may
+ * cost a timeout.
  */
 const RESEND_MS = 60_000;
 
@@ -38,16 +38,25 @@ export class ReplyModes {
   readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
   readonly #earlyQuery: Hash;
-  /** The digests of the mode requests that nodes of earlier releases answer with an error. */
+  /** The digests of the queries for the modes of C10. Nodes of earlier releases answer these queries with an error. */
   readonly #newQueries: ReadonlySet<Hash>;
-  /** The session for which the client requests replies; undefined while this process has none of its own. */
+  /**
+   * The id of this process's session, to which the reply modes apply; undefined while the process has no session of its
+   * own.
+   */
   #session: string | undefined;
-  /** `early`: from all voters, and under load from f+1. `shared`: from all voters, after the commit. */
+  /**
+   * In the mode `early`, all voters reply before the commit, or just f+1 voters under load. In `shared`, all voters
+   * reply after the commit. In `receipt`, they also sign for receipts.
+   */
   #mode: 'early' | 'shared' | 'receipt' = 'early';
   #sentMs = 0;
   /** C10: the voters that reply under load besides the leader. */
   #helpers: readonly Link[] = [];
-  /** How many requests in a row needed more replies than those of the helpers and the leader. */
+  /**
+   * How many requests in a row had to be resent because the leader or one of `#helpers` did not give the accepted
+   * reply.
+   */
   #failures = 0;
   readonly #earlierReleaseLinks = new WeakSet<Link>();
 
@@ -73,14 +82,17 @@ export class ReplyModes {
     return this.#mode === 'receipt';
   }
 
-  /** R2: switches permanently to receipts. Nodes sign them only for committed entries, so early replies end. */
+  /**
+   * R2: switches permanently to replies with receipt signatures. This ends early replies, because nodes sign receipts
+   * only for committed entries.
+   */
   wantReceipts(): void {
     if (!this.areReceipts) this.#sendAll('receipt');
   }
 
   /**
-   * Asks all voters for a while to reply after the commit, when f+1 replies suffice. Some of the voters that should
-   * reply now are down or faulty, so each request would otherwise wait for a timeout.
+   * Turns early replies off for a while: all voters then reply after the commit, and any f+1 replies suffice. Called
+   * when voters that should reply are down or faulty, so that each request would wait for a timeout.
    */
   pause(): void {
     this.#failures = 0;
@@ -88,14 +100,14 @@ export class ReplyModes {
   }
 
   /**
-   * C10: called when a request is answered by shared replies. If it was resent, the client had to ask further voters.
-   * That may happen once on a busy cluster. Twice in a row means that one of the f+1 voters is silent or faulty.
+   * C10: called when a request is answered by shared replies. If the leader or a helper fails to reply to two requests
+   * in a row, it is silent or faulty, and the client calls `pause`. A single failure may be due to load.
    */
   answered(
     { signed }: CountedReply,
     { tally, isRepeated, isShown: isBroadcast }: InFlightRequest,
   ): void {
-    // C11: all voters answer a request that was sent to all, so it does not test the helpers.
+    // C11: all voters answer a broadcast request, so it does not show whether the chosen f+1 voters reply.
     if (isBroadcast) return;
     const leader = this.#leader.current;
     const isMissing = ({ id }: Link): boolean => {
@@ -114,7 +126,7 @@ export class ReplyModes {
   }
 
   linkUp(link: Link): void {
-    // The node may have been upgraded.
+    // The client tries the newer modes again, because the node may have been upgraded.
     this.#earlierReleaseLinks.delete(link);
     this.#send(link);
   }
@@ -126,7 +138,7 @@ export class ReplyModes {
     for (const link of this.#deps.links.all) this.#send(link);
   }
 
-  /** The candidates for helpers: the connected voters except the leader, which always replies. */
+  /** The voters from which `#helpers` are chosen: all connected voters except the leader, which always replies. */
   get #others(): readonly Link[] {
     const { identity, links } = this.#deps;
     const { voters } = identity.configuration;
@@ -134,15 +146,15 @@ export class ReplyModes {
     return links.all.filter((link) => link.isUp && link !== leader && voters.includes(link.id));
   }
 
-  /** The number of helpers that f+1 replies need besides the leader. */
+  /** How many voters besides the leader must reply under load: f. */
   get #helpersMin(): number {
     const { configuration, trust } = this.#deps.identity;
     return trust.faults(configuration.voters.length);
   }
 
   /**
-   * Whether too few helpers remain. A helper may have become leader, disconnected or left, or the cluster may have
-   * grown.
+   * Whether `#helpers` must be chosen again because too few remain. One may have become leader, disconnected or left,
+   * or the cluster may have grown.
    */
   get #isHelpMissing(): boolean {
     const others = this.#others;
@@ -150,7 +162,10 @@ export class ReplyModes {
     return helping < Math.min(this.#helpersMin, others.length);
   }
 
-  /** The session id selects the first helper, so that the load spreads evenly over the voters. */
+  /**
+   * Chooses the f voters that reply under load besides the leader. The choice depends on the session id, so that
+   * different clients choose different voters.
+   */
   #chooseHelpers(): readonly Link[] {
     const others = this.#others;
     const first =
@@ -167,26 +182,27 @@ export class ReplyModes {
 
   #modeFor(link: Link): ReplyMode {
     if (this.#mode !== 'early') return this.#mode;
-    // Nodes of earlier releases reply early under load, too, and their replies count only together with a quorum.
+    // A voter is spared from replying under load only if no node runs an earlier release. Such a node always replies
+    // early, and early replies need a full quorum.
     const areAllNew = this.#deps.links.all.every((each) => !this.#earlierReleaseLinks.has(each));
     return areAllNew && !this.#helpers.includes(link) ? 'early-spared' : 'early-shared';
   }
 
   /**
-   * Decodes an early reply; null for any other reply. Early replies that were sent before the client disabled them
-   * still count, because no ordinary replies follow them.
+   * Decodes an early reply; null for any other reply. It works even after the client has turned early replies off,
+   * because a voter that replied early sends no ordinary reply.
    */
   readEarly(link: Link, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
     if (this.#session === undefined || nonce !== sessionNonce(this.#session)) return null;
     if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markEarlierRelease(link);
     if (queryDigest !== this.#earlyQuery) return null;
-    // Nodes also answer the request for early replies itself, with an empty result or an error.
+    // Decoding fails for the node's answer to the query that turned early replies on, which is empty or an error.
     const reply = decodeEarlyReply(result);
     return reply.ok ? reply.value : null;
   }
 
-  /** The node does not support the modes of C10, so all other voters have to reply, too. */
+  /** Records that the node does not support the modes of C10, and asks all voters to reply under load, too. */
   #markEarlierRelease(link: Link): void {
     if (this.#earlierReleaseLinks.has(link)) return;
     this.#earlierReleaseLinks.add(link);

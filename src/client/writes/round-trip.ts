@@ -15,12 +15,15 @@ export class RoundTripEstimator {
   smoothedMs = 0;
   #deviationMs = 0;
   #leader: NodeId | null = null;
-  /** Twice the last timeout that was too short. It returns to 0 when a request that was sent only once is answered. */
+  /**
+   * The minimum timeout while backing off: twice the last timeout that expired. It is reset to 0 when a request is
+   * answered without a resend.
+   */
   #backoffMs = 0;
 
   /**
-   * Takes samples only from requests that were sent once, because for others it is unknown which attempt was answered
-   * (Karn's algorithm). `leader` is the node that ordered the request; null if it is unknown.
+   * Adds a round-trip sample. Pass only requests that were sent once, because after a resend it is unknown which
+   * attempt was answered (Karn's algorithm). `leader` is the node that ordered the request; null if it is unknown.
    */
   addSample(roundTripMs: number, leader: NodeId | null): void {
     this.#backoffMs = 0;

@@ -1,7 +1,7 @@
 /**
- * C2: the session of this process under its client key. Its sequence numbers are times in microseconds, above every
- * number that was used with the key. A cluster that still has a node of an earlier release supports only one session
- * per key. All processes with the key then share it, and may take each other's numbers.
+ * C2: the session of this process under its client key. Its sequence numbers are timestamps in microseconds, raised
+ * above every number that was used with the key. While a cluster still has a node of an earlier release, all processes
+ * with the same key share one session, and their numbers may collide.
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -27,9 +27,11 @@ export class ProcessSession {
   readonly #leader: LeaderTracker;
   #state: 'closed' | 'opening' | 'open' = 'closed';
   #id: string | undefined;
-  /** The next free number, above all used ones. */
+  /** The next free sequence number, above all used ones. */
   #next = 1n;
-  /** The first number of each request that nodes still remember: the oldest unacknowledged one and all later ones. */
+  /**
+   * The first sequence number of each request that the nodes still remember, from the oldest unacknowledged request on.
+   */
   #unacknowledged: readonly bigint[] = [];
 
   constructor(deps: ClientComponentDeps, reads: LocalReads, leader: LeaderTracker) {
@@ -57,9 +59,9 @@ export class ProcessSession {
   }
 
   /**
-   * Learns which sequence numbers are free. Returns false if the session is open, or another call is opening it. Also
-   * returns false while the nodes of a new cluster are still connecting, because processes that start at that time
-   * would all use the shared session.
+   * Opens the session by asking the nodes which sequence numbers are free. Returns false if the session is already open
+   * or opening. Also returns false while it is unknown whether the cluster supports per-process sessions, so that the
+   * process does not needlessly fall back to the shared session.
    */
   async open(): Promise<boolean> {
     if (this.#state !== 'closed' || this.#leader.isUndecided) return false;
@@ -68,7 +70,8 @@ export class ProcessSession {
       const used = await this.#highestUsed();
       if (this.#leader.isUndecided) return false;
       if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_BYTES));
-      // Another process may have outstanding requests. Their numbers lie within a window above the used ones.
+      // A whole session window is skipped, because another process may have outstanding requests with numbers in that
+      // window.
       this.#advancePast(used + BigInt(limits.sessionWindow));
       this.#state = 'open';
       return true;
@@ -78,8 +81,8 @@ export class ProcessSession {
   }
 
   /**
-   * Closes the session, because another process has used some of its numbers. `isForgotten`: the nodes have evicted the
-   * session, so the next one needs another id.
+   * Closes the session, so that `open` finds free sequence numbers again. Pass `isForgotten` if the nodes have evicted
+   * the session; the next session then gets a new id.
    */
   close({ isForgotten }: { readonly isForgotten: boolean }): void {
     if (this.isOpen) this.#state = 'closed';
@@ -92,9 +95,9 @@ export class ProcessSession {
   }
 
   /**
-   * How many commands the next request may have. Nodes remember a limited number of requests per process. Beyond that
-   * limit, they would mistake the oldest request for one that was executed long ago. `oldest` is the lowest number that
-   * the request must not acknowledge.
+   * How many commands the next request may have; 0 if it must wait. Nodes remember a limited number of requests per
+   * process, and beyond that limit would treat the oldest pending request as too old. `oldest` is the lowest sequence
+   * number that must not be acknowledged yet.
    */
   capacity(oldest: bigint | undefined): number {
     if (oldest === undefined) return limits.commandsPerRequestMax;
@@ -103,7 +106,10 @@ export class ProcessSession {
     return isFull ? 0 : limits.commandsPerRequestMax;
   }
 
-  /** The number of requests that nodes have to remember. `oldest`: the lowest number that must not be acknowledged. */
+  /**
+   * The number of requests that the nodes still have to remember. `oldest` is the lowest sequence number that must not
+   * be acknowledged yet.
+   */
   unacknowledged(oldest: bigint | undefined): number {
     if (oldest === undefined) return 0;
     return this.#unacknowledged.filter((first) => first >= oldest).length;
@@ -119,8 +125,8 @@ export class ProcessSession {
   }
 
   /**
-   * The highest used number that f+1 nodes report, so that a faulty node cannot raise it. If honest nodes lag, the
-   * number may be too low. Then the cluster voids the request, and this process asks again.
+   * The highest used sequence number that f+1 nodes confirm, so that a faulty node cannot inflate it. If honest nodes
+   * lag, the number may be too low. Then the cluster voids the next request, and this process asks again.
    */
   async #highestUsed(): Promise<bigint> {
     const reports = new Map<NodeId, bigint>();

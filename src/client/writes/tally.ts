@@ -14,9 +14,11 @@ import { encodeResults } from '../../wire/client.ts';
 import type { Check, Trust } from '../trust.ts';
 
 export interface CountedReply extends ClientReply {
-  /** The message that the voter signed instead of an ordinary reply. */
+  /** The signed message from which this reply was converted, if the voter did not send an ordinary reply. */
   readonly answer?: ReadReply | SharedReply;
-  /** C7: the term in which the voter has prepared the entry, which may not be committed yet. */
+  /**
+   * C7: set only for an early reply: the term in which the voter prepared the entry, which may not be committed yet.
+   */
   readonly preparedIn?: Term | undefined;
 }
 
@@ -55,7 +57,10 @@ export type ReplyTally = Map<NodeId, { readonly reply: CountedReply; verified: b
 export interface TallyResult {
   /** A verified reply that f other voters of its epoch confirm; null until there are enough. */
   readonly agreed: CountedReply | null;
-  /** C4: the highest term that f+1 of the equal replies name or exceed, if so many name one. */
+  /**
+   * C4: the term in which the request was ordered: the (f+1)th highest term that the matching replies name. Undefined
+   * if fewer replies name a term.
+   */
   readonly term?: Term | undefined;
   /** Voters that signed something invalid. */
   readonly invalid: readonly { readonly node: NodeId; readonly reason: string }[];
@@ -104,14 +109,16 @@ export function countReply(
 }
 
 /**
- * Ranks the replies of one voter, which may prepare an entry again after a restart. A reply for a committed entry ranks
- * above any term.
+ * Ranks the replies of one voter by their term, because after a restart a voter may prepare the same entry again in a
+ * later term. A reply for a committed entry ranks highest.
  */
 function termOf({ preparedIn }: CountedReply): number {
   return preparedIn ?? Infinity;
 }
 
-/** The term in which the voter has prepared the request, or that of the committed entry. */
+/**
+ * The term that a reply names: the entry's term in a shared reply, or the term of the preparation in an early reply.
+ */
 function termNamedIn({ preparedIn, answer }: CountedReply): Term | undefined {
   return answer?.kind === 'shared-reply' ? answer.signed.statement.term : preparedIn;
 }
