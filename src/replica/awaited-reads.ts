@@ -1,4 +1,4 @@
-/** C8: queries of clients that wait until this node has applied an entry. */
+/** C8: holds each client read that asks for a minimum log index, until this node has applied that index. */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { ReadRequest } from '../consensus/model/message.ts';
@@ -22,7 +22,7 @@ export class AwaitedReads {
   /** The waiting reads by client, and then by nonce. */
   readonly #waiting = new Map<ClientId, Map<string, WaitingRead>>();
   #length = 0;
-  /** A lower bound for the awaited indexes. */
+  /** No waiting read needs an index below this one. */
   #lowest = Infinity;
 
   constructor(deps: AwaitedReadsDeps) {
@@ -33,11 +33,14 @@ export class AwaitedReads {
     return this.#length;
   }
 
-  /** Returns false if a limit is reached. The caller then answers the query at once, and the client retries later. */
+  /**
+   * Holds a read until entry `index` is applied. Returns false if a limit is reached; the caller then answers from the
+   * current state, and the client retries later.
+   */
   add(read: ReadRequest, index: number): boolean {
     const { client, nonce } = read.statement;
     const ofClient = this.#waiting.get(client) ?? new Map<string, WaitingRead>();
-    // The client repeated its query.
+    // The client has repeated a read that is already waiting.
     if (ofClient.has(nonce)) return true;
     if (ofClient.size >= limits.awaitedReadsPerClientMax) return false;
     if (this.#length >= limits.awaitedReadsMax) return false;

@@ -1,25 +1,28 @@
 /**
- * L2: shares this node's time among clients by start-time fair queueing. Each client is charged for all work that it
- * causes, in microseconds. While the event loop is late, a client that used a quarter more than the average active
- * client waits until the others have caught up. Its data stays in its socket. On a node that is not busy, no client
- * waits.
+ * L2: shares this node's CPU time among clients by start-time fair queueing. Each client is charged, in microseconds,
+ * for all work that it causes. The node counts as busy while its event loop lags. Then a client that has used 25% more
+ * than the average active client waits until the others have caught up, and its data stays in its socket. On a node
+ * that is not busy, no client waits.
  */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 
 const LOOP_DELAY_EWMA_WEIGHT = 0.1;
-/** A node stays busy for this long after the event loop was last late. */
+/** A node counts as busy for this long after its event loop last lagged. */
 const BUSY_MS = 1_000;
 /** A client counts as active for this long after its last charge. */
 const ACTIVE_MS = 200;
 const SHARE_UPDATE_MS = 10;
-/** How far a client may get ahead of the others. */
+/** How much CPU time a client may use beyond its fair share before it has to wait. */
 const BURST_US = 10_000;
-/** How far above the average usage a client may be, because honest clients differ and should not wait. */
+/**
+ * A client's fair share is this multiple of the average usage, because honest clients differ and should not have to
+ * wait.
+ */
 const TOLERANCE = 1.25;
 /**
- * The fraction of a processor core that all clients together may always use. Other programs on the machine can delay
- * the event loop, too, and clients that use so little are not the cause.
+ * The fraction of a processor core that all clients together may always use. If clients use less, they are not what
+ * delays the event loop; other programs may be.
  */
 const FREE_SHARE = 0.1;
 /** The longest wait. A client closes a connection on which it receives nothing for 15 s. */
@@ -30,16 +33,19 @@ class Account {
   usedUs = 0;
   chargedMs = 0;
   lastRequestUs = 0;
-  /** Charges in advance, for requests that are not executed yet. */
+  /** What the client was charged in advance for requests that are not executed yet. */
   expectedUs = 0;
 }
 
 /** Times are monotonic milliseconds. */
 export class ClientFairScheduler {
   readonly #accounts = new Map<ClientId, Account>();
-  /** The usage at which a new or idle client starts, so that idle time is not saved up. */
+  /**
+   * The virtual time of fair queueing. A new or idle client starts at this usage, so it cannot save up credit while
+   * idle.
+   */
   #fairUs = 0;
-  /** The usage of all clients since the last check. */
+  /** The usage of all clients since the shares were last updated. */
   #spentUs = 0;
   #updatedMs = 0;
   #averageDelayMs = 0;
@@ -48,7 +54,7 @@ export class ClientFairScheduler {
   #isShared = false;
   #turnUs = 0;
 
-  /** Whether clients have used up their part of this turn of the event loop. */
+  /** Whether clients have used up their time budget for this turn of the event loop. */
   get isTurnOver(): boolean {
     return this.#turnUs >= limits.turnUs;
   }
@@ -87,8 +93,9 @@ export class ClientFairScheduler {
   }
 
   /**
-   * Charges a request that is being ordered. Its cost is only known after execution. Until then, the client is charged
-   * the cost of its previous request, so that dozens of expensive requests cannot be in flight at once.
+   * Charges a client in advance for a request that is being ordered, so that it cannot have dozens of expensive
+   * requests in flight. The real cost is known only after execution, so the cost of the client's previous request
+   * serves as the estimate.
    */
   ordered(client: ClientId, nowMs: number): void {
     const { lastRequestUs } = this.#accounts.get(client) ?? new Account();
@@ -106,7 +113,7 @@ export class ClientFairScheduler {
     account.expectedUs -= chargedUs;
   }
 
-  /** How long a client has to wait before it is served or read again. */
+  /** How long to pause before the client is served, or its socket is read, again; 0 if it need not wait. */
   waitMs(client: ClientId): number {
     const usedUs = this.#accounts.get(client)?.usedUs ?? 0;
     return this.#isShared && usedUs > this.#fairUs + BURST_US ? WAIT_RECHECK_MS : 0;

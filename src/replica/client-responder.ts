@@ -26,7 +26,7 @@ export interface ClientResponderDeps extends Pick<
   readonly onSent: (client: ClientId, bytes: number) => void;
 }
 
-/** C10: the result of a request, which shares its signature with others. */
+/** C10: the result of one request, to be sent under a signature that covers several results. */
 export interface SharedResult extends Pick<SharedReply, 'requestDigest' | 'results'> {
   readonly client: ClientId;
 }
@@ -64,7 +64,10 @@ export class ClientResponder {
     this.#send(client, { kind: 'client-reply', signed, results });
   }
 
-  /** C10: signs the results of an entry once, and sends each client its own. */
+  /**
+   * C10: signs one Merkle root over the results of an entry, and sends each client its own result with an inclusion
+   * proof.
+   */
   shared({ index, term }: EntryHeader, all: readonly SharedResult[]): void {
     const reachable = all.filter(({ client }) => this.#isReachable(client));
     if (reachable.length === 0) return;
@@ -99,13 +102,16 @@ export class ClientResponder {
     if (isAnswered && outcome.results !== null) this.reply(outcome, outcome.results);
   }
 
-  /** S4: refuses a request that exceeds this node's share. */
+  /** S4: refuses a request because this node already holds as many pending requests as it may. */
   overloaded({ statement }: ClientRequest): void {
     const detail = 'this node keeps as many requests as it may; send it again in a while';
     this.refuse(statement.client, { code: 'overloaded', first: statement.first, detail });
   }
 
-  /** `digest`: the digest of the result, if it is known. */
+  /**
+   * Signs and sends the reply to a read. Pass `digest` if the result's digest is already known, to avoid hashing it
+   * again.
+   */
   readReply(
     { statement }: Pick<ReadRequest, 'statement'>,
     applied: LogIndex,

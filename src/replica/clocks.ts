@@ -1,7 +1,7 @@
 /**
- * Finds voters whose clock differs from the others' by more than the allowed drift (N2). Each node reports only its own
- * clock, so a faulty node can only make itself look wrong. A clock counts as wrong if most other clocks differ from it
- * in the same direction, because at least one of them belongs to an honest node.
+ * Finds voters whose clock differs from the other clocks by more than the allowed drift (N2). Each node reports only
+ * its own clock, so a faulty node can only make itself look wrong. A clock counts as wrong if most clocks, including
+ * those of f+1 voters, differ from it in the same direction. At least one of these voters is honest.
  */
 import type { NodeId } from '../consensus/model/ids.ts';
 import { formatList } from '../base/text.ts';
@@ -18,14 +18,17 @@ export interface ClockDifference {
   /** A lower bound on how far the clock is ahead of the other clocks; negative if it is behind. */
   readonly aheadMs: number;
   readonly others: readonly NodeId[];
-  /** False if two clocks differ, and no majority shows which one is wrong. */
+  /**
+   * True if a majority shows that this node's clock is wrong. False if two clocks differ, and it is unknown which one
+   * is wrong.
+   */
   readonly isOutvoted: boolean;
   readonly allowedMs: number;
 }
 
 type Clocks = ReadonlyMap<NodeId, ClockReading>;
 
-/** How far clock `a` is at least ahead of clock `b`; 0 if it may not be ahead. */
+/** The least amount by which clock `a` is ahead of clock `b`; 0 if `a` is not certainly ahead. */
 function aheadMs(a: ClockReading, b: ClockReading): number {
   return Math.max(0, Math.round(a.leastMs - b.mostMs));
 }
@@ -65,7 +68,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** Uses the largest unit that gives at least 2: `90 min`, `12 s`. */
+/** Formats a duration in the largest unit of which it has at least 2, such as `90 min` or `12 s`. */
 function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1];
   return `${Math.round(ms / size)} ${unit}`;

@@ -1,4 +1,7 @@
-/** C7: answers requests as soon as this voter has prepared them, if the client wants early replies. */
+/**
+ * C7: sends early replies to clients that want them. An early reply is sent as soon as this voter has prepared and
+ * executed the request, before the commit.
+ */
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Hash, LogIndex, Term } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
@@ -35,7 +38,7 @@ export class EarlyReplies {
     return this.#deps.replyKinds.hasEarly;
   }
 
-  /** This voter has prepared the entry in `term`, and executed it. */
+  /** Sends the early replies for an entry that this voter has prepared in `term`, and has executed. */
   executed(entry: Entry, outcomes: readonly RequestOutcome[], term: Term): void {
     const { answers, replyKinds, machine } = this.#deps;
     const { index } = entry.header;
@@ -46,7 +49,8 @@ export class EarlyReplies {
       const { statement, digest } = request;
       const { client, session } = statement;
       const outcome = outcomes[at];
-      // A request that is void here may still be executed, because only a committed entry decides.
+      // Send no early reply for a request that this entry did not newly execute. Only a committed entry can settle such
+      // a request's outcome.
       const results = outcome?.index === index ? outcome.results : null;
       if (results === null || session === undefined) continue;
       if (replyKinds.of(request, requests) !== 'early') continue;
@@ -58,15 +62,18 @@ export class EarlyReplies {
     }
   }
 
-  /** Called when a client repeats a request, because its early reply was lost or too few voters sent one. */
+  /**
+   * Forgets that a request got an early reply, so that it gets a normal reply after the commit. A client repeats a
+   * request if it has received too few early replies.
+   */
   onRequest({ digest }: Pick<ClientRequest, 'digest'>): void {
     for (const { digests } of this.#answered.values()) digests.delete(digest);
   }
 
   /**
-   * The requests of a committed entry whose early replies suffice. There are none if the entry was committed in a later
-   * term than the early replies name, because early replies of several terms do not count together. There are also none
-   * if the early replies were about another entry at this index.
+   * Returns the digests of a committed entry's requests that need no further reply, because they got an early one. The
+   * set is empty if the early replies were for another entry at this index. It is also empty if they named an earlier
+   * term, because a client counts only early replies of the same term.
    */
   takeAnswered({ header: { index }, hash }: Entry, term: Term): ReadonlySet<Hash> {
     const answered = this.#answered.get(index);

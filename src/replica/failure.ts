@@ -1,4 +1,4 @@
-/** The failures that stop a host. */
+/** The failures that stop a running node. */
 import { errorText } from '../base/text.ts';
 
 /** Why a running node has stopped, by code. */

@@ -1,6 +1,6 @@
 /**
- * Features that nodes of earlier releases do not support. Each node announces its features over each link. Nodes of
- * earlier releases announce none.
+ * Finds out whether the peers support a feature that earlier releases lack. Each node announces its features over each
+ * link, and a feature that is not announced counts as unsupported.
  */
 import type { Configuration, GatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -27,8 +27,8 @@ export function linkedPeersWith(feature: PeerFeature, { links }: Deps): readonly
 }
 
 /**
- * Whether the first entry that uses the feature may be appended. All connected nodes must support the feature, and they
- * must form a quorum. A node that was offline needs the new release when it returns.
+ * Whether the cluster may begin to use a feature. All connected nodes must support it, and they must form a quorum. A
+ * node that is offline now must be upgraded before it can follow the log again.
  */
 export function isSupportedByAll(
   feature: PeerFeature,
@@ -43,8 +43,8 @@ export function isSupportedByAll(
 }
 
 /**
- * C2: whether to accept per-process sessions. Once the log has a request in such a session, all nodes that follow the
- * log can read further ones.
+ * C2: whether to accept requests in per-process sessions. Peers need not be checked once the log contains such a
+ * request, because every node that follows the log must then support them.
  */
 export function acceptsProcessSessions(
   voting: Voting,
@@ -55,7 +55,10 @@ export function acceptsProcessSessions(
 
 const OUTDATED_OR_OFFLINE =
   'a node of this cluster is of an earlier release or away, and could not read';
-/** Why a node refuses a change whose feature not all nodes support. */
+/**
+ * For each feature, the reason given when a configuration change is refused because some node may not support the
+ * feature.
+ */
 export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<GatedFeature, string>> = {
   prefixes: `${OUTDATED_OR_OFFLINE} prefixes in roles and limits`,
   exchanges: `${OUTDATED_OR_OFFLINE} that standbys replace convicted voters`,

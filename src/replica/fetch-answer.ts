@@ -11,7 +11,7 @@ import { countEntrySignatures } from '../wire/entry.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import type { LogStore } from './ports.ts';
 
-/** See the core's `serve` effect. */
+/** A peer's request for committed entries, as the core passes it on in a `serve` effect. */
 export type FetchRequest = Pick<Extract<Effect, { type: 'serve' }>, 'from' | 'proof'>;
 
 export type CommittedLogReader = Pick<
@@ -28,7 +28,10 @@ export interface FetchAnswer {
 
 const NOTHING: FetchAnswer = { body: null, read: [] };
 
-/** Reads as many entries as fit, and the headers from the last entry to the certificate that proves it. */
+/**
+ * Reads as many entries as fit into one answer. It adds the certificate that proves them, and the headers that link the
+ * last entry to that certificate.
+ */
 export async function readFetchAnswer(
   store: CommittedLogReader,
   { from, proof }: FetchRequest,
@@ -43,20 +46,24 @@ export async function readFetchAnswer(
   const { committed, headers: above, leader, commit } = await nearestProof(store, index, highest);
   const missing = committed.index - index;
   if (missing + above.length > limits.fetchHeadersMax) {
-    // Certificates are usually closer together (`limits.certificateSpacing`), so a lower one may suffice.
+    // The certificate is too many headers away. Send fewer entries instead, up to a lower certificate, which usually
+    // exists (`limits.certificateSpacing`).
     const lower = await nearestProof(store, from, highest);
     const entries = read.filter(({ header }) => header.index <= lower.committed.index);
     const body = { entries, headers: [], leader: null, commit: lower.commit };
     return { body: entries.length < read.length ? body : null, read };
   }
   const linked = missing === 0 ? [] : await store.readHeaders((index + 1) as LogIndex, committed);
-  // The log was compacted past these entries in the meantime (K4).
+  // Headers are missing if the log was compacted past them in the meantime (K4).
   if (linked.length < missing) return NOTHING;
   const headers = [...linked.map(({ header }) => header), ...above];
   return { body: { entries: read, headers, leader, commit }, read };
 }
 
-/** N2: all entries of an answer belong to one epoch, and a certificate of that epoch proves them. */
+/**
+ * N2: proves entries of a finished epoch by the certificate that ended it. An answer holds entries of only one epoch,
+ * and needs a certificate from that epoch.
+ */
 function proofByEnd({
   entry,
   headers: between,
@@ -83,13 +90,14 @@ async function readEntries(
   return end < 0 ? read : read.slice(0, Math.max(1, end));
 }
 
-/** The lowest stored certificate at or above an index, or `highest`. */
+/** The proof by the lowest stored certificate at or above `index`; `highest` if no stored certificate is nearer. */
 async function nearestProof(
   store: CommittedLogReader,
   index: LogIndex,
   highest: CommittedEntriesProof,
 ): Promise<CommittedEntriesProof> {
-  // Without a certificate, the peer relies on the leader's signed head, and may not accept a certificate instead.
+  // If `highest` has no certificate, keep it: the peer then relies on the leader's signed head, and might reject a
+  // certificate.
   const commit = highest.commit === null ? null : await store.readCertificate(index);
   if (commit === null) return highest;
   const committed = certifiedPosition(commit);

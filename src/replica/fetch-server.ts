@@ -1,7 +1,8 @@
 /**
- * Answers peers' fetches (F5), one at a time for each peer. A peer gets new entries as fast as it asks, because the
- * length of the log bounds that work. It is charged for repeated entries and for fetches without a result. An honest
- * peer repeats a fetch if the answer was lost, but fetching in a loop would take most of a processor core.
+ * Answers peers' fetches of entries (F5), one at a time for each peer. New entries are free and are served as fast as
+ * the peer asks, because the length of the log bounds that work. Repeated entries and fetches without a result are
+ * charged to the peer's rate limit. So an honest peer can repeat a fetch whose answer was lost, but a faulty peer
+ * cannot occupy a processor core by fetching in a loop.
  */
 import { limits } from '../base/limits.ts';
 import type { Core, Effect, WriteTicket } from '../consensus/core.ts';
@@ -14,18 +15,23 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import type { PeerRateLimiter } from './peer-accounts.ts';
 import { WORK_COST_US } from './work.ts';
 
-/** The pause after an answer that was not full, because even the smallest answer takes 0.5 ms. */
+/**
+ * After an answer that was not full, the peer's next fetch waits this long. This limits the cost of small answers, each
+ * of which takes at least 0.5 ms.
+ */
 const INTERVAL_MS = 50;
 
 /** An answer that the core made from entries above its commit index. */
 type UncommittedAnswer = Pick<Extract<Effect, { type: 'answer' }>, 'body' | 'after'>;
 
 class PeerFetchState {
-  /** The latest fetch without an answer. A new one replaces it. */
+  /** The peer's newest unanswered fetch, which replaces any earlier one. */
   waiting: FetchRequest | UncommittedAnswer | null = null;
   serving = false;
   nextAtMs = 0;
-  /** The highest entry read for the peer by this process. Everything below counts as repeated. */
+  /**
+   * The highest index that this process has read for the peer. A fetch that starts at or below it counts as repeated.
+   */
   servedUpTo = 0;
   /**
    * The uncommitted entries that were read for the peer. They may belong to several branches, so no single index
@@ -33,8 +39,8 @@ class PeerFetchState {
    */
   served: WeakSet<Entry> = new WeakSet();
   /**
-   * The term in which these uncommitted entries were served. When the term changes, a peer may drop what it has
-   * fetched.
+   * The term in which the entries in `served` were sent. `served` is cleared when the term changes, because the peer
+   * may then drop them and need them again.
    */
   servedIn: Term | null = null;
 }
@@ -117,7 +123,7 @@ export class FetchServer {
         const bytes = read.reduce((sum, { payload }) => sum + payload.length, 0);
         const us = records * WORK_COST_US.recordServed + bytes * WORK_COST_US.byteAnswered;
         if (isRepeat || body === null) accounts.charge(to, us, nowMs());
-        // The answer was full, so the peer will ask for more at once.
+        // After a full answer the peer will ask for more at once, so skip the pause.
         const { fetchEntriesTarget, fetchBytesMax } = limits;
         if (records >= fetchEntriesTarget || 2 * bytes >= fetchBytesMax) lane.nextAtMs = 0;
         if (body !== null) send(to, body, after);

@@ -1,6 +1,6 @@
 /**
- * Writes the records of store effects. At most one write is under way. The next write contains everything that arrived
- * in the meantime, so a single sync serves all of it.
+ * Writes the records that the core wants stored, by group commit. At most one write is under way. The next write
+ * contains all records that arrived in the meantime, so they share one sync.
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
@@ -12,7 +12,7 @@ export interface GroupCommitWriterDeps extends Pick<
   ReplicaComponentDeps,
   'store' | 'syncs' | 'nowMs'
 > {
-  /** All effects up to this ticket are durable. */
+  /** Called when all records up to this ticket are durable. */
   readonly onDurable: (ticket: WriteTicket) => void;
   /** Called after a failed write. The writer writes nothing more. */
   readonly onFailure: (error: unknown) => void;
@@ -46,8 +46,8 @@ export class GroupCommitWriter {
   }
 
   /**
-   * Whether too much data waits for the disk. In each new term a core may drop its entries and accept as many again,
-   * but all of them still have to be written.
+   * Whether too much data waits for the disk. The core's own limit is not enough: in each new term it may drop its
+   * entries and accept as many again, and the dropped ones are still written.
    */
   get isFull(): boolean {
     return this.#waitingBytes + this.#writingBytes > limits.writesBytesMax;

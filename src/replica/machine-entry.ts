@@ -1,4 +1,4 @@
-/** Converts log entries for the machine, and the machine's outcomes for the core. */
+/** Converts log entries for the state machine, and the state machine's outcomes for the core. */
 import { assert } from '../base/assert.ts';
 import type { FinishedRequest } from '../consensus/core.ts';
 import type { RecoveredState } from '../consensus/model/record.ts';
@@ -14,7 +14,7 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import { rethrowAsHostFailure } from './failure.ts';
 import type { LogStore } from './ports.ts';
 
-/** The role of a client (C1); null if the configuration does not list the client. */
+/** Returns a client's access role (C1); null if the configuration does not list the client. */
 export type RoleLookup = (client: ClientId) => string | null;
 
 export function createRoleLookup(configuration: Configuration): RoleLookup {
@@ -23,13 +23,14 @@ export function createRoleLookup(configuration: Configuration): RoleLookup {
 }
 
 /**
- * A role without rights. If a committed request belongs to a client that is not listed, it has no effect on any node.
+ * An access role without rights. It is used for clients that are not listed, so that their committed requests have no
+ * effect on any node.
  */
 const NO_ROLE = 'none';
 
 /**
- * The requests of a committed entry. A quorum could decode the entry. If this node cannot, it runs a release with other
- * limits. It must stop, because its state would diverge if it skipped an entry that the other nodes executed.
+ * The requests of a committed entry. Throws if this node cannot decode the entry although a quorum could, which means
+ * that it runs a release with other limits. Skipping the entry would make its state diverge.
  */
 export function requestsOf({ header, content }: Entry): readonly ClientRequest[] {
   if (content.kind === 'malformed')
@@ -37,7 +38,10 @@ export function requestsOf({ header, content }: Entry): readonly ClientRequest[]
   return content.kind === 'batch' ? content.requests : [];
 }
 
-/** `configuration`: that of the entry's epoch. @throws Error if the entry cannot be read */
+/**
+ * Converts a log entry for the state machine. `configuration` must belong to the entry's epoch. @throws Error if the
+ * entry cannot be read
+ */
 export function toMachineEntry(
   entry: Entry,
   configuration: Configuration,
@@ -88,7 +92,7 @@ function removedBy(
   return clients.flatMap(({ id }) => (roleIn(id) === null ? [id] : []));
 }
 
-/** One for each request of the entry, in order. */
+/** Reports to the core how each request of the entry ended, in the order of the requests. */
 export function toExecutedRequests(
   entry: Entry,
   outcomes: readonly RequestOutcome[],
@@ -109,7 +113,10 @@ export interface RequestLoad {
   readonly bytes: number;
 }
 
-/** The requests that an entry executed for the first time. A faulty leader may repeat a request, also within an entry. */
+/**
+ * Counts the requests, and their bytes, that an entry executed for the first time. A faulty leader may repeat a
+ * request, even within one entry.
+ */
 export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome[]): RequestLoad {
   const seen = new Set<string>();
   let bytes = 0;
@@ -122,8 +129,8 @@ export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome
 }
 
 /**
- * Applies committed entries again that the machine has lost, because its disk is not synced. This must happen before
- * the core is made (`RecoveredState.applied`).
+ * Reapplies the committed entries that the state machine lost in a crash, which can happen because its writes are not
+ * synced. Call it before the core is created (`RecoveredState.applied`).
  *
  * @throws HostFailure
  */

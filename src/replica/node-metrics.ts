@@ -24,18 +24,18 @@ export class NodeMetrics {
   /** The duration of each synced write to the log. */
   readonly syncs: DurationHistogram = new DurationHistogram();
   /**
-   * The time from an entry's timestamp until its requests were executed. It compares the clocks of the leader and of
-   * this node.
+   * The time from an entry's timestamp until its requests were executed. It includes any difference between the
+   * leader's clock and this node's.
    */
   readonly commits: DurationHistogram = new DurationHistogram();
-  /** The last refusal to a client by code, so that operators can find the reason. */
+  /** For each refusal code, how often it was sent and its last occurrence, so that operators can find the reason. */
   readonly refusals: Map<
     RefusalCode | ResultCode,
     Omit<RefusalSummary, 'agoMs'> & { readonly atMs: number }
   > = new Map();
   /**
-   * S5: for each cause, the last leader that was replaced after this voter found it slow, and the number of such
-   * leaders.
+   * S5: the leaders that were replaced after this voter found them slow. For each cause of slowness, it holds their
+   * number and the last one.
    */
   readonly slowLeaders: Map<
     SlowLeaderCause,
@@ -59,8 +59,8 @@ export function recordRefusal(
 }
 
 /**
- * Counts commands and reads that the machine refused, for example for lack of a permission or of space. The results of
- * the client library's epoch query and of the snapshot command (B1) look like refusals, but are not counted.
+ * Counts the commands and reads that the state machine refused, for example for lack of a permission or of space. It
+ * skips the client library's epoch query and the snapshot command (B1), whose normal results look like refusals.
  */
 export function recordRefusedResults(
   { refusals }: Pick<NodeMetrics, 'refusals'>,
@@ -129,7 +129,7 @@ export function summarizeMetrics(
     ...(slow.length > 0 && { slowLeaders: slow }),
     counters: { ...counters },
     timings: { syncs: syncs.read(), commits: commits.read() },
-    // Readers of the report take only the first ones, so the newest come first.
+    // The newest come first, because readers of the report keep only the start of the list.
     refused: [...refusals.values()]
       .sort((a, b) => b.atMs - a.atMs)
       .map(({ atMs, ...refusal }) => ({ ...refusal, agoMs: Math.round(nowMs - atMs) })),

@@ -1,4 +1,4 @@
-/** Sends messages to peers: at once, or when the data that they promise is durable (N3). */
+/** Sends messages to peers. A message that vouches for stored data is held until that data is durable (N3). */
 import { limits } from '../base/limits.ts';
 import type { Effect, WriteTicket } from '../consensus/core.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -42,8 +42,9 @@ export class Outbox<M> {
   }
 
   /**
-   * Holds a message until the disk has caught up. This may take long, so a repeated message (M3) is held only once.
-   * Beyond the limit a message is lost, as on any network. A peer that asks for much loses only its own answers.
+   * Holds a message until its write is durable. A slow disk must not fill the memory, so a repeated message (M3) is
+   * held only once, and messages beyond a limit are dropped. The limit is per recipient, so a peer that asks for much
+   * loses only its own answers.
    */
   #hold(effect: Send<M>): void {
     let ahead = 0;
@@ -64,7 +65,7 @@ export class Outbox<M> {
       if (effect.after === null || effect.after <= durable) this.#transmit(effect);
   }
 
-  /** The data that the held messages promise will never be durable, so they are dropped. */
+  /** Stops sending. Held messages are dropped, because the data that they vouch for may never become durable. */
   close(): void {
     this.#isOpen = false;
     this.#held = [];

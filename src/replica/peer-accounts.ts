@@ -10,13 +10,13 @@ import { WORK_COST_US } from './work.ts';
 
 const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
 /**
- * How long reading pauses for a peer with an empty account. The account then covers several messages, because waking up
- * for each would cost more.
+ * How long reading pauses for a peer whose bucket is empty. The pause refills enough for several messages, which is
+ * cheaper than waking up for each one.
  */
 const WAIT_MS = 50;
 /**
- * The credit for an entry: the cost of reading two Responses. Each voter sends two Responses for each entry (N3), and a
- * node that is behind reads thousands that it cannot use.
+ * The credit that each peer gets per certified entry: the cost of reading its two Responses to that entry (N3). Without
+ * it, a node that is behind would throttle honest voters for thousands of Responses that it cannot use.
  */
 const ENTRY_US = 2 * (WORK_COST_US.frame + WORK_COST_US.signatureRead + WORK_COST_US.signature);
 
@@ -26,7 +26,7 @@ const FORWARD_US = WORK_COST_US.frame + 2 * WORK_COST_US.signatureRead;
 /** Times are monotonic milliseconds. */
 export class PeerRateLimiter {
   readonly #accounts = new Map<NodeId, TokenBucket>();
-  /** The highest index for which Responses were credited. */
+  /** The highest log index for which peers have been credited. */
   #certified = 0;
 
   charge(peer: NodeId, us: number, nowMs: number): void {
@@ -38,14 +38,17 @@ export class PeerRateLimiter {
     return this.#of(peer).has(nowMs) ? 0 : WAIT_MS;
   }
 
-  /** Whether a peer may get the same entries again. Half of its account is reserved for its messages. */
+  /**
+   * Whether a peer may fetch entries that it was already sent. Its bucket must be more than half full, because the
+   * other half is reserved for its messages.
+   */
   mayRepeat(peer: NodeId, nowMs: number): boolean {
     return this.#of(peer).left(nowMs) > limits.peerWasteUsMax / 2;
   }
 
   /**
-   * The log is certified up to an index. Each peer gets credit for its Responses to these entries, however fast the log
-   * grows.
+   * Called with the highest certified index. Credits each peer for its Responses to the newly certified entries, so
+   * that a fast-growing log throttles no honest peer.
    */
   certified(index: number): void {
     const grown = index - this.#certified;
@@ -54,7 +57,10 @@ export class PeerRateLimiter {
     for (const account of this.#accounts.values()) account.refund(grown * ENTRY_US);
   }
 
-  /** C11: each voter may forward a request that it received from a client, even if the leader already has it. */
+  /**
+   * C11: credits every peer for forwarding these requests, because each voter may forward a request even if the leader
+   * already has it.
+   */
   creditForwards({ requests, bytes }: RequestLoad): void {
     const us = requests * FORWARD_US + bytes * WORK_COST_US.byteRead;
     for (const account of this.#accounts.values()) account.refund(us);

@@ -24,7 +24,7 @@ export interface PeerHandlerDeps<M> {
   readonly onEvent: (event: CoreEvent<M>) => void;
 }
 
-/** `us`: the cost of decoding the message. */
+/** A decoded message from a peer. `us` is the cost of decoding it, in microseconds. */
 interface DecodedArrival<M> extends InboundPeerMessage<M> {
   readonly bytes: number;
   readonly us: number;
@@ -45,11 +45,11 @@ export class PeerHandler<M extends AnyPeerMessage> {
     bytesMax: limits.queuesBytesMax,
   });
   /**
-   * S4: forwarded requests that this node did not need in the last term that it led, by voter: their bytes, and their
-   * number for each client.
+   * S4: for each voter, the requests that it forwarded needlessly in the last term that this node led: their total
+   * bytes, and their number per client.
    */
   readonly #forwarded = new Map<NodeId, ForwardedLoad>();
-  /** Peers whose link was closed in this drain. Their other frames are ignored. */
+  /** The peers whose link was closed during the current call of `drain`. Their remaining frames are ignored. */
   readonly #closed = new Set<NodeId>();
 
   constructor(options: { readonly shareBytes: number }, deps: PeerHandlerDeps<M>) {
@@ -77,7 +77,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
     this.#deps.accounts.creditForwards(load);
   }
 
-  /** L2: a frame beyond the limit is lost, as on any network. */
+  /** L2: queues a frame. If the queue is full, a frame is dropped, as on any network. */
   push(from: NodeId, frame: Uint8Array): void {
     this.#deps.counters.framesDropped += this.#inbox.push(from, frame, frame.length);
   }
@@ -86,7 +86,9 @@ export class PeerHandler<M extends AnyPeerMessage> {
     this.#inbox.clear();
   }
 
-  /** Handles waiting frames, one peer after another, as far as a turn of the event loop allows. */
+  /**
+   * Handles waiting frames, one peer after another, until the time budget for this turn of the event loop is used up.
+   */
   drain(nowMs: number): void {
     const { accounts, core, wire } = this.#deps;
     this.#closed.clear();
@@ -148,7 +150,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
         counters.rejected++;
         return onEvent(verdict);
       case 'unknown':
-        // The peer only passed the message on, and may be honest.
+        // The link stays open, because the peer may be honest and have only relayed the message.
         counters.rejected++;
         return;
       case 'other-epoch':
@@ -158,8 +160,9 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   /**
-   * S4: whether a Forward is within its voter's free quota. After an election, every voter forwards all its requests at
-   * once, and the leader already has most of them. Charging for these would delay the Responses of honest voters.
+   * S4: whether a needless Forward is within its voter's free quota. The quota exists because after an election every
+   * voter forwards all its requests at once, although the leader has most of them. Charging for that would delay the
+   * Responses of honest voters.
    */
   #isWithinQuota(from: NodeId, message: M, bytes: number): boolean {
     const { core, wire } = this.#deps;

@@ -1,4 +1,4 @@
-/** The parts of a host that depend on the protocol. */
+/** The parts of a replica that differ between the Tangaroa protocol and plain Raft. */
 import type { Core } from '../consensus/core.ts';
 import type { DecodeResult } from '../base/binary.ts';
 import type { NodeId, Term } from '../consensus/model/ids.ts';
@@ -32,7 +32,7 @@ export interface PeerMessageCodec<M> {
   readonly forwarded: (message: M) => readonly ClientRequest[];
   /** Whether a verified message contains entries or requests that a node in this term needs. */
   readonly isUseful: (message: M, term: Term) => boolean;
-  /** `proven`: see `Core.proven`. */
+  /** Verifies a message. `proven` returns the positions that the core already knows to be proven (`Core.proven`). */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */
   readonly entries: (body: EntriesBody) => M;
@@ -45,6 +45,9 @@ export interface ConsensusProtocol<M extends AnyPeerMessage> {
   readonly verifier: Pick<MessageVerifier, 'request' | 'read' | 'change'>;
   /** Signs answers to clients. */
   readonly signer: Pick<NodeSigner, 'sign' | 'signRefusal' | 'signSuccession'>;
-  /** C3: decides which node answers a client. Without it every node answers, and the client needs f+1 equal answers. */
+  /**
+   * C3: if set, only the node that received a request replies to it. Otherwise every node replies, and the client needs
+   * f+1 equal replies.
+   */
   readonly replyPolicy?: DirectRequestTracker | undefined;
 }

@@ -1,4 +1,4 @@
-/** Plain Raft's messages for the host. They are unsigned, and trusted because the link authenticates their sender. */
+/** The codec for plain Raft's messages. They are unsigned, and trusted because the link authenticates their sender. */
 import { AssertionError } from '../base/assert.ts';
 import type { RaftMessage } from '../consensus/raft/message.ts';
 import { assumeVerified } from '../crypto/verdict.ts';

@@ -1,13 +1,13 @@
 /**
- * Reads for clients: of the state (C5), and of the results of repeated requests (C2). The threads that read also write
- * the log, so only a few reads run at once. Clients take turns.
+ * Queues the reads of clients, which read the state (C5) or the results of repeated requests (C2). Clients take turns.
+ * Only a few reads run at once, because they share a thread pool with the log's writes.
  */
 import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { ClientFairScheduler } from './client-accounts.ts';
 
-/** The queue calls exactly one of the two functions, unless it is cleared first. */
+/** A waiting read. The queue calls either `run` or `refuse`, or neither if it is cleared first. */
 export interface QueuedRead {
   readonly run: () => Promise<void>;
   /** Called if the queue is full, or if the read is later evicted in favour of a client with fewer reads. */

@@ -26,7 +26,7 @@ export interface ReceiptHandlerDeps extends Pick<
   'context' | 'machine' | 'store' | 'replyKinds'
 > {
   readonly answers: Pick<ClientResponder, 'readReply'>;
-  /** The last entry that the machine was given: committed, and durable on this node. */
+  /** The last entry that was passed to the state machine. It is committed, and durable on this node. */
   readonly committed: () => Position;
   readonly charge: (client: ClientId, us: number) => void;
 }
@@ -34,8 +34,8 @@ export interface ReceiptHandlerDeps extends Pick<
 export class ReceiptHandler {
   readonly #deps: ReceiptHandlerDeps;
   /**
-   * The headers of the newest entries. Clients ask for receipts right after execution, and reading the log would take a
-   * turn of the event loop.
+   * A cache of the newest entries' headers. Clients ask for receipts right after execution, and reading the log would
+   * delay the answer by a turn of the event loop.
    */
   readonly #headers = new Map<LogIndex, EntryHeader>();
 
@@ -49,8 +49,8 @@ export class ReceiptHandler {
   }
 
   /**
-   * R2: sends an unsolicited receipt reply instead of the usual reply, if the session has asked for that. Returns false
-   * if the usual reply is still needed.
+   * R2: if the client's session has asked for receipts, sends a receipt reply in place of the usual reply. Returns
+   * false if the usual reply is still needed.
    */
   sendIfRequested(
     request: ClientRequest,
@@ -60,7 +60,7 @@ export class ReceiptHandler {
     const { statement } = request;
     const { context, machine, replyKinds, answers } = this.#deps;
     const { client, session, count } = statement;
-    // A request that was void, or that was executed before, gets no receipt from this entry.
+    // Only a single-command request that this entry newly executed in a per-process session gets a receipt reply.
     if (session === undefined || count > 1 || results === null || index !== header.index)
       return false;
     if (replyKinds.of(request, [request]) !== 'receipt') return false;
@@ -88,9 +88,9 @@ export class ReceiptHandler {
   }
 
   /**
-   * Finds the request in the process's session, or else in the key's shared session. The query has no session field,
-   * but its nonce begins with the session. The digest ensures that the session recorded exactly this request with these
-   * commands.
+   * Looks the request up, first in the per-process session `process`, and then in the session that all processes with
+   * the client's key share. A receipt query has no session field, so the caller takes `process` from the start of its
+   * nonce. The digest ensures that exactly this request is found.
    */
   async #find(request: RequestStatement, process: string): Promise<KnownRequest | null> {
     const { context, machine } = this.#deps;
@@ -103,7 +103,7 @@ export class ReceiptHandler {
     return null;
   }
 
-  /** Null if the log begins above this entry (K4, K6). */
+  /** The header of the entry at `index`; null if the log no longer has that entry (K4, K6). */
   async #headerAt(index: LogIndex, client: ClientId): Promise<EntryHeader | null> {
     const recent = this.#headers.get(index);
     if (recent !== undefined) return recent;

@@ -46,7 +46,10 @@ export interface ReplicaComponents<M extends AnyPeerMessage> {
   readonly outbox: Outbox<M>;
   readonly applier: EntryApplier;
   readonly fetches: FetchServer;
-  /** Reads entries for a follower in plain Raft. The core asks for one load per peer at a time, so they are bounded. */
+  /**
+   * Reads entries that a plain Raft leader must send to a follower. It needs no limit, because the core requests only
+   * one load per peer at a time.
+   */
   readonly load: (effect: Extract<Effect, { type: 'load' }>) => void;
   readonly answers: ClientResponder;
   readonly early: EarlyReplies;
@@ -190,7 +193,8 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
         onEvent({ type: 'requested', request });
       },
       isPastEpoch: () => core.basicStatus().isPastEpoch === true,
-      // N3: a client is reading, so it needs the prepared entries to be committed soon.
+      // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a
+      // reader needs the commit.
       onRead: () => {
         if (core.basicStatus().isHolding === true) onEvent({ type: 'read' });
       },

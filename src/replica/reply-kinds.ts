@@ -10,14 +10,17 @@ import type { ClientId, NodeId } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { ReplyMode } from '../wire/early-reply.ts';
 
-/** How a voter replies to one request. With `spared`, it replies only if the client sent the request to this voter. */
+/**
+ * How a voter replies to one request. 'spared' means a shared reply that is sent only if the client sent the request
+ * directly to this voter.
+ */
 export type ReplyKind = Exclude<ReplyMode, 'early-shared' | 'early-spared'> | 'spared';
 
 /** The reply modes of connected clients, by session. They remain valid when the epoch changes. */
 export class ReplyModeRegistry {
   readonly #modes = new Map<ClientId, Map<string, ReplyMode>>();
   readonly #threshold: number;
-  /** C8: how many queries wait until this node has applied more entries. */
+  /** C8: how many reads are waiting for this node to apply a later entry. */
   readsWaiting = 0;
 
   /** C10: replies share a signature if their entry has at least `threshold` requests. */
@@ -46,7 +49,8 @@ export class ReplyModeRegistry {
   set(client: ClientId, session: string, mode: ReplyMode): void {
     const ofClient = this.#modes.get(client) ?? new Map<string, ReplyMode>();
     this.#modes.set(client, ofClient);
-    // Running processes repeat their mode, so the oldest entries belong to processes that have ended.
+    // Keep the sessions ordered by their last update, and evict the oldest. Running processes repeat their mode, so the
+    // oldest session probably belongs to a process that has ended.
     ofClient.delete(session);
     if (mode !== 'usual') ofClient.set(session, mode);
     const [oldest] = ofClient.keys();
@@ -54,11 +58,11 @@ export class ReplyModeRegistry {
   }
 
   /**
-   * N3: which voters must learn at once that entries are committed.
-   * - All voters, if a client without early replies waits for the result, because all voters reply to it. Queries that
-   *   wait for an entry also wait at all voters (C8).
-   * - Otherwise, each node whose own client has written something: programs on that node read and watch its state
-   *   (W10).
+   * N3: which voters must learn at once that these entries are committed.
+   * - All voters, if a client without early replies waits for a result, because every voter replies to it. Also all
+   *   voters if a read waits for an entry, because it waits at every voter (C8).
+   * - Otherwise, each node whose own client has a request in the entries, because programs read and watch that node's
+   *   state (W10).
    */
   awaitedBy(entries: readonly Entry[], nodes: ReadonlyMap<ClientId, NodeId>): WaitingVoters {
     if (this.readsWaiting > 0) return 'all';
@@ -74,13 +78,13 @@ export class ReplyModeRegistry {
     return waiting;
   }
 
-  /** The last connection of the client has ended. */
+  /** Called when the last connection of the client has ended. */
   disconnected(client: ClientId): void {
     this.#modes.delete(client);
   }
 }
 
-/** W1: a node's own client has the node's name. */
+/** W1: maps each node's own client to that node. A client belongs to the node that has the same name. */
 export function nodesByOwnClient({
   clients,
   members,

@@ -1,7 +1,7 @@
 /** Plain Raft: only the node that received a request answers it, and the client trusts this node. */
 import type { ClientRequest } from '../consensus/model/request.ts';
 
-/** The most requests that are remembered until they are executed. */
+/** How many requests that clients sent directly to this node are remembered until their execution. */
 export const DIRECT_REQUESTS_MAX = 65_536;
 
 export class DirectRequestTracker {
@@ -10,7 +10,7 @@ export class DirectRequestTracker {
   onRequest({ digest }: ClientRequest): void {
     this.#digests.add(digest);
     if (this.#digests.size <= DIRECT_REQUESTS_MAX) return;
-    // Evicts the oldest request. Its client will retry, and the session has the result.
+    // Evict the oldest request, which then gets no reply. Its client will retry, and get the result from its session.
     for (const oldest of this.#digests) return void this.#digests.delete(oldest);
   }
 

@@ -9,8 +9,8 @@ import type { ReplicaComponentDeps } from './replica-deps.ts';
 import { DirectRequestTracker } from './reply-policy.ts';
 
 /**
- * A larger result gets a usual reply. Its Merkle path might not fit into the frame, and signing is a small part of its
- * cost.
+ * A result larger than this gets a usual reply with its own signature. With a Merkle path it might not fit into a
+ * frame, and sharing would save little of its cost.
  */
 const RESULT_BYTES_MAX = 65_536;
 
@@ -29,14 +29,16 @@ export class SharedReplies {
     this.#deps = deps;
   }
 
-  /** A client that sends a request directly to this node gets a reply from it in any case. */
+  /**
+   * Notes that a client sent this request directly to this node, so that this node replies even in the 'spared' mode.
+   */
   onRequest(request: ClientRequest): void {
     if (this.#deps.replyPolicy === undefined) this.#direct.onRequest(request);
   }
 
   /**
-   * Sends the shared replies. Returns the requests that need no other reply, because they got a shared one, or other
-   * voters answer them.
+   * Sends the shared replies for an entry. Returns the digests of the requests that need no further reply from this
+   * node, because they got a shared reply or because other voters answer them.
    */
   send(entry: Entry, outcomes: readonly RequestOutcome[]): ReadonlySet<Hash> {
     const { answers, replyKinds, replyPolicy } = this.#deps;
@@ -49,7 +51,7 @@ export class SharedReplies {
       const { digest, statement } = request;
       const isDirect = this.#direct.repliesTo(digest);
       const { index, results } = outcomes[at] as RequestOutcome;
-      // A request that was void, or that was executed before, gets a usual reply.
+      // A request that this entry did not newly execute gets a usual reply.
       if (index !== entry.header.index || results === null) continue;
       const kind = replyKinds.of(request, requests);
       if (kind !== 'shared' && kind !== 'spared') continue;

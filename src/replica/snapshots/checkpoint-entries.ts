@@ -1,4 +1,7 @@
-/** K3: decides which stable snapshot needs a checkpoint entry, and notes the entries that commit. */
+/**
+ * K3: decides which stable snapshot, meaning one that a quorum has signed, needs a checkpoint entry in the log. It also
+ * records the checkpoint entries that commit.
+ */
 import { limits } from '../../base/limits.ts';
 import { checkpointOf } from '../../consensus/model/entry.ts';
 import type { CheckpointCertificate, Entry } from '../../consensus/model/entry.ts';
@@ -26,16 +29,23 @@ export class CheckpointEntryTracker {
   readonly #checkpoints: CheckpointTracker;
   readonly #gate: UpgradeGate;
   #committed: readonly CheckpointedSnapshot[] = [];
-  /** The indexes of the newest snapshots that this process has taken. It has seen every entry above them. */
+  /**
+   * The indexes of the newest snapshots that this process has taken. This process has seen every entry after them, so
+   * it knows whether they have checkpoint entries.
+   */
   #taken: readonly LogIndex[] = [];
-  /** The last applied entry that is neither a backup request nor a needed checkpoint entry. */
+  /** The index of the last applied entry, not counting backup requests and checkpoint entries for new snapshots. */
   #lastWrite: number | null = null;
-  /** The newest snapshot that a peer has forwarded. */
+  /** The newest stable snapshot whose certificate a peer has forwarded. */
   #forwarded: CertifiedSnapshot | null = null;
-  /** The peers that have forwarded a snapshot. An honest peer does so only after its upgrade gate has opened. */
+  /**
+   * The peers that have forwarded a snapshot's certificate. An honest peer does so only once it allows checkpoint
+   * entries (`CheckpointUpgradeGate`).
+   */
   readonly #forwarders = new Set<NodeId>();
   /**
-   * The snapshot that was reported to the core as due, and whether the core suspects a leader that delays its entry.
+   * The snapshot that the core was told needs a checkpoint entry. If `isTimed` is true, the core suspects a leader that
+   * delays the entry.
    */
   #due: (CertifiedSnapshot & { readonly isTimed: boolean }) | null = null;
 
@@ -61,13 +71,19 @@ export class CheckpointEntryTracker {
     this.#taken = [...this.#taken, index].slice(-limits.checkpointsPerVoterMax);
   }
 
-  /** Called when the state was replaced. This class does not see the entries that the node applies to catch up. */
+  /**
+   * Forgets what was known about recent entries. Called when the state was replaced, because this class does not see
+   * the entries that the node then applies to catch up.
+   */
   reset(): void {
     this.#taken = [];
     this.#lastWrite = null;
   }
 
-  /** Returns whether the entry is the checkpoint entry of a newer snapshot. `isForBackup`: it requests a backup (B1). */
+  /**
+   * Records an applied entry, and returns whether it is the checkpoint entry of a newer snapshot. `isForBackup` is true
+   * if the entry requests a backup (B1).
+   */
   onApplied({ header, content }: Entry, isForBackup: boolean): boolean {
     const stable = content.kind === 'checkpoint' ? certifiedSnapshotOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
@@ -92,12 +108,13 @@ export class CheckpointEntryTracker {
     const { self, epochs, onCheckpointDue } = this.#deps;
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
-    // A faulty node may pose as an earlier release to the leader alone. So the leader also proceeds once f+1 voters
-    // have forwarded a snapshot.
+    // The leader also proceeds once f+1 voters have forwarded a snapshot. Otherwise a faulty node could block
+    // checkpoint entries by posing as an earlier release to the leader alone.
     const isAwaited = isBlockingSet(epochs.configuration.voters, this.#forwarders);
     const [newest] = isAllowed || isAwaited ? candidates : [];
     if (newest === undefined && this.#due === null) return;
-    // A node cannot know whether the log has an entry for a snapshot that is older than its process.
+    // A voter times the leader only for a snapshot that this process took. For an older snapshot, it cannot know
+    // whether the log already has the checkpoint entry.
     const isTimed =
       isAllowed &&
       epochs.configuration.voters.includes(self) &&
@@ -107,8 +124,8 @@ export class CheckpointEntryTracker {
   }
 
   /**
-   * Sends the certificate for the due entry to all peers, because a faulty voter may hide its Checkpoint from the
-   * leader, or send it another one. Must be called regularly.
+   * Sends the due snapshot's certificate to all peers. The leader may lack it, because a faulty voter can withhold its
+   * Checkpoint from the leader, or send the leader a different one. Must be called regularly.
    */
   forward(): void {
     if (this.#due?.isTimed !== true) return;
@@ -121,7 +138,8 @@ export class CheckpointEntryTracker {
   /** The stable snapshots of the newest epoch that lack a checkpoint entry, the newest first. */
   #candidates(): readonly CertifiedSnapshot[] {
     const { epochs, applied } = this.#deps;
-    // B2: the entry waits for a later write, so that an idle cluster stays at the entry of its last backup.
+    // B2: a snapshot gets its checkpoint entry only after a later write, so that the log of an idle cluster still ends
+    // at the entry of its last backup.
     const lastWrite = this.#lastWrite ?? applied();
     const all = this.#checkpoints.stable.filter(({ index }) => index < lastWrite);
     if (this.#forwarded !== null) all.push(this.#forwarded);

@@ -1,4 +1,7 @@
-/** K6: sends peers the headers that prove this node's offer, one answer at a time for each peer. */
+/**
+ * K6: sends peers the entry headers that prove the snapshot which this node offers. Each peer gets one answer at a
+ * time.
+ */
 import { limits } from '../../base/limits.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
@@ -11,7 +14,7 @@ type HeaderServerDeps = Pick<SnapshotManagerDeps, 'store' | 'links' | 'charge'>;
 export class HeaderServer {
   readonly #deps: HeaderServerDeps;
   readonly #peersBeingServed = new Set<NodeId>();
-  /** The lowest header that each peer has received since the last truncation. */
+  /** For each peer, the lowest index whose header it was sent since the log was last truncated. */
   readonly #lowest = new Map<NodeId, number>();
 
   constructor(deps: HeaderServerDeps) {
@@ -19,7 +22,8 @@ export class HeaderServer {
   }
 
   /**
-   * L2: resets the quotas. Each peer may read the log's headers once for each offer, and is charged for further reads.
+   * L2: resets the peers' quotas. For each offered snapshot, a peer may read the headers once for free, and is charged
+   * for further reads.
    */
   renew(): void {
     this.#lowest.clear();

@@ -9,7 +9,7 @@ type PartServerDeps = Pick<SnapshotManagerDeps, 'parts' | 'links' | 'clock' | 'c
 
 export class SnapshotPartServer {
   readonly #deps: PartServerDeps;
-  /** The oldest request of each peer comes first. */
+  /** The parts that each peer has requested, the oldest request first. */
   readonly #requested = new Map<NodeId, Set<Hash>>();
   #isServing = false;
   #stateBytes = 0;
@@ -28,7 +28,7 @@ export class SnapshotPartServer {
 
   enqueue(from: NodeId, digest: Hash): void {
     const waiting = this.#requested.get(from) ?? new Set();
-    // An honest peer never has more open requests.
+    // Drop excess requests: an honest peer never has more than this many outstanding.
     if (waiting.size >= SNAPSHOT_PARTS_IN_FLIGHT) return;
     this.#requested.set(from, waiting.add(digest));
     if (this.#isServing) return;
@@ -45,7 +45,7 @@ export class SnapshotPartServer {
       if (digest === undefined) continue;
       waiting.delete(digest);
       if (waiting.size > 0) this.#requested.set(peer, waiting);
-      // An unreadable part counts as missing, and the peer asks another node.
+      // A missing or unreadable part is sent as empty bytes, so that the peer asks another node.
       const bytes = (await parts.read(digest).catch(() => null)) ?? new Uint8Array();
       this.#send(peer, digest, bytes);
       await new Promise<void>((resolve) => clock.defer(resolve));

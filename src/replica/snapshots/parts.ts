@@ -1,7 +1,7 @@
 /**
- * Divides a state into parts (K1). The parts contain the records in the order of their keys, and hashes of the keys
- * decide where a part ends. So equal ranges of two states give equal parts, even if the states differ elsewhere, and no
- * part is stored or fetched twice.
+ * Divides a state into snapshot parts by content-defined chunking (K1). The parts contain the records in key order, and
+ * the hashes of the keys decide where a part ends. So a key range that is equal in two states gives equal parts, which
+ * need not be stored or fetched twice.
  */
 import { compareBytes, concatBytes } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -63,7 +63,7 @@ export class SnapshotPartWriter {
   /** The digests of all parts so far, in their order. */
   readonly parts: Hash[] = [];
   bytes = 0;
-  /** Ranges of keys whose parts are complete. Together they cover all keys up to the last one that ended a part. */
+  /** The key ranges whose parts are complete. They are contiguous, and reach up to the key that ended the last part. */
   readonly ranges: SnapshotRange[] = [];
   readonly #chunker: SnapshotChunker;
   readonly #store: Pick<SnapshotPartStore, 'has' | 'write'>;
@@ -90,8 +90,8 @@ export class SnapshotPartWriter {
   }
 
   /**
-   * Reuses the parts of a range, which is possible only at a part boundary. Returns false if the caller has to add the
-   * range's records.
+   * Reuses the stored parts of an unchanged key range. Returns false if that is impossible, for example in the middle
+   * of a part; the caller must then add the range's records.
    */
   reuse(range: SnapshotRange): boolean {
     const { parts, bytes } = range;
@@ -99,7 +99,7 @@ export class SnapshotPartWriter {
     if (!parts.every((part) => this.#store.has(part))) return false;
     this.parts.push(...parts);
     this.bytes += bytes;
-    // The range begins where the last one ended, so that it also covers keys that are later written into the gap.
+    // Extend the range back to the end of the previous one, so that no key written later falls between two ranges.
     this.ranges.push({ ...range, gte: this.#nextRangeStart });
     return true;
   }
@@ -136,7 +136,7 @@ export class SnapshotPartWriter {
         this.#writes.delete(write);
       });
       this.#writes.add(write);
-      // The next `add` or `end` throws the error.
+      // Avoid an unhandled rejection: a later `add` or `end` throws the error.
       write.catch(() => undefined);
     }
     const [parts, bytes] = [this.parts.slice(before), this.bytes - bytesBefore];
@@ -169,7 +169,10 @@ export class SnapshotRecordReader {
     const { buffer, byteOffset, length } = bytes;
     const view = new DataView(buffer, byteOffset, length);
     const records: StateRecord[] = [];
-    /** The end of a field with a length prefix. It lies beyond the bytes if the record continues in the next part. */
+    /**
+     * The end offset of the length-prefixed field at `start`. It exceeds `length` if the field continues in the next
+     * part.
+     */
     const endOf = (start: number): number =>
       start + 4 > length ? Infinity : start + 4 + view.getUint32(start);
     let start = 0;

@@ -1,6 +1,6 @@
 /**
- * K4: the snapshots that a node retains: the one that the log's base record names, its predecessor, and the newest
- * later ones.
+ * K4: the snapshots that a node keeps: the snapshot that replaces the log's deleted entries, the previous such
+ * snapshot, and the newest snapshots taken since.
  */
 import { limits } from '../../base/limits.ts';
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
@@ -8,11 +8,17 @@ import type { LocalSnapshot } from './snapshot-builder.ts';
 
 export class RetainedSnapshots {
   #named: LocalSnapshot | null = null;
-  /** Peers may still download this one. */
+  /**
+   * The snapshot that replaced the log's deleted entries before `#named`. It is kept because peers may still be
+   * downloading it.
+   */
   #previous: LocalSnapshot | null = null;
   #newest: readonly LocalSnapshot[] = [];
 
-  /** The snapshot that the durable log names as the replacement of its deleted entries, if all parts are stored. */
+  /**
+   * The snapshot that the durable log names as the replacement for its deleted entries; null unless all its parts are
+   * stored.
+   */
   get named(): LocalSnapshot | null {
     return this.#named;
   }
@@ -35,7 +41,7 @@ export class RetainedSnapshots {
     this.#newest = [...this.#newest, own].slice(-limits.checkpointsPerVoterMax);
   }
 
-  /** Records that the log's base record now names this snapshot. */
+  /** Records that this snapshot now replaces the log's deleted entries. */
   name(own: LocalSnapshot): void {
     if (own.snapshot !== this.#named?.snapshot) this.#previous = this.#named;
     this.#named = own;

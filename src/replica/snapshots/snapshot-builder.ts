@@ -11,13 +11,13 @@ import { SnapshotPartWriter } from './parts.ts';
 import { SNAPSHOT_SIZES } from './ports.ts';
 import type { FrozenState, SnapshotManagerDeps, SnapshotSizes } from './ports.ts';
 
-/** How many rows, or bytes, are read at once. This takes a millisecond or two. */
+/** How many rows, or bytes, are read in one batch, which takes a millisecond or two. */
 const SCAN_BATCH_ROWS = 1_024;
 export const SNAPSHOT_SCAN_BATCH_BYTES = 262_144;
 /**
- * The pause after each batch of rows. While entries are applied, the pause is nine times as long as reading the batch,
- * within these bounds. All nodes take snapshots at the same time, and writes need a quorum, so snapshots must not slow
- * the nodes down.
+ * The bounds of the pause after each batch of rows. While entries are being applied, the pause is nine times as long as
+ * the batch took. Snapshots must not slow a node down, because all nodes take them at the same time, and so writes
+ * would slow down too.
  */
 const PAUSE_MS = 5;
 const PAUSE_MS_MAX = 1_000;
@@ -42,8 +42,8 @@ export class SnapshotBuilder {
   readonly #deps: SnapshotBuilderDeps;
   readonly #sizes: SnapshotSizes;
   /**
-   * The growth of the log since the last snapshot began. `seen`: how many of the entries were applied before the last
-   * pause.
+   * How much the log has grown since the last snapshot began. `seen` is the value of `entries` at the last pause, and
+   * shows whether entries were applied since.
    */
   #grown = { entries: 0, bytes: 0, seen: 0 };
   #stateBytes = 0;
@@ -72,7 +72,7 @@ export class SnapshotBuilder {
     return this.#inProgress?.index ?? null;
   }
 
-  /** The node's state was replaced, so a snapshot in progress is abandoned. */
+  /** Abandons any snapshot in progress. Called when the node's state was replaced. */
   reset(stateBytes: number): void {
     this.#inProgress = null;
     this.#stateBytes = stateBytes;
@@ -89,12 +89,12 @@ export class SnapshotBuilder {
       (this.#inProgress !== null || !isSnapshotDue(entry.header.index, growth, this.#sizes))
     )
       return;
-    // K7: only a snapshot that reads the whole state detects disk corruption. If a backup's snapshot replaces such a
-    // snapshot, it reads the whole state, too.
+    // K7: a backup's snapshot normally reuses unchanged parts. If it replaces a snapshot that reads the whole state, it
+    // reads the whole state too, because only that detects disk corruption.
     this.#begin(entry, stateDigest, !isForBackup || this.#inProgress?.readsAll === true);
   }
 
-  /** `readsAll`: the snapshot reuses no parts. */
+  /** Starts to build a snapshot. If `readsAll` is true, it reads the whole state and reuses no parts. */
   #begin(entry: Entry, stateDigest: Hash, readsAll: boolean): void {
     const position = positionOf(entry);
     this.#grown = { entries: 0, bytes: 0, seen: 0 };
@@ -184,8 +184,9 @@ interface GrowthSinceSnapshot {
 
 /**
  * Whether to take a snapshot after this entry. A snapshot should cost less than the log that it replaces, so the log
- * grows by twice the state's size in between. Snapshots are taken at indexes that are multiples of a power of two.
- * Nodes that choose different powers still share the multiples of the larger one.
+ * must grow by twice the state's size between snapshots. That distance, in entries, is rounded up to a power of two,
+ * and snapshots are taken at its multiples. So nodes that arrive at different powers still take some snapshots at the
+ * same indexes.
  */
 export function isSnapshotDue(
   index: number,

@@ -1,6 +1,6 @@
 /**
- * K1: records how the last snapshot divided the state into key ranges, and which ranges were written to since. A
- * snapshot for a backup (B1) reuses the parts of all unchanged ranges.
+ * K1: records how the last snapshot divided the state into key ranges, and which ranges have changed since. A snapshot
+ * for a backup (B1) reuses the parts of all unchanged ranges.
  */
 import { compareBytes } from '../../base/bytes.ts';
 import type { Hash } from '../../consensus/model/ids.ts';
@@ -9,7 +9,7 @@ import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
 
 /** A range of keys whose records fill whole parts. */
 export interface SnapshotRange extends DatabaseKeyRange {
-  /** The parts with its records; null if the records have to be read. */
+  /** The parts that hold this range's records; null if the records must be read from the state. */
   readonly parts: readonly Hash[] | null;
   readonly bytes: number;
 }
@@ -24,11 +24,11 @@ export interface SnapshotBuildPlan {
 }
 
 export class SnapshotLayout {
-  /** How many snapshots have begun. */
+  /** How many snapshots have begun. It serves as a logical clock for writes. */
   #begun = 0;
   /**
-   * The value of `#begun` at the start of the snapshot that produced the current ranges. Later writes make a range
-   * dirty.
+   * The value of `#begun` when the snapshot that produced `#ranges` began. A range that was written to at or after this
+   * value is dirty.
    */
   #since = 0;
   #ranges: readonly SnapshotRange[] = [UNKNOWN];
@@ -37,18 +37,22 @@ export class SnapshotLayout {
 
   /** Called for each key that an entry writes or deletes, before the next snapshot begins. */
   written(key: Uint8Array): void {
-    // Every entry writes the machine's position, which is not a part of snapshots.
+    // Ignore keys below the state's records. Every entry writes the state machine's position there, and snapshots do
+    // not include it.
     if (compareBytes(key, STATE_RECORDS_RANGE.gte) >= 0)
       this.#writtenAt[this.#findRangeIndex(key)] = this.#begun;
   }
 
-  /** K6: the state was replaced, so all ranges are dirty. This also holds for a snapshot that has already begun. */
+  /**
+   * K6: marks all ranges as dirty after the state was replaced, including the ranges of a snapshot that has already
+   * begun.
+   */
   invalidate(): void {
     this.#ranges = [UNKNOWN];
     this.#writtenAt = [this.#begun];
   }
 
-  /** With `readsAll`, the snapshot reuses no parts. */
+  /** Plans a new snapshot. If `readsAll` is true, the plan reuses no parts. */
   begin(readsAll: boolean): SnapshotBuildPlan {
     const since = ++this.#begun;
     const known = (range: SnapshotRange, at: number): SnapshotRange =>
