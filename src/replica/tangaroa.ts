@@ -1,4 +1,4 @@
-/** Tangaroa's messages for the host. */
+/** Encodes, decodes and verifies the peer messages of the Tangaroa protocol. */
 import type { Term } from '../consensus/model/ids.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
@@ -23,14 +23,18 @@ export function tangaroaMessageCodec(deps: {
     checked: () => verifier.checked,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isUseful,
-    // Only the entries of a fetch answer can be proven already (N2).
+    // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other
+    // messages.
     verify: (message, proven) =>
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
     entries: (body) => signer.signBody({ kind: 'entries', body }),
   };
 }
 
-/** M6 has already dropped useless Entries and Forwards. */
+/**
+ * Entries and Forward messages always count as useful here, because the core has already rejected the useless ones
+ * (M6).
+ */
 function isUseful(message: PeerMessage, term: Term): boolean {
   switch (message.kind) {
     case 'append-entries':
@@ -44,8 +48,8 @@ function isUseful(message: PeerMessage, term: Term): boolean {
 }
 
 /**
- * M6: reverses the order of the Responses that have the same signer, epoch and term. After the latest is counted, the
- * core can usually skip the earlier ones. All other messages keep their positions.
+ * M6: reverses the order of the Responses that have the same signer, epoch and term. Once the newest is counted, the
+ * core can usually skip the earlier ones without verifying them. All other messages keep their positions.
  */
 export function newestResponsesFirst<A extends InboundPeerMessage<PeerMessage>>(
   arrivals: readonly A[],

@@ -1,6 +1,6 @@
 /**
- * C9: serves clients that watch keys. The node notifies a client once when the result of one of its queries has
- * changed.
+ * C9: serves clients that watch keys. A client subscribes with a list of queries. For each query, the node sends one
+ * notification, when the query's result first changes.
  */
 import { equalBytes, prefixRange } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
@@ -14,7 +14,7 @@ import type { QueuedRead } from './read-queue.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 import { WORK_COST_US } from './work.ts';
 
-/** A client's watch request, and those of its queries that have not been reported as changed. */
+/** A client's watch request. `open` holds its queries that have not yet been reported as changed. */
 interface Subscription {
   readonly read: ReadRequest;
   readonly since: number;
@@ -23,12 +23,12 @@ interface Subscription {
   readonly open: Map<number, WatchedRead>;
   /** The indexes of the queries whose results may have changed. */
   readonly due: Set<number>;
-  /** X3: when a record in a query's result expires, by the query's index. */
+  /** X3: for each query index, the time at which a record in that query's result expires. */
   readonly expiries: Map<number, number>;
   isEvaluating: boolean;
 }
 
-/** For each subscription, the indexes of its queries that depend on the same keys. */
+/** The queries that watch one key or prefix: for each subscription, the indexes of these queries. */
 type Watchers = Map<Subscription, Set<number>>;
 
 export interface WatchedReadsDeps extends Pick<
@@ -45,7 +45,10 @@ export class WatchedReads {
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
   readonly #keyWatchers = new PrefixTree<Watchers>();
   readonly #prefixWatchers = new PrefixTree<Watchers>();
-  /** The watchers that are already marked for the current entry, which may write many keys with the same prefix. */
+  /**
+   * The groups of watchers that the current entry has already marked as due. This avoids repeated work when an entry
+   * writes many keys with the same prefix.
+   */
   readonly #marked = new Set<Watchers>();
   readonly #due = new Set<Subscription>();
   #bytes = 0;
@@ -62,7 +65,8 @@ export class WatchedReads {
   #add(read: ReadRequest, { since, watched }: WatchQuery): boolean {
     const { client, nonce } = read.statement;
     const ofClient = this.#subscriptions.get(client) ?? new Map<string, Subscription>();
-    // A client repeats its subscription over a new link, because notifications may have been lost.
+    // Replace an earlier copy: a client repeats its subscription over a new link, because notifications may have been
+    // lost.
     const earlier = ofClient.get(nonce);
     if (earlier !== undefined) this.#remove(client, earlier);
     const { subscriptionsPerClientMax, watchedBytesMax, watchedMs } = limits;
@@ -137,13 +141,16 @@ export class WatchedReads {
     for (const client of this.#subscriptions.keys()) this.drop(client);
   }
 
-  /** The tree that indexes the queries for this range, and their key in that tree. */
+  /**
+   * Where the watchers of this key range are kept: the tree for single keys or the tree for prefixes, and the key in
+   * that tree.
+   */
   #groupOf({ start, end }: WatchedRead): readonly [PrefixTree<Watchers>, Uint8Array] {
     const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
     return isKey ? [this.#keyWatchers, start] : [this.#prefixWatchers, prefixOf(start, end)];
   }
 
-  /** Returns all queries for the same keys. */
+  /** Registers a query as a watcher of its keys, and returns all watchers of the same keys. */
   #register(subscription: Subscription, queryIndex: number, watched: WatchedRead): Watchers {
     const [group, name] = this.#groupOf(watched);
     let watchers = group.get(name);
@@ -193,7 +200,10 @@ export class WatchedReads {
     });
   }
 
-  /** Evaluates the queries with the client's present rights. */
+  /**
+   * Runs the subscription's due queries with the client's current permissions, and notifies the client of changed
+   * results.
+   */
   async #evaluate(subscription: Subscription): Promise<void> {
     const { read, open, due } = subscription;
     const { machine, context, roleOf, charge, nowMs } = this.#deps;
@@ -217,7 +227,7 @@ export class WatchedReads {
     }
     subscription.isEvaluating = false;
     if (changed.length > 0) this.#notify(read, changed);
-    // All queries were reported as changed, so the client will subscribe again.
+    // Once all its queries were reported as changed, the subscription ends. The client will subscribe again.
     if (open.size === 0) this.#remove(client, subscription);
     else if (due.size > 0) this.#scheduleEvaluation(subscription);
   }
@@ -229,8 +239,9 @@ export class WatchedReads {
 }
 
 /**
- * Whether the subscription that this one renews shows that the result is unchanged, so that it need not be recomputed.
- * A result that can expire is always recomputed, because this node's clock may have been adjusted.
+ * Whether a new subscription can skip evaluating a query, because an older subscription of the same client shows that
+ * the result is unchanged. A result that can expire is always evaluated again, because this node's clock may have been
+ * adjusted.
  */
 function isUnchanged(
   { query, seen }: WatchedRead,
@@ -238,7 +249,7 @@ function isUnchanged(
   watchers: Watchers,
 ): boolean {
   const { client } = subscription.read.statement;
-  // Only the first query of each subscription for these keys is compared, which bounds the work.
+  // To bound the work, compare only the first query that each subscription has for these keys.
   for (const [other, [queryIndex = 0]] of watchers) {
     if (other === subscription || other.isEvaluating || other.read.statement.client !== client)
       continue;
@@ -249,7 +260,7 @@ function isUnchanged(
   return false;
 }
 
-/** The prefix of all keys from `start` up to `end`. Keys outside of such a range may have it, too. */
+/** A prefix that all keys from `start` up to `end` share. Keys outside that range may have the prefix too. */
 function prefixOf(start: Uint8Array, end: Uint8Array | null): Uint8Array {
   const { end: last } = prefixRange(start);
   const isPrefix = end === null || last === null ? end === last : equalBytes(end, last);

@@ -1,6 +1,7 @@
 /**
- * The cost of work, in microseconds on a machine of 2020, rounded up (L2). Rate limits and the event loop's time budget
- * use this table, on real nodes and in the simulator, so only the proportions matter.
+ * The CPU cost of each kind of work, in microseconds on a computer from 2020, rounded up (L2). Rate limits and the
+ * event loop's time budget use these figures instead of measured times, on real nodes and in the simulator. So only the
+ * proportions matter.
  */
 export const WORK_COST_US = {
   /** A frame or a ping: read from the stream, decoded, and checked by the core. */
@@ -16,8 +17,8 @@ export const WORK_COST_US = {
   /** A byte of a request: forwarded, hashed, and written twice. */
   byteOrdered: 0.028,
   /**
-   * An operation of a command, or a row that it reads. This is twice the measured time, because every entry waits for
-   * it.
+   * One operation of a command, or one row that it reads. The figure is twice the measured time, because all later
+   * entries wait for this work.
    */
   operation: 12,
   /** Signing an answer. */

@@ -1,9 +1,11 @@
 /**
- * Locks a data directory within this process. LevelDB's lock only works between processes: to refuse its own process,
- * LevelDB opens and closes the lock file, which releases the lock (fcntl(2)). It also compares paths as strings.
+ * Locks a data directory against other users within this process. LevelDB's own lock is reliable only between
+ * processes. Within one process it compares paths as strings, and a refused second attempt closes the lock file, which
+ * releases the lock (fcntl(2)).
  *
- * A claim is an open descriptor of the file `claim`. All threads and all copies of this module share the descriptors of
- * the process, the file has one inode under every path, and Node closes the descriptors of a thread that ends.
+ * So this module keeps the file `claim` open, and looks for other open descriptors of the same inode. That works across
+ * threads, copies of this module, and different paths to the directory. Node.js closes the descriptors of a thread that
+ * ends.
  */
 import { closeSync, constants, fstatSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +15,9 @@ import { DiskError } from './disk-error.ts';
 
 export const DIRECTORY_LOCK_FILE = 'claim';
 const DESCRIPTORS = process.platform === 'linux' ? '/proc/self/fd' : '/dev/fd';
-/** Two threads that claim at the same moment may each see the other. So both try again after a random pause. */
+/**
+ * Two threads that lock at the same moment may each see the other's descriptor. So both try again after a random pause.
+ */
 const [ATTEMPTS, PAUSE_MS_MAX] = [4, 20];
 
 export interface InProcessDirectoryLock {
@@ -21,7 +25,7 @@ export interface InProcessDirectoryLock {
 }
 
 /**
- * `create`: whether a missing file is created.
+ * Locks the directory within this process. If `create` is true, a missing lock file is created.
  *
  * @throws DiskError `data-locked`, and errors of the file system
  */
@@ -33,7 +37,7 @@ export async function lockDirectoryInProcess(
   for (let attempt = 1; ; attempt++) {
     let file: number | null = openSync(join(directory, DIRECTORY_LOCK_FILE), flags, 0o644);
     const close = (): void => {
-      // After the first call, the descriptor number may belong to another file.
+      // Close only once, because the descriptor number may later belong to another file.
       if (file !== null) closeSync(file);
       file = null;
     };
@@ -52,7 +56,10 @@ function isOpenElsewhere(file: number): boolean {
   return openDescriptors().some((other) => other !== file && inodeOf(other) === own);
 }
 
-/** Empty where the system does not list them. Windows needs no claim, because its locks belong to handles. */
+/**
+ * The open file descriptors of this process; empty on systems that do not list them. Windows does not need this lock,
+ * because its file locks belong to handles instead of processes.
+ */
 function openDescriptors(): readonly number[] {
   try {
     return readdirSync(DESCRIPTORS).map(Number);

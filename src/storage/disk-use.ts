@@ -10,7 +10,7 @@ import type { NodeData } from './node-data.ts';
 
 const INTERVAL_MS = 10_000;
 
-/** Files that are deleted in the meantime do not count. */
+/** The total size of the files directly in a folder. Files that are deleted during the scan are skipped. */
 export async function directorySize(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder).catch(() => []))

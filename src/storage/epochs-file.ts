@@ -1,4 +1,7 @@
-/** The file `epochs.json` (`client/epochs.ts`). */
+/**
+ * Reads and writes `epochs.json`, which holds the proofs of the cluster's epochs. `client/epochs.ts` defines its
+ * format.
+ */
 import { join } from 'node:path';
 import { requireValidEpochs, formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
@@ -33,7 +36,7 @@ function noEpochs(genesis: Genesis): VerifiedEpochs {
   return requireValidEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
 }
 
-/** A damaged file counts as missing. @throws DiskError */
+/** Like `readEpochsFile`, but a damaged file counts as missing, and the damage is returned. @throws DiskError */
 export async function readEpochsFileLeniently(
   path: string,
   genesis: Genesis,

@@ -1,6 +1,6 @@
 /**
- * K1: a point-in-time view of the state, for as long as a snapshot takes. It uses a single iterator, so no write waits
- * for it (D7).
+ * K1: a point-in-time view of the state, from which a snapshot is built. It uses one iterator instead of a LevelDB
+ * snapshot, so no write has to wait for it (D7).
  */
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
@@ -8,7 +8,10 @@ import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
 import type { FrozenState } from '../replica/snapshots/ports.ts';
 import type { StateDatabase } from './restore-state.ts';
 
-/** The ranges must be read one after another. A batch of rows ends early when it has `batchBytes`. */
+/**
+ * Opens the view. All its iterators share one cursor, so ranges must be read one after another. A batch of rows ends
+ * early when it reaches `batchBytes`.
+ */
 export function openFrozenState(
   database: Pick<StateDatabase, 'iterator'>,
   batchBytes: number,

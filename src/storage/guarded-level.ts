@@ -1,13 +1,14 @@
 /**
- * D7: the only access to an open LevelDB. classic-level contains LevelDB 1.20, which returns old values and deleted
- * keys after a compaction has split the versions of a key between two tables (google/leveldb#320). A compaction keeps a
- * second version only for a snapshot that is older than the first. So these classes keep one invariant:
+ * D7: all access to an open LevelDB goes through these classes, which work around a bug. classic-level contains LevelDB
+ * 1.20, which returns old values and deleted keys after a compaction has split the versions of a key between two tables
+ * (google/leveldb#320). A compaction keeps several versions of a key only if an open snapshot is older than the newest
+ * version. So these classes keep one invariant:
  *
  *     No table contains a write that is newer than an open snapshot.
  *
- * - LevelDB never flushes its memtable to a table on its own, because its limit is never reached.
- * - `SafeLevelDb` flushes it, at a moment when writes are paused and no open snapshot lacks a write.
- * - An iterator pins its tables, and needs no snapshot once it exists. So long reads do not count.
+ * - LevelDB never flushes its memtable to a table on its own, because the size limit is set too high to be reached.
+ * - `SafeLevelDb` flushes the memtable, at a moment when writes are paused and every open snapshot is up to date.
+ * - An iterator pins its tables, and needs no snapshot once it exists. So long scans do not delay a flush.
  *
  * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
  */
@@ -27,13 +28,22 @@ export interface SafeLevelDbBatch extends LogBatch {
   write(options?: { readonly sync: boolean }): Promise<void>;
 }
 
-/** The `writeBufferSize` with which LevelDB must be opened: the largest one. LevelDB allocates only what it uses. */
+/**
+ * The `writeBufferSize` with which LevelDB must be opened. It is LevelDB's maximum, so that LevelDB never flushes on
+ * its own. Only the part in use is allocated.
+ */
 export const WRITE_BUFFER_BYTES = 1_073_741_824;
-/** Writes wait for the previous flush when the memtable has the size of this many tables. */
+/** Once the memtable has grown to this many times the table size, writes wait for the previous flush to end. */
 const TABLES_DURING_FLUSH_MAX = 4;
-/** Writes wait for snapshots, however long that takes, when the memtable has the size of this many tables. */
+/**
+ * Once the memtable has grown to this many times the table size, writes wait without a time limit for outdated
+ * snapshots to close.
+ */
 const TABLES_DURING_QUERY_MAX = 16;
-/** Below that size, writes pause this long for snapshots. Most queries end sooner. */
+/**
+ * While the memtable is smaller, writes pause at most this long for outdated snapshots to close. Most queries end
+ * sooner.
+ */
 const PAUSE_MS = 50;
 /** How long writes continue before a postponed compaction pauses them again. */
 const RETRY_MS = 1_000;
@@ -43,7 +53,10 @@ const CLEAR_BATCH = { rows: 4_096, bytes: 131_072 } as const;
 /** No key is this high, so a compaction from here only flushes the memtable. */
 const BEYOND_ALL_KEYS = Uint8Array.of(0xff);
 const JOURNAL = /^(\d+)\.log$/u;
-/** With these methods, abstract-level lets an iterator continue after its snapshot is closed. */
+/**
+ * No-op replacements for a snapshot's reference counting. With them, abstract-level can close the snapshot while an
+ * iterator created from it continues.
+ */
 const NO_REFERENCE_COUNT = { ref: (): void => undefined, unref: (): void => undefined };
 
 class RegisteredSnapshot implements DatabaseSnapshot {
@@ -69,7 +82,10 @@ function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
   return (snapshot as RegisteredSnapshot).inner;
 }
 
-/** A thread that does not write the database gets `snapshots` from `SafeLevelDb.addReader`. */
+/**
+ * Read access to the database. In a thread other than the writer's, `snapshots` must use the buffer from
+ * `SafeLevelDb.addReader`.
+ */
 export class SafeLevelDbReader implements AsyncDisposable {
   readonly #level: RawLevelDb;
   readonly #snapshots: LevelDbSnapshotTracker;
@@ -99,7 +115,7 @@ export class SafeLevelDbReader implements AsyncDisposable {
     return this.#level.getSync(key, { snapshot: innerOf(options.snapshot) });
   }
 
-  /** Only for reads with a time limit, because writes may have to wait until the snapshot is closed. */
+  /** Takes a snapshot. Use it only for short reads, because writes may have to wait until it is closed. */
   snapshot(): DatabaseSnapshot {
     return new RegisteredSnapshot(this.#level, this.#snapshots);
   }
@@ -108,12 +124,13 @@ export class SafeLevelDbReader implements AsyncDisposable {
     const level = this.#level;
     if (options.snapshot !== undefined) {
       const snapshot = innerOf(options.snapshot);
-      // This throws if the snapshot is closed. classic-level would read freed memory.
+      // `ref` throws if the snapshot is closed. Without this check, classic-level would read freed memory.
       snapshot.ref();
       snapshot.unref();
       return level.iterator({ ...options, snapshot });
     }
-    // Without a snapshot, classic-level would take one itself, and keep it as long as the iterator.
+    // Pass a temporary snapshot and close it at once. Otherwise classic-level would take its own, and keep it open as
+    // long as the iterator.
     const own = new RegisteredSnapshot(level, this.#snapshots);
     try {
       return level.iterator({ ...options, snapshot: Object.assign(own.inner, NO_REFERENCE_COUNT) });
@@ -126,18 +143,21 @@ export class SafeLevelDbReader implements AsyncDisposable {
 export class SafeLevelDb extends SafeLevelDbReader {
   readonly #level: RawLevelDb;
   readonly #tableBytes: number;
-  /** The snapshots of each thread. */
+  /** One tracker of open snapshots for each thread that reads the database. */
   readonly #readers: Set<LevelDbSnapshotTracker>;
   #memtableBytes = 0;
   #flushAtBytes: number;
-  /** The running flush that the memtable's size triggered. It occupies a libuv thread, so only one runs at a time. */
+  /**
+   * The flush in progress that was triggered by the memtable's size. Only one runs at a time, because each occupies a
+   * libuv thread.
+   */
   #flushing: Promise<void> | null = null;
-  /** Whether the directory entry of the present journal is durable. LevelDB does not sync it. */
+  /** Whether the directory was synced since the current journal was created. LevelDB does not do that itself. */
   #isJournalListed = false;
   /** Writes, and the starts of flushes, run one after another. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  /** `tableBytes`: the size at which the memtable is flushed. */
+  /** The memtable is flushed when it reaches `tableBytes`. */
   constructor(level: RawLevelDb, tableBytes: number) {
     const own = new LevelDbSnapshotTracker();
     super(level, own);
@@ -189,7 +209,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
     };
   }
 
-  /** classic-level's own `clear` would hold a snapshot while it writes. */
+  /** Deletes a range in batches. It avoids classic-level's own `clear`, which would hold a snapshot while it writes. */
   async clear(range: DatabaseKeyRange): Promise<void> {
     const keys = this.iterator({ ...range, values: false, highWaterMarkBytes: CLEAR_BATCH.bytes });
     try {
@@ -228,15 +248,16 @@ export class SafeLevelDb extends SafeLevelDbReader {
     const waitMs = tables() < TABLES_DURING_QUERY_MAX ? PAUSE_MS : Infinity;
     const flush = await this.#startCompaction(BEYOND_ALL_KEYS, BEYOND_ALL_KEYS, waitMs);
     if (flush === null) return;
-    // LevelDB reports the error of a flush at the next write.
+    // A flush error can be ignored here, because LevelDB reports it at the next write.
     this.#flushing = flush.ended.catch(() => undefined).then(() => void (this.#flushing = null));
     if (tables() >= TABLES_DURING_QUERY_MAX)
       throw new Error('LevelDB cannot create a new journal: check the limit of open files');
   }
 
   /**
-   * Runs while writes are paused, so snapshots that are taken meanwhile are up to date. Resolves when a new journal
-   * shows that later writes go to a new memtable. Returns null if a stale snapshot stays open for `waitMs`.
+   * Waits for outdated snapshots to close, and starts a compaction. The caller must pause writes, so that new snapshots
+   * are up to date. Resolves once a new journal exists, which shows that later writes go to a new memtable. Returns
+   * null if an outdated snapshot is still open after `waitMs`.
    */
   async #startCompaction(
     start: Uint8Array,
@@ -252,7 +273,8 @@ export class SafeLevelDb extends SafeLevelDbReader {
     ended.then(onEnded, onEnded);
     for (;;) {
       const isLastCheck = progress.hasEnded;
-      // Even after an error, writes must not resume before the compaction has replaced the memtable or ended.
+      // If the directory cannot be read, keep waiting: writes must not resume before the compaction has replaced the
+      // memtable or has ended.
       if ((await this.#newestJournal().catch(() => journal)) > journal) break;
       if (isLastCheck) return { ended };
       await sleep(1);
@@ -262,7 +284,9 @@ export class SafeLevelDb extends SafeLevelDbReader {
     return { ended };
   }
 
-  /** Waits until no open snapshot lacks a write. Returns false if that takes longer than `waitMs`. */
+  /**
+   * Waits until every open snapshot includes all completed writes. Returns false if that takes longer than `waitMs`.
+   */
   async #awaitSnapshots(waitMs: number): Promise<boolean> {
     const untilMs = performance.now() + waitMs;
     while ([...this.#readers].some(({ hasStale }) => hasStale)) {

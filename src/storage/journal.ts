@@ -1,11 +1,12 @@
 /**
- * Checks LevelDB's journals (doc/log_format.md). LevelDB silently skips damaged records, which may be the newest
- * promises, and then deletes the file. So the journals of the log are checked before LevelDB opens it (D1).
+ * Checks LevelDB's journals, its write-ahead files (LevelDB's doc/log_format.md). LevelDB silently skips damaged
+ * records and then deletes the journal, which could lose the node's newest promises. So the journals of the log are
+ * checked before LevelDB opens the database (D1).
  */
 
 const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;
-/** Types of a record's first fragment. */
+/** The fragment types with which a record can begin. */
 const [FULL, FIRST] = [1, 2];
 /** A write begins with its sequence number. */
 export const SEQUENCE_NUMBER_BYTES = 8;
@@ -13,15 +14,18 @@ const SEQUENCE_MAX = 2n ** 55n;
 
 export interface JournalCheck {
   readonly isDamaged: boolean;
-  /** The end of the bytes that were written completely. */
+  /** The offset at which a torn last write begins; the file's length if there is none. */
   readonly end: number;
-  /** The positions of sequence numbers that no database reaches. LevelDB aborts at each read after such a write. */
+  /**
+   * The offsets of sequence numbers that are impossibly high. After it has loaded such a write, LevelDB aborts the
+   * process on every read.
+   */
   readonly badSequences: readonly number[];
 }
 
 /**
- * Unreadable bytes at the end are a torn write. Unreadable bytes before a later write were synced once, so they are
- * damage.
+ * Checks a journal's records. Unreadable bytes at the end are only a torn write. Unreadable bytes that are followed by
+ * a later write count as damage, because they had been synced.
  */
 export function checkJournal(bytes: Uint8Array): JournalCheck {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -1,6 +1,6 @@
 /**
- * Runs LevelDB's repair in a process of its own, because the repair aborts at a table in which it can read no key. If a
- * table has a single record, as after a short run of a node, one flipped bit is enough for that.
+ * Runs LevelDB's repair in a child process, because the repair aborts its process on a table without any readable key.
+ * One flipped bit can cause that if a table has a single record, as it may after a short run of a node.
  */
 import { execFile } from 'node:child_process';
 import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
@@ -10,8 +10,8 @@ import process from 'node:process';
 import type { ClassicLevel } from 'classic-level';
 
 /**
- * The script of the repair process. It exits when the node ends and so closes its input. LevelDB's repair takes no
- * lock, so it must not overlap with the repair of the next start.
+ * The script of the repair process. It kills itself when the node exits, which closes its standard input. Otherwise it
+ * could overlap with the repair at the node's next start, because LevelDB's repair takes no lock.
  */
 const REPAIR = `
   process.stdin.on('close', () => process.kill(process.pid, 'SIGKILL')).resume();
@@ -23,12 +23,12 @@ const EXTERNAL_SIGNALS: readonly unknown[] = ['SIGHUP', 'SIGINT', 'SIGKILL', 'SI
 /** LevelDB's repair moves the files that it has replaced to this folder. */
 export const LEVELDB_LOST_DIRECTORY = 'lost';
 
-/** Tables in which nothing can be read are moved to `lost/`. */
+/** Repairs a LevelDB database. Tables in which nothing can be read are moved to `lost/`. */
 export async function repairDatabase(path: string, Level: typeof ClassicLevel): Promise<void> {
   const outcome = await tryRepair(path);
   if (outcome === 'repaired') return;
   if (outcome === 'aborted') await setAsideUnreadable(path);
-  // If the disk has failed, this throws the error with its code.
+  // Repeat the repair in this process, so that a disk failure is thrown as an error with its code.
   await Level.repair(path);
 }
 
@@ -44,11 +44,11 @@ function tryRepair(path: string): Promise<'repaired' | 'failed' | 'aborted'> {
   });
 }
 
-/** Repairs each table alone, and moves those away that abort the repair. */
+/** Repairs a copy of each table on its own, and moves every table that aborts the repair to `lost/`. */
 async function setAsideUnreadable(path: string): Promise<void> {
   await mkdir(join(path, LEVELDB_LOST_DIRECTORY), { recursive: true });
   const alone = join(path, LEVELDB_LOST_DIRECTORY, 'alone');
-  // A node that was stopped during this may have left the folder.
+  // Remove the folder in case an interrupted earlier run has left it.
   await rm(alone, { recursive: true, force: true });
   for (const name of await readdir(path)) {
     if (!name.endsWith('.ldb')) continue;

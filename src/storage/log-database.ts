@@ -25,7 +25,7 @@ export interface LogBatch {
   write(options: { readonly sync: boolean }): Promise<void>;
 }
 
-/** LevelDB returns fewer rows if they are large. */
+/** How many rows a scan requests at once. LevelDB returns fewer if they are large. */
 const SCAN_BATCH_ROWS = 32;
 
 /** Converts LevelDB's Buffers to plain arrays. A Buffer's `slice` and equality behave differently. */
@@ -34,8 +34,8 @@ function plain(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Reads one value with an iterator. LevelDB's `get` does not check the checksums of its filters, and after a repair it
- * assumes that the table written last is the newest one.
+ * Reads one value through an iterator, because LevelDB's `get` is unreliable on a damaged database. It does not verify
+ * the checksums of its Bloom filters, and after a repair it assumes that the table written last has the newest data.
  */
 export async function readLogValue(
   database: LogDatabase,

@@ -1,4 +1,7 @@
-/** Reads entries from the log's database, where several entries (siblings) may have the same index. */
+/**
+ * Reads entries from the log's database. Entries of different branches may have the same index, and are called
+ * siblings.
+ */
 import type { HashedHeader } from '../consensus/model/entry.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { DecodeResult } from '../base/binary.ts';
@@ -42,7 +45,7 @@ export function parentPositionOf({ header: { index, parent } }: HashedHeader): P
 }
 
 /**
- * The entries from index `from` up to `head`, chosen from all entries that are stored there.
+ * Picks from `stored` the hash chain that ends at `head`, and returns it in ascending order from index `from`.
  *
  * @throws LostEntriesError
  */
@@ -72,8 +75,9 @@ export interface ChainBounds {
 }
 
 /**
- * The entries of the chain that ends at `to`, ascending from `from`. The whole chain is stored, so an entry without
- * siblings must belong to it. After a limit is reached, reading stops at the next such entry.
+ * Reads the entries of the hash chain that ends at `to`, ascending from `from`. After a limit is reached, reading
+ * continues to the next index that has only one entry. The whole chain is stored, so that entry must belong to it, and
+ * identifies the chain below.
  *
  * @throws LostEntriesError
  */
@@ -101,7 +105,10 @@ export async function readChain<T extends HashedHeader>(
   return selectChain(stored, to, from);
 }
 
-/** `to` comes from a peer, so a missing entry does not indicate damage. */
+/**
+ * Reads the headers of `to` and its ancestors, in descending order. It simply stops at a missing entry: `to` comes from
+ * a peer, so a gap does not indicate damage.
+ */
 export async function readAncestors(
   database: LogDatabase,
   { from, to, bytesMax }: Omit<ChainBounds, 'countMax'>,

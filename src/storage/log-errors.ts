@@ -4,8 +4,8 @@ import type { LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 
 /**
- * The errors by code. Three further codes, `key-not-of-log`, `later-release` and `halted`, are in the lists of disk errors
- * and of node failures.
+ * The log's errors by code. A LogError can also have the codes `key-not-of-log` and `later-release`, which
+ * `DISK_ERRORS` describes, and `halted`, which `HOST_FAILURES` describes.
  */
 export const LOG_ERRORS = {
   'damaged-log':
@@ -13,7 +13,7 @@ export const LOG_ERRORS = {
   'genesis-mismatch': 'the log, the state and the genesis document belong to different clusters',
 } as const;
 
-/** An error of the log. Its message is complete, and names the part of the log. */
+/** An error of the log. Its message names the affected part of the log, and can be shown to an operator as it is. */
 export abstract class LogError extends Error {
   abstract readonly code: keyof typeof LOG_ERRORS | 'key-not-of-log' | 'halted' | 'later-release';
 }
@@ -36,7 +36,7 @@ export class DamageError extends LogError {
   }
 }
 
-/** A later release wrote the log. It is not damaged, so the start changes nothing. */
+/** A later release wrote the log. The log is not damaged, so the node leaves it unchanged and does not start. */
 export class LaterLogError extends LogError {
   override readonly name = 'LaterLogError';
   readonly code = 'later-release';
@@ -78,7 +78,7 @@ export class GenesisMismatchError extends LogError {
   }
 }
 
-/** The log contains the promises of another node than the one whose key is in the directory. */
+/** The key in the data directory does not belong to the node that wrote the log. */
 export class OwnerMismatchError extends LogError {
   override readonly name = 'OwnerMismatchError';
   readonly code = 'key-not-of-log';
@@ -97,11 +97,14 @@ const ADVICE_BY_HALT_CODE: Readonly<Record<string, string>> = {
   'restored-copy': 'remove the directory, and let the node return under a new key',
 };
 
-/** E5, B6: the node has stopped permanently. It keeps the proof, if its protocol has one. */
+/**
+ * E5, B6: the log records that the node has halted, so it must not start again. The error carries the proof, if there
+ * is one.
+ */
 export class HaltedError extends LogError {
   override readonly name = 'HaltedError';
   readonly code = 'halted';
-  /** Frames of signed messages (`wire/peer.ts`). Anyone can check with them why the node halted. */
+  /** The signed messages, encoded as in `wire/peer.ts`, with which anyone can verify why the node halted. */
   readonly proof: readonly Uint8Array[];
 
   constructor(code: string, text: string, proof: readonly Uint8Array[]) {

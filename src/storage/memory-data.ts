@@ -1,7 +1,7 @@
 /**
- * A node that keeps its data in memory, for tests. The data belongs to the store object with which the node is started.
- * With the same object, the node starts again as from its disk. With another object it has forgotten its promises, so
- * it needs a new key or a new cluster (A5).
+ * Keeps a node's data in memory, for tests. The data is tied to the MemoryStore object with which the node is started.
+ * Restarting with the same object is like restarting from disk. With another object the node has forgotten its
+ * promises, so it needs a new key or a new cluster (A5).
  */
 import { MemoryLevel } from 'memory-level';
 import { equalBytes } from '../base/bytes.ts';
@@ -18,7 +18,7 @@ import { NodeKeys } from './node-keys.ts';
 export interface MemoryStore {
   /** The text of `genesis.json`. */
   readonly genesis: string;
-  /** The key of a node in the genesis, 32 bytes. */
+  /** The 32-byte secret key of a node that the genesis lists. */
   readonly secretKey: Uint8Array;
 }
 
@@ -116,8 +116,8 @@ class MemoryParts implements SnapshotPartStore {
 }
 
 /**
- * Copies keys and values, because a record is often a small part of a large buffer, which would stay in memory as a
- * whole.
+ * An encoding that copies keys and values. A record is often a small view of a large buffer, and storing the view would
+ * keep the whole buffer in memory.
  */
 const COPIED = {
   name: 'copied',

@@ -11,17 +11,17 @@ import type { NodeKeys } from './node-keys.ts';
 import type { StateDatabase } from './restore-state.ts';
 
 export interface NodeData extends AsyncDisposable {
-  /** The path for messages. */
+  /** The path to show in messages. */
   readonly path: string;
   readonly genesis: Genesis;
   readonly self: NodeId;
   readonly keys: NodeKeys;
-  /** The newest epochs that are known outside the log. The log may contain a later one. */
+  /** The epochs that are known without reading the log. The log may contain a later one. */
   readonly known: EpochHistory;
   readonly log: LogDatabase;
   readonly mark: LogWriteCounter;
   readonly state: StateDatabase;
-  /** The parts of snapshots (K1). */
+  /** Opens the store of snapshot parts (K1). */
   openParts(): Promise<SnapshotPartStore>;
   /** Returns null for a node in memory. */
   measureDisk(): Promise<DiskUsage | null>;
@@ -31,7 +31,7 @@ export interface NodeData extends AsyncDisposable {
    * Called once recovery has shown that a damaged log has lost no promise. From then on the log counts as undamaged.
    */
   forgetDamage(): Promise<void>;
-  /** Saves the epochs for programs that read the files while the node does not run. */
+  /** Saves the epoch proofs outside the log, for commands that read the data directory without running the node. */
   saveEpochs(proofs: readonly EpochProof[]): Promise<void>;
   /** G8: erases the keys, so that nobody can sign with them later, and stores why the node cannot start again. */
   retire(reason: string): Promise<void>;

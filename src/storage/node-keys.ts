@@ -1,8 +1,8 @@
 /**
- * A node's keys (G4): the key that its configuration lists, and candidates for the next key. The node generates a
- * candidate when an administrator requests one, so that no earlier copy of its directory contains it. Another candidate
- * exists in advance, because releases before 0.4.0 send no such request. A key that is no longer listed is erased (G8),
- * so that nobody who gets the disk later can sign with it.
+ * A node's keys (G4): the current key, which its configuration lists, and keys that may replace it. The node generates
+ * a new key when an administrator requests one, so that no earlier copy of its directory contains that key. It also
+ * keeps one next key ready, because releases before 0.4.0 send no such request. A key that is no longer listed is
+ * erased (G8), so that nobody who gets the disk later can sign with it.
  */
 import { existsSync } from 'node:fs';
 import { open, readdir, rename, rm } from 'node:fs/promises';
@@ -17,13 +17,13 @@ import { syncDirectory } from '../platform/replace-file.ts';
 
 export const NODE_KEY_FILE = 'node.key';
 const NEXT = 'node.next.key';
-/** The old key's file while `settle` renames files. */
+/** The temporary name of the old key's file while `settle` switches keys. */
 const OLD = 'node.old.key';
 export const NODE_KEY_FILES: readonly string[] = [NODE_KEY_FILE, NEXT, OLD];
 
 /**
- * The files of requested keys. Each administrator has a separate file, so that none can invalidate a change that
- * another is preparing.
+ * Matches the files of keys that administrators have requested. Each administrator has a separate file, so that one
+ * cannot invalidate a key change that another is preparing.
  */
 const REQUESTED = /^node\.next-[0-9a-f]{16}\.key$/u;
 
@@ -46,7 +46,7 @@ export class NodeKeys {
 
   /** @throws KeyFileError */
   static async open(path: string): Promise<NodeKeys> {
-    // A crash may have interrupted `settle` between its renames.
+    // Complete a key switch if a crash interrupted `settle` between its renames.
     if (!existsSync(join(path, NODE_KEY_FILE)) && existsSync(join(path, OLD)))
       await rename(join(path, NEXT), join(path, NODE_KEY_FILE));
     await syncDirectory(path);
@@ -104,21 +104,23 @@ export class NodeKeys {
   }
 
   /**
-   * Generates and stores a key for an administrator to list. It replaces this administrator's previous requested key,
-   * unless a configuration lists that one. @throws KeyFileError, DiskError
+   * Generates and stores a new key for an administrator to put in the configuration. The key replaces the one that this
+   * administrator requested before. If a configuration already lists the earlier key, that key is returned instead.
+   * @throws KeyFileError, DiskError
    */
   request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
     return this.#serialize(async () => {
       const name = `node.next-${administrator.slice(0, 16)}.key`;
       const last = this.#requested.get(name);
       if (last !== undefined && isListed(last.publicKey)) return last;
-      // From here on, the node cannot report that it is ready to use the previous key, even if a change lists it.
+      // Forget the previous key first, so that the node cannot report being ready to use it while its file is being
+      // deleted.
       this.#requested.delete(name);
       const pair = deriveKeyPair(secureRandomBytes(KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
-        // The key has signed nothing that counts, so deleting suffices. A crash in `erase` would leave a file of zeros,
-        // which would stop the next start.
+        // Delete the file without overwriting it, because this key was never in use. A crash during `erase` would leave
+        // a file of zeros, which would stop the next start.
         await rm(file, { force: true });
         await writeKeyFile(file, { kind: 'node', name: this.name, secretKey: pair.secretKey });
       }
@@ -128,7 +130,8 @@ export class NodeKeys {
   }
 
   /**
-   * Called when the configuration lists this key. If it is a candidate, it replaces the current key, which is erased.
+   * Switches to the key that the configuration now lists, and erases the old key. Does nothing if the listed key is
+   * already the current one, or is not held by this node.
    */
   settle(listed: PublicKey): Promise<void> {
     return this.#serialize(async () => {
@@ -152,7 +155,7 @@ export class NodeKeys {
   }
 
   #serialize<T>(change: () => Promise<T>): Promise<T> {
-    // Without files, a change is complete when this returns.
+    // For keys in memory, run the change at once, so that it has taken effect when this function returns.
     const done = this.#path === null ? change() : this.#changeQueue.then(change);
     this.#changeQueue = done.catch(() => undefined);
     return done;
@@ -171,7 +174,7 @@ export async function eraseKeys(path: string): Promise<void> {
 
 async function openNext(path: string, name: string): Promise<KeyPair> {
   const file = join(path, NEXT);
-  // An earlier release was killed while it wrote the file, so nothing was signed with that key.
+  // Replace a torn file. An earlier release was killed while writing it, so nothing was signed with that key.
   if (existsSync(file) && (await isTornKeyFile(file))) await rm(file);
   if (!existsSync(file))
     await writeKeyFile(file, { kind: 'node', name, secretKey: secureRandomBytes(KEY_BYTES) });

@@ -1,19 +1,22 @@
 /**
- * The LevelDB snapshots that one thread has open. The numbers are in shared memory, so the thread that writes the
- * database can check them at any time.
+ * Tracks the LevelDB snapshots that one thread has open. Its counters are in shared memory, so the thread that writes
+ * the database can check them at any time.
  */
 
-/** The number of completed writes, and that number at the time of the oldest open snapshot. */
+/**
+ * The slots in shared memory: the number of completed writes, and what that number was when the oldest open snapshot
+ * was taken.
+ */
 const [WRITES, OLDEST] = [0, 1];
 const NONE = 2n ** 63n - 1n;
 
 export class LevelDbSnapshotTracker {
   readonly buffer: SharedArrayBuffer;
   readonly #numbers: BigInt64Array;
-  /** From the oldest to the newest. */
+  /** The open snapshots, the oldest first. */
   readonly #open = new Set<{ readonly writes: bigint }>();
 
-  /** `buffer`: the shared memory of the writing thread's counterpart, if this is a reading thread. */
+  /** A reading thread passes the `buffer` of the tracker that the writing thread has created for it. */
   constructor(buffer?: SharedArrayBuffer) {
     this.buffer = buffer ?? new SharedArrayBuffer(2 * BigInt64Array.BYTES_PER_ELEMENT);
     this.#numbers = new BigInt64Array(this.buffer);
@@ -21,8 +24,8 @@ export class LevelDbSnapshotTracker {
   }
 
   /**
-   * Registers a snapshot, and returns the function that unregisters it. Call this before LevelDB takes the snapshot: if
-   * the writing thread misses the registration, the snapshot then contains all its writes.
+   * Registers a snapshot, and returns the function that unregisters it. Call this before LevelDB takes the snapshot.
+   * Then a snapshot that the writing thread does not see yet is sure to contain all its completed writes.
    */
   register(): () => void {
     const snapshot = { writes: Atomics.load(this.#numbers, WRITES) };

@@ -1,9 +1,9 @@
 /**
- * D8: the files with which a node replaces a state that an earlier release has written.
+ * D8: detects and archives a state that an earlier release has written, so that the node can rebuild it.
  *
- *     state/GUARDED     a copy of LevelDB's `CURRENT`, which changes at each opening. So the two differ if a release
- *                       without D7 has opened the state last, also after a downgrade.
- *     state.old-4711/   the replaced state, which ends with entry 4711
+ *     state/GUARDED     a copy of LevelDB's file `CURRENT`, which changes at each opening. If the two differ, the
+ *                       state was last opened by a release without the LevelDB workaround (D7), as after a downgrade.
+ *     state.old-4711/   the archived state, which ends with entry 4711
  */
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface ArchivedState {
   readonly applied: number;
 }
 
-/** Call this before the state is opened. */
+/** Whether a release without D7 was the last to open the state. Call this before the state is opened. */
 export async function isStateFromEarlierRelease(directory: string): Promise<boolean> {
   // If `CURRENT` is missing or unreadable, opening the database will find that the state is new or damaged.
   const read = (name: string): Promise<string | null> =>
@@ -28,16 +28,22 @@ export async function isStateFromEarlierRelease(directory: string): Promise<bool
   return current !== null && current !== (await read(GUARDED));
 }
 
-/** Call this after each opening of a state that is not outdated. */
+/**
+ * Records that this release was the last to open the state. Call this after each opening of a state that is not
+ * outdated.
+ */
 export async function markStateCurrent(directory: string): Promise<void> {
   const state = join(directory, 'state');
   await replaceFile(join(state, GUARDED), await readFile(join(state, LEVELDB_CURRENT_FILE)));
 }
 
-/** Renames the closed state. One rename is atomic, so a crash leaves the state under one of its names. */
+/**
+ * Renames the state, which must be closed, to `state.old-<applied>`. The rename is atomic, so a crash cannot lose the
+ * state.
+ */
 export async function archiveState(directory: string, applied: number): Promise<void> {
   const [state, old] = [join(directory, 'state'), join(directory, `state.old-${applied}`)];
-  // An earlier attempt may have left a state with the same entries.
+  // An earlier attempt may have left an archive of the same name. It covers the same entries, so it can be replaced.
   await rm(old, { recursive: true, force: true });
   await rename(state, old);
   await syncDirectory(directory);

@@ -14,9 +14,15 @@ const UNFINISHED = '.new';
 export class FileSnapshotPartStore implements SnapshotPartStore {
   readonly #path: string;
   readonly #names: Set<string>;
-  /** Writes in progress, because a part may be built and downloaded at the same time. */
+  /**
+   * The writes in progress. A second write of the same part joins the first, because a part may be built and downloaded
+   * at the same time.
+   */
   readonly #writing = new Map<Hash, Promise<void>>();
-  /** Writes wait for deletions, because a part may be needed again while it is deleted. */
+  /**
+   * The deletions in progress. Writes wait for them, because a part may be needed again while its file is being
+   * deleted.
+   */
   #deleting: Promise<void> = Promise.resolve();
 
   private constructor(path: string, names: Iterable<string>) {
@@ -53,7 +59,7 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
     if (!this.#names.has(digest)) return null;
     const bytes = await readFileIfExists(join(this.#path, digest));
     if (bytes !== null && nativeDigest(bytes) === digest) return bytes;
-    // The part is damaged, and will be downloaded or made again.
+    // The part is missing or damaged. Forget it, so that it is downloaded or built again.
     this.#names.delete(digest);
     return null;
   }

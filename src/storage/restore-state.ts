@@ -1,6 +1,6 @@
 /**
- * K6: replaces the machine's state by a snapshot. The applied position is written last, so an interrupted restore
- * leaves no valid state.
+ * K6: replaces the state machine's data with a snapshot. The applied position is written last, so an interrupted
+ * restore leaves a state that is recognised as incomplete.
  */
 import { SnapshotRecordReader } from '../replica/snapshots/parts.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
@@ -38,12 +38,15 @@ export interface StateDatabase extends MachineDatabase {
 const ALL: DatabaseKeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 const BATCH_BYTES = 4_194_304;
 
-/** The next start does not read the state's journals. The range is empty, so no tables are compacted. */
+/**
+ * Writes the memtable to a table. That makes the state's writes survive a restart, which discards its journals.
+ * Compacting an empty range does only this flush.
+ */
 export async function flushMemtable(database: Pick<StateDatabase, 'compactRange'>): Promise<void> {
   await database.compactRange?.(ALL.lt, ALL.lt);
 }
 
-/** Deletes a state that has no applied position. It was never complete, so nothing in it may be read. */
+/** Clears the state if it has no applied position. Such a state is incomplete, so nothing in it may be read. */
 export async function dropIncompleteState(database: StateDatabase): Promise<void> {
   if (database.getSync(APPLIED_KEY) === undefined) await database.clear(ALL);
 }
@@ -55,7 +58,10 @@ export interface RestoreStateDeps {
   readonly onEmptied?: () => void;
 }
 
-/** Returns false if a part is missing. */
+/**
+ * Replaces the state with the snapshot's records. Returns false if a part is missing, or if the parts end in the middle
+ * of a record.
+ */
 export async function restoreState(
   { header, stateDigest, parts }: SnapshotManifest,
   hash: Hash,

@@ -1,6 +1,7 @@
 /**
- * The sealing keys in the folder `sealing` of a cluster's folder (`wire/sealing-file.ts`). Each key has a file of its own,
- * which is named by the key and never rewritten. So copying one such folder over another merges them.
+ * Stores sealing keys in the subfolder `sealing` of a cluster's folder (`wire/sealing-file.ts` defines the format).
+ * Each key has its own file, which is named after the key and never rewritten. So copying one such folder over another
+ * merges their keys.
  */
 import {
   closeSync,
@@ -40,13 +41,19 @@ import {
 } from './key-files.ts';
 
 const DIRECTORY = 'sealing';
-/** Enough for about 600 keys. Release 0.3.0 stored several keys in one file. */
+/**
+ * The size limit of a file, enough for about 600 keys. It is this high because release 0.3.0 stored several keys in one
+ * file.
+ */
 const FILE_BYTES_MAX = 65_536;
-/** How much of a prefix a file's name shows. File systems allow 255 bytes. */
+/** The most characters of the sealed prefix that go into a file name. File systems allow names of 255 bytes. */
 const NAME_CHARACTERS_MAX = 100;
 /** How long a process uses its cached keys before it checks for newer ones. */
 const RELOAD_MS = 1_000;
-/** The shorter interval while a file is unusable, because the file may be in the middle of a copy. */
+/**
+ * The reload interval while a file is unusable. It is short, because the file may only be in the middle of being
+ * copied.
+ */
 const UNUSABLE_MS = 50;
 
 export interface SealingFile extends SealingKeys {
@@ -55,11 +62,11 @@ export interface SealingFile extends SealingKeys {
 
 interface UnusableFile {
   readonly error: KeyFileError;
-  /** Undefined unless the file's checksums confirm it. */
+  /** The prefix that the file's keys seal; undefined unless the file's checksums confirm it. */
   readonly prefix?: string | undefined;
 }
 
-/** Null after a file system error. */
+/** Returns the result of `read`, or null if it fails with a file system error. */
 function attempt<T>(read: () => T): T | null {
   try {
     return read();
@@ -70,9 +77,9 @@ function attempt<T>(read: () => T): T | null {
 }
 
 /**
- * The sealing key folders for `location`, which is a directory or its genesis document. New keys go to the first
- * folder. A node's data directory also uses the keys of the enclosing cluster folder, where `init` and `dev` create
- * nodes.
+ * The folders that hold the sealing keys for `location`, which is a directory or its genesis document. New keys go to
+ * the first folder. If the parent directory has the same genesis, its keys are used too, because `init` and `dev`
+ * create the nodes' data directories inside the cluster's folder.
  */
 function foldersOf(location: string): readonly [string, ...string[]] {
   const isFile = attempt(() => statSync(location).isFile()) === true;
@@ -118,7 +125,8 @@ function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
   try {
     names = readdirSync(folder);
   } catch (error) {
-    // A dangling link may point to a volume that is not mounted, so it does not show that there are no keys.
+    // A dangling symbolic link is an error and not an absent folder, because it may point to keys on a volume that is
+    // not mounted.
     const isAbsent =
       ['ENOENT', 'ENOTDIR'].includes(errorCode(error)) && attempt(() => lstatSync(folder)) === null;
     return isAbsent ? [] : [{ error: unreadable(folder, error) }];
@@ -137,8 +145,8 @@ export function readSealingFiles(location: string): readonly SealingFile[] {
 }
 
 /**
- * For example `acme-eu_20260301T090000Z_22a8a9f2.key`. Programs of release 0.3.0 seal with the last key in the order of
- * names, so the time comes before the id.
+ * A file name such as `acme-eu_20260301T090000Z_22a8a9f2.key`. The time comes before the key id, because release 0.3.0
+ * seals with the key whose file name sorts last.
  */
 function fileNameOf({ prefix, keys }: SealingKeys): string {
   const slug = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
@@ -149,8 +157,9 @@ function fileNameOf({ prefix, keys }: SealingKeys): string {
 }
 
 /**
- * Creates a sealing key that supersedes the known keys of its prefix from `fromMs` on. Its file is placed beside that
- * of the newest key. If that file is a symbolic link, for example to a volume with backups, the new one is a link, too.
+ * Creates a sealing key that supersedes the known keys for `prefix` from `fromMs` on. The new file is placed beside the
+ * newest key's file. If that is a symbolic link, for example into a backed-up volume, the new file is stored beside the
+ * link's target and linked in the same way.
  *
  * @throws KeyFileError, and errors of the file system
  */
@@ -183,15 +192,15 @@ export async function copySealingFiles(location: string, directory: string): Pro
   const folder = join(directory, DIRECTORY);
   for (const file of readSealingFiles(location)) {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    // Files of release 0.3.0 in two folders may have the same name.
+    // Use a new name if this one is taken: release 0.3.0 may have given files in two folders the same name.
     const same = join(folder, basename(file.path));
     await copyFile(file.path, existsSync(same) ? join(folder, fileNameOf(file)) : same);
   }
 }
 
 /**
- * A sealer with the keys of `readSealingFiles`. It finds keys that are added while the process runs, and never forgets one:
- * otherwise a process whose file was deleted would begin to write plain values.
+ * Creates a Sealer with the keys that `readSealingKeyFiles` finds. It also picks up keys that are added while the
+ * process runs. It never forgets a key, because deleting a key's file must not make the process write values unsealed.
  *
  * @throws KeyFileError
  */
@@ -213,12 +222,15 @@ export function openSealer(location: string): Sealer {
   return new Sealer(currentStates, { randomBytes: secureRandomBytes, wallMs: () => Date.now() });
 }
 
-/** Equal for files with the same keys or the same fault. */
+/** A comparison string, which is equal for files that have the same keys or the same fault. */
 function contentOf({ prefix, keys, fault }: SealingKeyFileState): string {
   return JSON.stringify([prefix, fault, keys.map(({ id, fromMs }) => [id, fromMs])]);
 }
 
-/** A file with an unknown prefix could apply to any key, so it blocks all writes. */
+/**
+ * The state of an unusable key file. If its prefix is unknown, it gets the empty prefix, and so blocks the writes of
+ * all keys.
+ */
 function stateOf(
   { error, prefix }: UnusableFile,
   known: Map<string, SealingFile>,

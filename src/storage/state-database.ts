@@ -1,8 +1,9 @@
 /**
- * The state's database, with protection against slow scans. LevelDB keeps overwritten and deleted records until it
- * compacts its tables, and a scan has to skip all of them. Skipping half a million takes 50 ms, and an entry may scan
- * thousands of times. So this module measures the time that scans lose. Once they have lost as much as a compaction
- * takes, it compacts the range of the last slow scan. This affects only speed, never results.
+ * Wraps the state's database so that it compacts ranges in which scans have become slow. LevelDB keeps overwritten and
+ * deleted records until it compacts its tables, and a scan has to skip all of them. Skipping half a million takes 50
+ * ms, and one entry may scan thousands of times. So this module adds up the time that scans lose in this way. Once the
+ * sum equals the duration of a compaction, it compacts the range of the last slow scan. This affects only speed, never
+ * results.
  */
 import type {
   DatabaseIterator,
@@ -19,17 +20,26 @@ interface ScanBatch extends DatabaseKeyRange {
   readonly size: number;
 }
 
-/** The size of a batch. LevelDB's default holds about 70 small items, and each batch waits for a thread. */
+/**
+ * The size of a scan batch. It is larger than LevelDB's default, which holds only about 70 small items, because each
+ * batch has to wait for a thread.
+ */
 const BATCH_BYTES = 131_072;
-/** The usual time for a batch, and for each of its rows without the value. */
+/** The normal time to read a batch, and to read one row's key. Time beyond that counts as lost. */
 const [BATCH_MS, ROW_MS] = [0.5, 0.002];
-/** The least time that scans must lose before anything is compacted. */
+/** Nothing is compacted until scans have lost at least this much time on dead records. */
 const LOST_MS_MIN = 50;
-/** How often a slow batch is read again, to find out whether reading or waiting took the time. */
+/**
+ * How many times a slow batch is read again, to tell whether it was slow because of dead records or because it waited
+ * for a thread.
+ */
 const PROBES = 3;
-/** The most bytes that a probe reads. The keys of a batch are smaller, so that no probe ends early. */
+/**
+ * The byte limit when a slow batch is read again. It exceeds the size of any batch's keys, so the read never ends
+ * early.
+ */
 const PROBE_BYTES = 1_048_576;
-/** A key next to the machine's position that never exists. */
+/** A key that is never written, and that sorts directly after the key of the applied position. */
 const UNUSED_KEY: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
 
 type ReadableTables = Pick<StateDatabase, 'getSync' | 'snapshot' | 'iterator'>;
@@ -40,7 +50,7 @@ export interface CompactingReaderDeps {
   readonly compact: (start: Uint8Array, end: Uint8Array) => Promise<void>;
 }
 
-/** Wraps a database in the thread that writes it. */
+/** Wraps the state's database, in the thread that writes it, so that slow scans trigger compactions. */
 export function compactingDatabase(database: StateDatabase, nowMs: () => number): MachineDatabase {
   const { idle, ...reader } = compactingReader(database, {
     nowMs,
@@ -59,17 +69,20 @@ export function compactingDatabase(database: StateDatabase, nowMs: () => number)
 }
 
 /**
- * Triggers the compaction of a range once scans have lost enough time. `idle` resolves when no compaction is in
- * progress.
+ * Wraps a database for reading, and compacts a range once scans have lost enough time on dead records. `idle` resolves
+ * when no compaction is in progress.
  */
 export function compactingReader(
   database: ReadableTables,
   deps: CompactingReaderDeps,
 ): SnapshotDatabase & { readonly idle: () => Promise<void> } {
   const { nowMs } = deps;
-  /** The time that all scans have lost since the last compaction. */
+  /** The time that all scans have lost on dead records since the last compaction. */
   let lostMs = 0;
-  /** Scans must lose as much time as the last compaction took before the next one begins. */
+  /**
+   * The next compaction starts when `lostMs` reaches this value, which is the duration of the last compaction or at
+   * least `LOST_MS_MIN`.
+   */
   let thresholdMs = LOST_MS_MIN;
   let compacting: Promise<void> = Promise.resolve();
 
@@ -84,8 +97,8 @@ export function compactingReader(
       walks.push(walkedMs - beganMs);
       waits.push(nowMs() - walkedMs);
     }
-    // Compares the fastest read with the slowest empty read, because any of them may have waited for a thread or the
-    // disk.
+    // Compact only if even the fastest read of the batch is slower than the slowest empty read. Any single read may be
+    // slow just because it waited for a thread or the disk.
     if (Math.min(...walks) > Math.max(...waits) + ROW_MS * rows.length) {
       const beganMs = nowMs();
       await deps.compact(scan.gte, rows[scan.size - 1]?.[0] ?? scan.lt);
@@ -110,9 +123,10 @@ export function compactingReader(
           from = rows.at(-1)?.[0] ?? lt;
           lostMs += Math.max(0, nowMs() - beganMs - BATCH_MS);
           if (lostMs < thresholdMs) return rows;
-          // Until the compaction ends, other scans lose time for the same reason.
+          // Stop counting until this compaction ends, because other scans lose time on the same dead records.
           lostMs = -Infinity;
-          // Scans do not wait for the compaction. If the disk fails, the machine fails too, and reports it.
+          // The scan does not wait for the compaction, and ignores its errors. If the disk has failed, the state
+          // machine will fail too and report it.
           compacting = compactIfSlow(scan).catch(() => undefined);
           return rows;
         },
@@ -135,8 +149,9 @@ export async function compactStateRange(
   start: Uint8Array,
   end: Uint8Array,
 ): Promise<void> {
-  // Each entry writes the machine's position, so every uncompacted table contains that key. LevelDB compacts a table
-  // only if another one overlaps it, so this write creates such a table.
+  // First force the uncompacted tables into the compaction. LevelDB compacts a table only if another table overlaps it.
+  // All these tables contain the applied position, which every entry writes, so a write next to that key creates the
+  // overlapping table.
   const batch = database.batch();
   batch.del(UNUSED_KEY);
   await batch.write();

@@ -1,6 +1,7 @@
 /**
- * D6: finds the damage in LevelDB's tables (doc/table_format.md) at which LevelDB aborts the process. classic-level does
- * not verify checksums, and LevelDB asserts that keys are well-formed and in order.
+ * D6: finds the kinds of damage in LevelDB's tables that would make LevelDB abort the process (LevelDB's
+ * doc/table_format.md). LevelDB asserts that keys are well-formed and in order, and classic-level does not verify
+ * checksums first.
  */
 import { mkdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,9 +11,9 @@ import { LEVELDB_LOST_DIRECTORY } from './level-repair.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
-/** After each block: its type, and the checksum of both. */
+/** The trailer after each block: the block's type, and a checksum over the block and its type. */
 const TRAILER_BYTES = 5;
-/** After each key: its sequence number and its kind. */
+/** The tag after each key: its sequence number, and whether it is a write or a deletion. */
 const TAG_BYTES = 8;
 const SNAPPY = 1;
 const SNAPPY_RATIO_MAX = 32;
@@ -29,15 +30,15 @@ interface BlockEntry {
 }
 
 /**
- * Hides malformed blocks from LevelDB, and returns whether there were any. A data block gets an invalid type, so the
- * repair keeps the others. A table with a malformed index moves to `lost/`. Other damage stays, because it costs only
- * the records whose own checksums fail.
+ * Hides a table's malformed blocks from LevelDB, and returns whether there were any. A malformed data block is given an
+ * invalid type, so that the repair drops only that block. A table with a malformed index is moved to `lost/`. Other
+ * damage is left alone, because it affects only the records whose own checksums fail.
  */
 export async function isolateMalformedBlocks(directory: string, name: string): Promise<boolean> {
   const path = join(directory, name);
   const table = await readFile(path);
   const magicAt = table.lastIndexOf(MAGIC);
-  // LevelDB refuses a table without a footer itself, and deletes one that a crash left unfinished.
+  // A table without a footer needs no action: LevelDB refuses it, or deletes it if a crash left it unfinished.
   if (magicAt + MAGIC.length < FOOTER_BYTES) return false;
   const footer = table.subarray(magicAt + MAGIC.length - FOOTER_BYTES);
   const malformed = unlessOutOfRange(() => findMalformedBlocks(table, new Cursor(footer)));
@@ -47,7 +48,8 @@ export async function isolateMalformedBlocks(directory: string, name: string): P
     await rename(path, join(directory, LEVELDB_LOST_DIRECTORY, name));
   } else {
     for (const { offset, size } of malformed) table[offset + size] = INVALID_TYPE;
-    // Not in place: `audit` and `restore` open a copy whose tables are hard links.
+    // The file is replaced instead of edited in place, because `audit` and `restore` work on a copy whose tables are
+    // hard links to the originals.
     await replaceFile(path, table);
   }
   return true;
@@ -56,7 +58,7 @@ export async function isolateMalformedBlocks(directory: string, name: string): P
 /** @throws RangeError if the index is malformed */
 function findMalformedBlocks(table: Buffer, footer: Cursor): readonly BlockHandle[] {
   const [, indexHandle] = [footer.handle(), footer.handle()];
-  // An index entry has a key between its block and the next one, and the block's handle.
+  // Each index entry holds the location of a data block, and a key that separates that block from the next.
   const index = readBlock(table, indexHandle);
   return index.flatMap(({ key, value }, at) => {
     const block = new Cursor(value).handle();
@@ -81,7 +83,10 @@ function isIntact(table: Buffer, { offset, size }: BlockHandle): boolean {
   );
 }
 
-/** Entries share a prefix with the key before, except at the restart points listed after them. @throws RangeError */
+/**
+ * Decodes the entries of a block. Each key omits the prefix that it shares with the previous key, except at the restart
+ * points that the block lists at its end. @throws RangeError
+ */
 function readBlock(table: Buffer, { offset, size }: BlockHandle): readonly BlockEntry[] {
   const stored = table.subarray(offset, offset + size);
   const block = table.readUInt8(offset + size) === SNAPPY ? unsnappy(stored) : stored;

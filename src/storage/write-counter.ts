@@ -1,9 +1,9 @@
 /**
  * The number of durable writes to the log, stored outside the log (D1). It lets a starting node detect that the end of
- * the log, or all of it, is missing. LevelDB would mistake that for an interrupted write.
+ * the log, or the whole log, is missing. LevelDB alone would mistake that for an interrupted write.
  *
- * The file is written after each write to the log, and is not synced itself. So after a power loss it may contain a
- * lower number, but never a higher one. Its bytes are overwritten in place, within one sector.
+ * The counter's file is updated after each write to the log, but is not synced. So after a power loss it may contain a
+ * lower number, but never a higher one. It is overwritten in place, within one sector.
  */
 import {
   closeSync,
@@ -46,7 +46,7 @@ export class FileWriteCounter implements LogWriteCounter {
     // A damaged file counts as zero writes, so the node relies on the log alone.
     this.writes = check === checksumOf(digits) ? Number(digits) : 0;
     if (this.writes > 0) return;
-    // Gives the file its final size. From now on it is only overwritten.
+    // Give the file its final size now, so that later writes only overwrite it.
     ftruncateSync(this.#file, 0);
     this.#write(0);
     fsyncSync(this.#file);
@@ -54,10 +54,12 @@ export class FileWriteCounter implements LogWriteCounter {
 
   /** @throws errors of the file system */
   async advance(writes: number): Promise<void> {
-    // LevelDB 1.20 calls `fsync` (util/env_posix.cc), which on macOS leaves the data in the drive's cache. There,
-    // Node's own sync uses F_FULLFSYNC, which writes the drive's whole cache, whichever file it is called for.
+    // On macOS, flush the drive's cache before counting the write. LevelDB 1.20 only calls `fsync` (util/env_posix.cc),
+    // which there leaves the data in that cache. Node.js uses F_FULLFSYNC, which flushes the whole cache, whichever
+    // file it is called for.
     if (process.platform === 'darwin') await promisify(fsync)(this.#file);
-    // A stopping node does not wait for a slow disk, and the descriptor may belong to another file by now.
+    // The counter may have been closed during the sync, because a stopping node does not wait for a slow disk. Its
+    // descriptor may then belong to another file.
     if (!this.#closed) this.#write(writes);
   }
 

@@ -8,11 +8,14 @@ import { SnapshotDownload } from './download.ts';
 import type { SnapshotDownloadDeps } from './download.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
 
-/** How long the log or a download may make no progress before the node accepts an offer, or switches to another one. */
+/**
+ * If the log makes no progress for this long, the node accepts a snapshot offer. If a download makes none, the node
+ * tries another offer.
+ */
 const STALL_TIMEOUT_MS = 2_000;
-/** A download's timeout doubles with each failure of its source, because the network link may be slow. */
+/** The stall timeout of a download doubles with each failure of its source, because the network may simply be slow. */
 const STALL_TIMEOUT = { minMs: STALL_TIMEOUT_MS, maxMs: 256_000 } as const;
-/** The timeout once the source has answered that it lacks a part. */
+/** The shorter stall timeout that applies once the source has answered that it lacks a part. */
 const MISSING_PART_TIMEOUT_MS = 250;
 
 /** The peer that offers a snapshot; null for a snapshot that this node requires without an offer (K4, K7). */
@@ -44,7 +47,7 @@ export class StateTransfer {
   #required: CertifiedSnapshot | null = null;
   /** How often the download of each source's snapshot has stalled. */
   readonly #failures = new Map<Source, number>();
-  /** The last applied entry, and since when it has been the last. */
+  /** The index of the last applied entry, and the time at which that index last changed. */
   #applied = { index: -1, sinceMs: 0 };
 
   constructor(deps: StateTransferDeps) {
@@ -72,10 +75,10 @@ export class StateTransfer {
     const nowMs = this.#deps.clock.now().monotonicMs;
     const applied = this.#deps.applied();
     if (applied !== this.#applied.index) this.#applied = { index: applied, sinceMs: nowMs };
-    // Another download would delete the parts of a complete one before they are installed.
+    // Keep a complete download until it is installed, because starting another one would delete its parts.
     if (this.download?.isComplete === true) return;
     this.#dropIfUnproven();
-    // The log has brought the node up to date.
+    // Cancel the download if the log has brought the node up to date.
     if (this.#required === null && applied >= (this.download?.of.index ?? Infinity)) this.reset();
     if (this.#attempt !== null && !this.#hasStalled(this.#attempt, nowMs)) return;
     const candidates = this.#candidates(nowMs);
@@ -91,7 +94,8 @@ export class StateTransfer {
   }
 
   /**
-   * K6: an offer needs a new proof when an epoch ends, because an attacker may have forged it with that epoch's keys.
+   * K6: drops the download of an offered snapshot when a new epoch begins. The offer must be proven again, because it
+   * may have been forged with the keys of the ended epoch.
    */
   #dropIfUnproven(): void {
     if (this.#attempt === null || this.#attempt.source === null) return;
@@ -115,7 +119,8 @@ export class StateTransfer {
 
   #candidates(nowMs: number): readonly Candidate[] {
     const offers = this.#deps.offers();
-    // A single peer may lie about the entries that it keeps. So its offer counts only while the log makes no progress.
+    // Offers count only if f+1 voters make one, or if the log has stopped making progress. A single peer may lie about
+    // which entries it has deleted.
     const isLogGone =
       isBlockingSet(this.#deps.epochs.configuration.voters, new Set(offers.keys())) ||
       nowMs - this.#applied.sinceMs >= STALL_TIMEOUT_MS;
@@ -124,7 +129,10 @@ export class StateTransfer {
     return candidates;
   }
 
-  /** Continues the current download if it is for this snapshot, so that the parts in flight are not lost. */
+  /**
+   * Returns a download for this snapshot. It reuses the current download if that is for the same snapshot, so that
+   * parts in flight are not lost.
+   */
   #downloadOf(stable: CertifiedSnapshot): SnapshotDownload {
     const { log, clock, applied, onDone } = this.#deps;
     const current = this.download;

@@ -1,4 +1,7 @@
-/** K3: holds back the first checkpoint entry during an upgrade, because it stops the nodes of earlier releases. */
+/**
+ * K3: delays the first checkpoint entry during a rolling upgrade, because that entry stops nodes that run an earlier
+ * release.
+ */
 import { formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
@@ -6,11 +9,14 @@ import { linkedPeersWith } from '../features.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
 
 /**
- * How long a quorum waits for the other nodes. The wait is limited, because a faulty node could pose as an earlier
- * release forever.
+ * How long an upgraded quorum waits for the other nodes to upgrade. The wait is limited, because a faulty node could
+ * pose as an earlier release forever.
  */
 const GRACE_MS = 3_600_000;
-/** A newly connected peer looks like an earlier release until it has announced its features. */
+/**
+ * The warning about outdated peers is delayed by this long, because a newly connected peer looks outdated until it has
+ * announced its features.
+ */
 const WARN_AFTER_MS = 10_000;
 
 type UpgradeGateDeps = Pick<SnapshotManagerDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
@@ -19,7 +25,7 @@ export class UpgradeGate {
   readonly #deps: UpgradeGateDeps;
   /** When a quorum first supported checkpoint entries. */
   #upgradedMs = Infinity;
-  /** Since when an entry has waited for outdated peers. */
+  /** Since when the first checkpoint entry has been waiting for outdated peers. */
   #waitingSinceMs = Infinity;
   #hasWarned = false;
 
@@ -27,7 +33,10 @@ export class UpgradeGate {
     this.#deps = deps;
   }
 
-  /** Whether the first checkpoint entry may be appended. `isNeeded`: a stable snapshot waits for one. */
+  /**
+   * Whether the first checkpoint entry may be appended. `isNeeded` is true if a stable snapshot is waiting for that
+   * entry; a long wait is then logged.
+   */
   isOpen(isNeeded: boolean): boolean {
     const { self, epochs, clock } = this.#deps;
     const nowMs = clock.now().monotonicMs;
@@ -42,7 +51,10 @@ export class UpgradeGate {
     return false;
   }
 
-  /** The peers that ran an earlier release when they were last linked. A short outage must not end the upgrade. */
+  /**
+   * The peers that ran an earlier release when they were last linked. Disconnected peers count too, so that a short
+   * outage does not open the gate.
+   */
   #outdated(): readonly NodeId[] {
     return [...this.#deps.links.peers()].flatMap(([id, { connected, lastHeardMs, knows }]) =>
       (connected || lastHeardMs !== null) && knows?.has('checkpoint-entries') === false ? [id] : [],
