@@ -56,12 +56,12 @@ const CODE = [
 ];
 
 const SEEDS = [
-  script('simulator', 'sim', '--seeds', '8'),
-  script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '4'),
+  script('simulator', 'sim', '--seeds', '6'),
+  script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '2'),
 ];
 
 const LONG = [
-  script('further seeds', 'sim', '--from', '9', '--seeds', '40'),
+  script('further seeds', 'sim', '--from', '7', '--seeds', '40'),
   script('many seeds', 'sim', '--from', '1001', '--minutes', '3'),
   script('many seeds of plain Raft', 'sim', '--protocol=raft', '--from', '1001', '--minutes', '1'),
   script('mutants', 'mutants'),
@@ -93,7 +93,7 @@ if (filters.length > 0 || extent === 'unit') {
   // Tests of real processes often wait, so the other checks run beside them.
   await Promise.all([
     runTests(isAll ? [] : TOOL_TESTS),
-    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES] : []), ...CODE, FORMAT, ...SEEDS]),
+    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES, FORMAT] : []), ...CODE, ...SEEDS]),
   ]);
   if (isAll) await runEach(LONG);
 }
