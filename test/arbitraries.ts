@@ -46,7 +46,7 @@ import type {
   RequestVoteStatement,
   ResponseStatement,
   Signed,
-  SilentStatement,
+  SilenceStatement,
   SuspectStatement,
   TransferLeadershipStatement,
   VoteRefusalStatement,
@@ -139,7 +139,7 @@ export const readyStatement: Arbitrary<ReadyStatement> = fc.record({
   linked: fc.boolean(),
   timeMs: number,
 });
-export const silentStatement: Arbitrary<SilentStatement> = fc.record({
+export const silentStatement: Arbitrary<SilenceStatement> = fc.record({
   kind: kind('silent'),
   epoch,
   node: nodeId,

@@ -4,8 +4,12 @@
  */
 import fc from 'fast-check';
 import type { Arbitrary } from 'fast-check';
-import type { AcceptedRecord, TermRecord, VoteRecord } from '../src/consensus/model/record.ts';
-import { PROTOCOL_VERSION, REJECT_CODES } from '../src/consensus/model/handshake.ts';
+import type {
+  AcceptedPositionRecord,
+  TermRecord,
+  RaftVoteRecord,
+} from '../src/consensus/model/record.ts';
+import { PROTOCOL_VERSION, HANDSHAKE_REJECT_CODES } from '../src/consensus/model/handshake.ts';
 import type { HandshakeFrame } from '../src/consensus/model/handshake.ts';
 import type {
   DigestSignedBody,
@@ -17,7 +21,7 @@ import type {
   TermProof,
 } from '../src/consensus/model/message.ts';
 import type { ClusterId } from '../src/consensus/model/ids.ts';
-import type { BodyStatement, Signed } from '../src/consensus/model/statement.ts';
+import type { BodyDigestStatement, Signed } from '../src/consensus/model/statement.ts';
 import { encodeBody } from '../src/wire/body.ts';
 import { encodeResults } from '../src/wire/client.ts';
 import { inclusionProof, merkleRootOf, buildMerkleTree } from '../src/wire/hash-tree.ts';
@@ -106,7 +110,7 @@ const refusal: Arbitrary<RefusalBody> = fc.record({
 /** The body with a statement of its digest, and a random signature. */
 function withStatement<B extends DigestSignedBody>(
   body: Arbitrary<B>,
-): Arbitrary<B & { readonly signed: Signed<BodyStatement> }> {
+): Arbitrary<B & { readonly signed: Signed<BodyDigestStatement> }> {
   return fc.record({ body, signer: nodeId, signature }).map(({ body: said, ...rest }) => ({
     ...said,
     signed: {
@@ -257,7 +261,7 @@ export const handshakeFrames: {
   epoch: fc.record({ kind: kind('epoch'), proof: epochProof }),
   reject: fc.record({
     kind: kind('reject'),
-    code: fc.constantFrom(...REJECT_CODES),
+    code: fc.constantFrom(...HANDSHAKE_REJECT_CODES),
     reason: fc.string({ unit: 'grapheme', maxLength: 12 }),
   }),
 };
@@ -268,14 +272,14 @@ export const termRecord: Arbitrary<TermRecord> = fc.record({
   proof: termProof,
   lock: baseValue,
 });
-export const acceptedRecord: Arbitrary<AcceptedRecord> = fc.record({
+export const acceptedRecord: Arbitrary<AcceptedPositionRecord> = fc.record({
   epoch,
   term,
   position,
   silentUpTo: index,
 });
 
-export const voteRecord: Arbitrary<VoteRecord> = fc.record({
+export const voteRecord: Arbitrary<RaftVoteRecord> = fc.record({
   term,
   votedFor: fc.option(nodeId),
   committed: position,

@@ -3,7 +3,7 @@ import { utf8 } from '../src/base/bytes.ts';
 import { Sealer, type SealingKeyFileState } from '../src/client/sealing/sealer.ts';
 import { portableDigest } from '../src/crypto/digest.ts';
 import { secureRandomBytes } from '../src/platform/native-crypto.ts';
-import { makeSealingKey, type SealingKey, type SealingKeys } from '../src/wire/sealing-file.ts';
+import { makeSealingKey, type SealingKey, type SealingKeyFile } from '../src/wire/sealing-file.ts';
 
 /** A sealing key whose secret is the digest of a text. */
 export function sealingKey(name: string, fromMs = 0): SealingKey {
@@ -11,7 +11,7 @@ export function sealingKey(name: string, fromMs = 0): SealingKey {
   return makeSealingKey(Uint8Array.from(secret), fromMs, portableDigest);
 }
 
-export function sealingKeys(prefix: string, ...names: readonly string[]): SealingKeys {
+export function sealingKeys(prefix: string, ...names: readonly string[]): SealingKeyFile {
   return { prefix, keys: names.map((name, at) => sealingKey(name, at)) };
 }
 

@@ -10,7 +10,7 @@ import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
 import type { MessageVerifier } from '../../src/crypto/verify.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
-import type { NodeData } from '../../src/storage/node-data.ts';
+import type { NodeStorage } from '../../src/storage/node-data.ts';
 
 type Wire = PeerMessageCodec<RaftMessage>;
 
@@ -22,7 +22,7 @@ const SIGNATURE_BYTES = EMPTY_SIGNATURE.length;
  */
 export function withPeerSignatures(
   inner: Wire,
-  { self, keys: own, genesis }: NodeData,
+  { self, keys: own, genesis }: NodeStorage,
   { ed25519, digest }: { ed25519: Ed25519; digest: HashFunction },
 ): Wire {
   const { secretKey } = own.present;

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../../src/base/random.ts';
-import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
+import { makeRaftTrustModel, makeTangaroaTrustModel } from '../../src/client/trust.ts';
 import type { MakeTrust } from '../../src/client/trust.ts';
 import { configurationIn } from '../../src/consensus/model/entry.ts';
 import { createRaft } from '../../src/consensus/raft/core.ts';
@@ -20,9 +20,9 @@ import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import { raftMessageCodec } from '../../src/replica/raft.ts';
 import { Replica } from '../../src/replica/replica.ts';
 import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
-import { composeProtocol, composeTangaroa } from '../../src/server/protocols.ts';
+import { createReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import type { ReplicaFactory } from '../../src/server/protocols.ts';
-import type { NodeData } from '../../src/storage/node-data.ts';
+import type { NodeStorage } from '../../src/storage/node-data.ts';
 import { encodeBody } from '../../src/wire/body.ts';
 import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { entryHasherOf } from '../../src/wire/protocol.ts';
@@ -37,21 +37,21 @@ interface AblationStep {
   name: string;
   /** The protocol of the genesis file that `init` writes. It determines how entries are named. */
   genesis: 'raft' | 'tangaroa';
-  compose: (data: NodeData, ed25519: Ed25519) => ReplicaFactory;
+  compose: (data: NodeStorage, ed25519: Ed25519) => ReplicaFactory;
   makeTrust: MakeTrust;
 }
 
 const digest = nativeDigest;
 
-function verifierOf({ genesis }: NodeData, ed25519: Ed25519 | null): MessageVerifier {
+function verifierOf({ genesis }: NodeStorage, ed25519: Ed25519 | null): MessageVerifier {
   const { configuration, entry, clusterId } = genesis;
   const keyring = new Keyring({ configuration, genesis: entry });
   return new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
 }
 
-const unsignedVerifier = (data: NodeData) => verifierOf(data, null);
+const unsignedVerifier = (data: NodeStorage) => verifierOf(data, null);
 
-function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeData) {
+function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeStorage) {
   const { secretKey } = keys.present;
   return makeSigner({ self, secretKey, clusterId, digest }, { ed25519: null, encodeBody });
 }
@@ -73,9 +73,9 @@ function chainedRaft({
   verifier = unsignedVerifier,
   responses = 'leader',
 }: {
-  wrap?: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire;
+  wrap?: (wire: RaftWire, data: NodeStorage, ed25519: Ed25519) => RaftWire;
   /** Creates the verifier for the requests of clients. */
-  verifier?: (data: NodeData, ed25519: Ed25519) => MessageVerifier;
+  verifier?: (data: NodeStorage, ed25519: Ed25519) => MessageVerifier;
   responses?: 'leader' | 'all';
 }): AblationStep['compose'] {
   return (data, ed25519) => {
@@ -103,13 +103,13 @@ function chainedRaft({
   };
 }
 
-const signed: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
+const signed: (wire: RaftWire, data: NodeStorage, ed25519: Ed25519) => RaftWire = (
   wire,
   data,
   ed25519,
 ) => withPeerSignatures(wire, data, { ed25519, digest });
 
-const signedAndChecked: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => RaftWire = (
+const signedAndChecked: (wire: RaftWire, data: NodeStorage, ed25519: Ed25519) => RaftWire = (
   wire,
   data,
   ed25519,
@@ -117,7 +117,7 @@ const signedAndChecked: (wire: RaftWire, data: NodeData, ed25519: Ed25519) => Ra
 
 /** Tangaroa's whole core, but only the node that received a request replies to it, and without a signature. */
 const tangaroaOneReply: AblationStep['compose'] = (data, ed25519) =>
-  composeTangaroa(data, ed25519, (honest) => ({
+  tangaroaReplicaFactory(data, ed25519, (honest) => ({
     ...honest,
     signer: unsignedSigner(data),
     replyPolicy: new DirectRequestTracker(),
@@ -125,8 +125,8 @@ const tangaroaOneReply: AblationStep['compose'] = (data, ed25519) =>
 
 /** The client signs its requests, and accepts the first reply. */
 const signsOnly: MakeTrust = (options, deps) => ({
-  ...raftTrust(options, deps),
-  sign: tangaroaTrust(options, deps).sign,
+  ...makeRaftTrustModel(options, deps),
+  sign: makeTangaroaTrustModel(options, deps).sign,
 });
 
 export const ABLATION_STEPS: readonly AblationStep[] = [
@@ -134,22 +134,22 @@ export const ABLATION_STEPS: readonly AblationStep[] = [
     id: 'raft',
     name: 'plain Raft',
     genesis: 'raft',
-    compose: composeProtocol,
-    makeTrust: raftTrust,
+    compose: createReplicaFactory,
+    makeTrust: makeRaftTrustModel,
   },
   {
     id: 'chain',
     name: '+ hash chain',
     genesis: 'tangaroa',
     compose: chainedRaft({}),
-    makeTrust: raftTrust,
+    makeTrust: makeRaftTrustModel,
   },
   {
     id: 'peers',
     name: '+ signatures on peer messages',
     genesis: 'tangaroa',
     compose: chainedRaft({ wrap: signed }),
-    makeTrust: raftTrust,
+    makeTrust: makeRaftTrustModel,
   },
   {
     id: 'clients',
@@ -176,8 +176,8 @@ export const ABLATION_STEPS: readonly AblationStep[] = [
     id: 'tangaroa',
     name: '+ reply verification: Tangaroa',
     genesis: 'tangaroa',
-    compose: composeProtocol,
-    makeTrust: tangaroaTrust,
+    compose: createReplicaFactory,
+    makeTrust: makeTangaroaTrustModel,
   },
 ];
 

@@ -1,7 +1,7 @@
 /** Measures a node that is down during many writes, and then restarts and catches up under load. */
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { measureDisk } from '../../src/storage/disk-use.ts';
+import { measureDiskUsage } from '../../src/storage/disk-use.ts';
 import type { BenchSubject, RunningCluster, Workload } from '../contract.ts';
 import { median } from '../figures/statistics.ts';
 import { CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
@@ -47,7 +47,7 @@ const MEMORY_MS = 100;
 const total = ({ log, state, snapshots }: DiskUsage) => log + state + snapshots;
 
 async function largestDiskUsage(cluster: string, nodes: readonly string[]): Promise<DiskUsage> {
-  const disks = await Promise.all(nodes.map((node) => measureDisk(join(cluster, node))));
+  const disks = await Promise.all(nodes.map((node) => measureDiskUsage(join(cluster, node))));
   return disks.reduce((most, disk) => (total(disk) > total(most) ? disk : most));
 }
 

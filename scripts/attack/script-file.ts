@@ -11,8 +11,8 @@ import { errorCode } from '../../src/platform/error-code.ts';
 import { decodeText } from '../../src/platform/text-file.ts';
 import type { AttackScript, ScriptHooks } from '../../src/tools/simulator/adversary/script-api.ts';
 import {
-  attacksFromScript,
-  type ScriptAttacksByProtocol,
+  attackFromScript,
+  type ScriptedAttack,
 } from '../../src/tools/simulator/adversary/script.ts';
 
 /** A script and its imports as one CommonJS module. It is plain data, so threads and processes can pass it on. */
@@ -155,9 +155,9 @@ function problemOf(exported: unknown): string | null {
 export function loadScript(
   compiled: CompiledScript,
   onError: (error: ScriptError) => void,
-): ScriptAttacksByProtocol {
+): ScriptedAttack {
   const script = evaluateScript(compiled);
-  return attacksFromScript(script, (error, hook) => {
+  return attackFromScript(script, (error, hook) => {
     // If the hook has returned something wrong, the stack has no line of the script.
     const at = compiled.code.indexOf(String(Reflect.get(script, hook)));
     const lines = compiled.code.slice(0, at).split('\n');

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { serveHttp2 } from '../../dist/etcd/http2/accept.js';
-import { encodeHeaders } from '../../dist/etcd/http2/hpack.js';
+import { encodeHpackHeaders } from '../../dist/etcd/http2/hpack.js';
 import { run } from '../run.mjs';
 import { runOrThrow } from './suite.mjs';
 
 const PROGRAM = 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible';
-const OK = encodeHeaders({ ':status': '200' });
+const OK = encodeHpackHeaders({ ':status': '200' });
 const BODY = Buffer.from('kia ora');
 
 /** @type {import('./suite.mjs').Suite} */
@@ -21,7 +21,7 @@ export const h2specSuite = {
     const server = createServer((socket) => {
       socket.on('error', () => undefined);
       const answer = (
-        /** @type {import('../../dist/etcd/http2/stream.js').ServerStream} */ stream,
+        /** @type {import('../../dist/etcd/http2/stream.js').Http2Stream} */ stream,
       ) => {
         const onEnd = () => {
           stream.respond(OK);

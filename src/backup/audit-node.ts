@@ -6,16 +6,16 @@ import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { causesOf, errorCodes } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
-import { WRITE_COUNTER_FILE, customMachineName } from '../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE, customStateMachineName } from '../storage/data-directory.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import { FileWriteCounter } from '../storage/write-counter.ts';
 import { readDurableVoterState } from '../storage/log-promises.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { auditLog } from './audit-log.ts';
-import type { LogAudit } from './audit-log.ts';
-import { auditSnapshot, auditState } from './audit-state.ts';
+import type { LogAuditResult } from './audit-log.ts';
+import { auditSnapshot, auditNodeState } from './audit-state.ts';
 import { BackupError } from './backup-error.ts';
-import { chooseChain } from './choose-chain.ts';
+import { chooseRecoveryChain } from './choose-chain.ts';
 import { verificationContextFor } from './proven-snapshot.ts';
 import type { VerificationContext } from './proven-snapshot.ts';
 import { readOfflineLog } from './offline-log.ts';
@@ -23,7 +23,7 @@ import type { OfflineLog } from './offline-log.ts';
 import { openStoppedNode } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
-export interface NodeAudit extends LogAudit {
+export interface NodeAuditResult extends LogAuditResult {
   readonly genesis: Genesis;
   readonly node: NodeId;
   readonly epoch: Epoch;
@@ -49,14 +49,14 @@ export interface NodeAuditOptions {
 export async function auditNode(
   path: string,
   { scratch, machineOf, onProgress }: NodeAuditOptions,
-): Promise<NodeAudit> {
+): Promise<NodeAuditResult> {
   await removeStaleTemporaries(scratch);
   await mkdir(scratch);
   try {
     await using node = await openStoppedNode(path, scratch);
     const verifier = verificationContextFor([node]);
     const log = await readUndamaged(node, verifier, scratch);
-    const choice = await chooseChain([log], verifier);
+    const choice = await chooseRecoveryChain([log], verifier);
     const { epochs, certified } = choice;
     const checked = await auditLog(log, verifier, (...at) => onProgress('checked', ...at));
     await auditSnapshot(node, log);
@@ -64,8 +64,8 @@ export async function auditNode(
     const { service = 'key-value' } = genesis.document;
     const machine = machineOf(genesis);
     const state =
-      customMachineName(service, name) ??
-      (await auditState(choice, scratch, {
+      customStateMachineName(service, name) ??
+      (await auditNodeState(choice, scratch, {
         genesis,
         verifier,
         parts,

@@ -6,18 +6,18 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareBytes, equalBytes, toHex } from '../base/bytes.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
-import { APPLIED_LAYOUT, APPLIED_KEY } from '../machine/layout.ts';
+import { APPLIED_POSITION_LAYOUT, APPLIED_POSITION_KEY } from '../machine/layout.ts';
 import type { StateRecord } from '../replica/snapshots/parts.ts';
 import { errorCodes } from '../platform/error-code.ts';
 import { SNAPSHOTS_DIRECTORY } from '../storage/data-directory.ts';
 import { openNodeDatabase } from '../storage/databases.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
-import { snapshotPartReader } from './backup-directory.ts';
+import { makeSnapshotPartReader } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 import { chainEntryAt } from './choose-chain.ts';
-import type { ChosenChain } from './choose-chain.ts';
+import type { RecoveryChain } from './choose-chain.ts';
 import { readSnapshotRecords } from './restore-input.ts';
-import { readStateRecords, replayChain } from './replay-chain.ts';
+import { readStateRecords, replayRecoveryChain } from './replay-chain.ts';
 import type { ChainReplayDeps } from './replay-chain.ts';
 import type { OfflineLog } from './offline-log.ts';
 import { copyDatabase } from './stopped-node.ts';
@@ -33,7 +33,7 @@ export async function auditSnapshot(
 ): Promise<void> {
   if (snapshot === null) return;
   const advice = `Delete the directory ${SNAPSHOTS_DIRECTORY}, and only this, and start the node: it makes the state again, or gets it from its peers`;
-  const read = snapshotPartReader(path, files, advice);
+  const read = makeSnapshotPartReader(path, files, advice);
   const manifest = decodeManifest(await read(snapshot.snapshot));
   if (!manifest.ok) throw new BackupError('unreadable', path, manifest.reason);
   for await (const _ of readSnapshotRecords(manifest.value, read));
@@ -44,8 +44,8 @@ export async function auditSnapshot(
  * has no state, or if the node will replace its state at the next start.
  * @throws BackupError `unreadable`
  */
-export async function auditState(
-  choice: ChosenChain,
+export async function auditNodeState(
+  choice: RecoveryChain,
   scratch: string,
   { genesis, verifier, machine, parts, onProgress }: Omit<ChainReplayDeps, 'database'>,
 ): Promise<LogIndex | null> {
@@ -57,9 +57,9 @@ export async function auditState(
   try {
     await using own = part.database;
     if (part.damage !== null) throw stateError(path, 'is damaged');
-    const record = own.getSync(APPLIED_KEY);
+    const record = own.getSync(APPLIED_POSITION_KEY);
     if (record === undefined) return null;
-    const applied = APPLIED_LAYOUT.decode(APPLIED_KEY, record);
+    const applied = APPLIED_POSITION_LAYOUT.decode(APPLIED_POSITION_KEY, record);
     if (applied.index < (log.snapshot?.index ?? 1)) return null;
     const last = await chainEntryAt(choice, applied.index as LogIndex, verifier);
     if (last?.hash !== applied.hash)
@@ -69,7 +69,7 @@ export async function auditState(
       );
     const { database } = await openNodeDatabase(join(scratch, 'made'), 'state');
     const deps = { genesis, verifier, machine, parts, database, onProgress };
-    await using rebuilt = await replayChain({ ...choice, last }, [log], deps);
+    await using rebuilt = await replayRecoveryChain({ ...choice, last }, [log], deps);
     const key = await firstDifference(readStateRecords(own), readStateRecords(database));
     if (key !== null)
       throw stateError(

@@ -19,15 +19,15 @@ import { countAcceptableEntries } from '../crypto/entries.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
-import { selectChain } from '../storage/log-entries.ts';
+import { selectEntryChain } from '../storage/log-entries.ts';
 import { BackupError } from './backup-error.ts';
-import { notProvenError } from './proven-snapshot.ts';
+import { invalidProofError } from './proven-snapshot.ts';
 import type { VerificationContext } from './proven-snapshot.ts';
 import { readLogEntries } from './offline-log.ts';
 import type { OfflineLog } from './offline-log.ts';
 
 /** A log prefix that a node held, in which every entry is valid. */
-export interface LogChain {
+export interface ValidLogPrefix {
   readonly log: OfflineLog;
   /** The entries above `log.recovered.committed`. */
   readonly tail: readonly Entry[];
@@ -36,25 +36,25 @@ export interface LogChain {
   readonly ahead?: Entry | undefined;
 }
 
-export interface ChosenChain extends LogChain {
+export interface RecoveryChain extends ValidLogPrefix {
   readonly epochs: EpochHistory;
   /** The last configuration on the chain, whether it was committed or not. */
   readonly configuration: Configuration;
   /** The last entry that a quorum is known to have committed. */
   readonly certified: LogIndex;
   /** The best chain of each other node. */
-  readonly others: readonly LogChain[];
+  readonly others: readonly ValidLogPrefix[];
 }
 
 /**
  * Checks the timestamps of entries against the local time `nowMs`, as a voter would (N2).
  * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
-export async function chooseChain(
+export async function chooseRecoveryChain(
   logs: readonly OfflineLog[],
   verifier: VerificationContext,
   nowMs: number = Date.now(),
-): Promise<ChosenChain> {
+): Promise<RecoveryChain> {
   const [{ epochs }] = logs.toSorted(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
   ) as [OfflineLog];
@@ -103,7 +103,7 @@ export async function chooseChain(
 }
 
 interface RankedChain {
-  readonly chain: LogChain;
+  readonly chain: ValidLogPrefix;
   readonly rank: CertificateRank;
 }
 
@@ -120,7 +120,7 @@ function certificatesOf(
   for (const one of certificates) {
     const fault = checkCertificate(one, signatures);
     if (fault !== null)
-      throw notProvenError(path, `a certificate for entry ${rankOf(one).index} is invalid`);
+      throw invalidProofError(path, `a certificate for entry ${rankOf(one).index} is invalid`);
   }
   return certificates;
 }
@@ -133,14 +133,16 @@ function chainsOf(
   log: OfflineLog,
   signatures: SignatureChecker,
   nowMs: number,
-): readonly LogChain[] {
+): readonly ValidLogPrefix[] {
   const { committed, recent, tail, prepared } = log.recovered;
   const below = recent.at(-1);
   if (below === undefined) throw new Error('a log begins with an entry');
   const stored = new Map(tail.map((entry) => [entry.hash, entry]));
   const parents = new Set(tail.map(({ header }) => header.parent));
   const heads = tail.filter(({ hash }) => !parents.has(hash));
-  const chains = heads.map((head) => selectChain(stored, positionOf(head), committed.index + 1));
+  const chains = heads.map((head) =>
+    selectEntryChain(stored, positionOf(head), committed.index + 1),
+  );
   const latestMs = nowMs + signatures.keyring.configuration.parameters.clockDriftMs;
   return [...chains, []].map((chain) => {
     const isAccepted = chain.some(({ hash }) => hash === prepared?.hash);
@@ -175,7 +177,7 @@ function findFutureEntry(
 
 /** The entry at `index`, which must not lie beyond the end of the chain; undefined if the log begins above it. */
 export async function chainEntryAt(
-  { log, tail }: LogChain,
+  { log, tail }: ValidLogPrefix,
   index: LogIndex,
   { context }: VerificationContext,
 ): Promise<HashedHeader | undefined> {
@@ -192,7 +194,7 @@ export async function chainEntryAt(
  * deletes only committed entries.
  */
 async function containsPosition(
-  chain: LogChain,
+  chain: ValidLogPrefix,
   { index, hash }: Position,
   verifier: VerificationContext,
 ): Promise<boolean> {
@@ -201,7 +203,7 @@ async function containsPosition(
   return (await chainEntryAt(chain, index, verifier))?.hash === hash;
 }
 
-function forkError({ log, last }: LogChain, { index, hash }: Position): BackupError {
+function forkError({ log, last }: ValidLogPrefix, { index, hash }: Position): BackupError {
   const { header } = last;
   return new BackupError(
     'forked',

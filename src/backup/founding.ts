@@ -4,7 +4,7 @@
  * and begins epoch 1. From there on, elections and indexes work as in a cluster that was never restored.
  */
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import type { ChangeReason } from '../consensus/model/change.ts';
+import type { EpochChangeReason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationIn, createEntry, positionOf } from '../consensus/model/entry.ts';
 import type { Entry, HashedHeader } from '../consensus/model/entry.ts';
@@ -21,7 +21,7 @@ import type { CompactionRecord } from '../consensus/model/record.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../crypto/sign.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
-import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { encodeBody } from '../wire/body.ts';
 import { configurationDigest } from '../wire/change.ts';
 import type { Genesis } from '../wire/genesis.ts';
@@ -36,7 +36,7 @@ export interface AdministratorKey {
 /**
  * What the voters of a restored cluster sign: the entry that continues the old log, and the snapshot after that entry.
  */
-export interface FoundingProposal {
+export interface RestoreProposal {
   readonly genesis: Genesis;
   readonly entry: Entry;
   /** The digest of the state after the entry. */
@@ -47,7 +47,7 @@ export interface FoundingProposal {
  * A voter's two signatures on a `RestoreProposal`: its Response commits the entry, and its Checkpoint confirms the
  * snapshot (K2).
  */
-export interface FoundingSignatures {
+export interface RestoreSignatures {
   readonly signer: NodeId;
   readonly response: Signature;
   readonly checkpoint: Signature;
@@ -61,7 +61,7 @@ const TERM = 1 as Term;
  * N1: the timestamp of the entry that continues the old log: the later of `nowMs` and the last old entry's timestamp.
  * If the old timestamp is ahead of `nowMs` by more than the allowed clock drift, returns `nowMs`.
  */
-export function foundingTimestamp(
+export function restoreTimestamp(
   { header }: HashedHeader,
   nowMs: number,
   { configuration }: Genesis,
@@ -78,23 +78,26 @@ function nextConfiguration({ configuration }: Genesis): Configuration {
  * Signs the restored cluster's first configuration change as an administrator, in a form that clients of all releases
  * can decode.
  */
-export function signFoundingReason(
+export function signRestoreChange(
   genesis: Genesis,
   { id, secretKey }: AdministratorKey,
-): ChangeReason {
+): EpochChangeReason {
   const { clusterId } = genesis;
   const nextDigest = configurationDigest(nextConfiguration(genesis), digest);
-  const sign = makeClientSigner({ self: id, secretKey, clusterId }, { ed25519: nodeEd25519() });
+  const sign = makeClientSigner(
+    { self: id, secretKey, clusterId },
+    { ed25519: bestNativeEd25519() },
+  );
   const signature = sign({ kind: 'change', configurationDigest: nextDigest });
   return { type: 'signed', digest: nextDigest, signatures: [{ client: id, signature }] };
 }
 
 /** Builds the founding entry, which follows `last`, the last entry of the old log. */
-export function buildFoundingEntry(
+export function buildRestoredClusterEntry(
   genesis: Genesis,
   last: HashedHeader,
   timestamp: number,
-  reason: ChangeReason,
+  reason: EpochChangeReason,
 ): Entry {
   const content = {
     kind: 'configuration',
@@ -114,7 +117,7 @@ export function buildFoundingEntry(
   return createEntry(fields, encodeEntryContent(content), content, hasher);
 }
 
-function statementsOf({ entry, snapshot }: FoundingProposal) {
+function statementsOf({ entry, snapshot }: RestoreProposal) {
   const position = positionOf(entry);
   const keepsFrom = (position.index + 1) as LogIndex;
   return {
@@ -129,15 +132,15 @@ function statementsOf({ entry, snapshot }: FoundingProposal) {
   } as const;
 }
 
-export function signFoundingEntry(
-  founding: FoundingProposal,
+export function signRestoreProposal(
+  founding: RestoreProposal,
   self: NodeId,
   secretKey: Uint8Array,
-): FoundingSignatures {
+): RestoreSignatures {
   const { clusterId } = founding.genesis;
   const signer = makeSigner(
     { self, secretKey, clusterId, digest },
-    { ed25519: nodeEd25519(), encodeBody },
+    { ed25519: bestNativeEd25519(), encodeBody },
   );
   const { response, checkpoint } = statementsOf(founding);
   return {
@@ -148,16 +151,16 @@ export function signFoundingEntry(
 }
 
 /** Whether a voter of the new cluster has signed exactly this entry and snapshot. */
-export function verifyFoundingSignatures(
-  founding: FoundingProposal,
-  signed: FoundingSignatures,
+export function verifyRestoreSignatures(
+  founding: RestoreProposal,
+  signed: RestoreSignatures,
 ): boolean {
   const { genesis, entry } = founding;
   const checkerAfter = (beginning: Entry): SignatureChecker => {
     const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
     return new SignatureChecker(
       { keyring, clusterId: genesis.clusterId, digest },
-      { ed25519: nodeEd25519() },
+      { ed25519: bestNativeEd25519() },
     );
   };
   const { signer } = signed;
@@ -177,9 +180,9 @@ export function verifyFoundingSignatures(
  * Builds the proof of epoch 1, and the compaction record with which the new logs begin. `signatures` must come from a
  * quorum of distinct voters.
  */
-export function certifyFoundingEntry(
-  founding: FoundingProposal,
-  signatures: readonly FoundingSignatures[],
+export function certifyRestoreProposal(
+  founding: RestoreProposal,
+  signatures: readonly RestoreSignatures[],
 ): { readonly proof: EpochProof; readonly base: CompactionRecord } {
   const { entry } = founding;
   const { header, hash } = entry;

@@ -3,8 +3,8 @@ import { compareBytes } from '../base/bytes.ts';
 import { itemRecordCodec } from '../key-value/items.ts';
 import type { KeyValueItem } from '../key-value/value.ts';
 import type { KeyRange } from '../machine/raw.ts';
-import { isItemKey, keyOfItem } from '../machine/layout.ts';
-import { customMachineName } from '../storage/data-directory.ts';
+import { isItemDbKey, fromItemDbKey } from '../machine/layout.ts';
+import { customStateMachineName } from '../storage/data-directory.ts';
 import type { Backup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 
@@ -17,7 +17,7 @@ export async function* readBackupItems(
   backup: Backup,
   { start, end }: KeyRange,
 ): AsyncGenerator<readonly KeyValueItem[], void, undefined> {
-  if (customMachineName('key-value', backup.machine) !== undefined)
+  if (customStateMachineName('key-value', backup.machine) !== undefined)
     throw new BackupError(
       'unsupported',
       backup.path,
@@ -25,8 +25,8 @@ export async function* readBackupItems(
     );
   for await (const records of backup.records()) {
     const items = records
-      .filter(([key]) => isItemKey(key))
-      .map(([key, record]) => [keyOfItem(key), record] as const);
+      .filter(([key]) => isItemDbKey(key))
+      .map(([key, record]) => [fromItemDbKey(key), record] as const);
     const isBelowEnd = (key: Uint8Array): boolean => end === null || compareBytes(key, end) < 0;
     yield (
       items

@@ -19,18 +19,18 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { readLogValue, scanLogRange } from '../storage/log-database.ts';
 import type { LogDatabase } from '../storage/log-database.ts';
-import { parentPositionOf, readChain } from '../storage/log-entries.ts';
+import { parentPositionOf, readEntryChain } from '../storage/log-entries.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import {
   ACCEPTED_RECORD,
   LOG_BASE_RECORD,
-  commitKeyRange,
+  commitCertKeyRange,
   decodeHaltRecord,
   decodeLogMetadata,
   entryKey,
   HALT_RECORD,
-  indexOfKey,
-  META_RECORD,
+  logIndexOfKey,
+  LOG_METADATA_RECORD,
   PREPARED_RECORD,
   TERM_RECORD,
 } from '../storage/log-records.ts';
@@ -48,16 +48,16 @@ import {
 } from '../wire/record.ts';
 import { BackupError } from './backup-error.ts';
 import {
-  notProvenError,
+  invalidProofError,
   verifyStoredEpochs,
   findProvenSnapshot,
-  describeProofFault,
+  describeVerificationFailure,
   verifiersByEpoch,
 } from './proven-snapshot.ts';
 import type { VerificationContext, VerifierByEpoch } from './proven-snapshot.ts';
 
 /** A working copy of a node's log, which recovery may modify. */
-export interface LogCopy {
+export interface OfflineLogCopy {
   /** The path of the node's directory, for error messages. */
   readonly path: string;
   readonly database: LogDatabase;
@@ -66,7 +66,7 @@ export interface LogCopy {
   readonly proofs: readonly EpochProof[];
 }
 
-export interface OfflineLog extends LogCopy {
+export interface OfflineLog extends OfflineLogCopy {
   readonly node: NodeId;
   readonly owner: LogOwner;
   readonly recovered: RecoveredState;
@@ -94,8 +94,8 @@ type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
  * @throws BackupError `unreadable`, `not-proven`; DamageError
  */
 export async function readOfflineLog(
-  copy: LogCopy,
-  others: readonly LogCopy[] | null,
+  copy: OfflineLogCopy,
+  others: readonly OfflineLogCopy[] | null,
   verifier: VerificationContext,
 ): Promise<OfflineLog> {
   const { path, database, damage } = copy;
@@ -115,7 +115,7 @@ export async function readOfflineLog(
     warnings.push(`${name} ${reason}`);
     return null;
   };
-  const meta = await readRecord(META_RECORD, decodeLogMetadata);
+  const meta = await readRecord(LOG_METADATA_RECORD, decodeLogMetadata);
   if (meta === null) throw new BackupError('unreadable', path, 'holds no log of a node');
   if (meta.clusterId !== context.clusterId)
     throw new BackupError(
@@ -201,14 +201,14 @@ function leadsTo(
  * hashes. With `isStrict`, an unreadable certificate is an error.
  */
 async function verifyCommitCertificates(
-  { path, database }: LogCopy,
+  { path, database }: OfflineLogCopy,
   checkerOf: VerifierByEpoch,
   { context }: VerificationContext,
   isStrict: boolean,
 ): Promise<ReadonlyMap<LogIndex, Hash>> {
   const certified = new Map<LogIndex, Hash>();
-  for await (const [key, value] of scanLogRange(database, commitKeyRange(0))) {
-    const name = `the commit certificate of entry ${indexOfKey(key)}`;
+  for await (const [key, value] of scanLogRange(database, commitCertKeyRange(0))) {
+    const name = `the commit certificate of entry ${logIndexOfKey(key)}`;
     const decoded = decodeCommitRecord(value, context);
     if (!decoded.ok && !isStrict) continue;
     if (!decoded.ok)
@@ -219,7 +219,7 @@ async function verifyCommitCertificates(
       );
     const fault = checkCertificate(decoded.value, checkerOf(rankOf(decoded.value).epoch));
     if (fault !== null)
-      throw notProvenError(path, `${name} is invalid: ${describeProofFault(fault)}`);
+      throw invalidProofError(path, `${name} is invalid: ${describeVerificationFailure(fault)}`);
     const { index, hash } = certifiedPosition(decoded.value);
     certified.set(index, hash);
   }
@@ -232,8 +232,8 @@ const NO_PROMISES: Promises = { term: null, accepted: null, prepared: null };
 /** D6, offline: copies lost entries from other logs, from the highest down, until no log has the next one. */
 async function copyLostEntries(
   { from, to }: LostEntriesError,
-  { database }: LogCopy,
-  others: readonly LogCopy[],
+  { database }: OfflineLogCopy,
+  others: readonly OfflineLogCopy[],
   { genesis, context }: VerificationContext,
 ): Promise<boolean> {
   const find = async (position: Position): Promise<Entry | null> => {
@@ -269,5 +269,5 @@ export async function readLogEntries(
 ): Promise<readonly Entry[]> {
   if (from <= (base?.header.index ?? 0)) return [];
   const bounds = { from, to, countMax: limits.fetchEntriesMax, bytesMax: limits.fetchBytesMax };
-  return readChain(database, bounds, (value) => decodeEntryRecord(value, context));
+  return readEntryChain(database, bounds, (value) => decodeEntryRecord(value, context));
 }

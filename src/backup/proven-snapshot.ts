@@ -11,7 +11,7 @@ import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import type { VerificationFailure } from '../crypto/verdict.ts';
-import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { CheckpointTracker } from '../replica/snapshots/checkpoints.ts';
 import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
@@ -53,7 +53,11 @@ export function verificationContextFor(sources: readonly StateDirectory[]): Veri
         `has the state of ${name}, and ${first} that of ${machine}`,
       );
   }
-  return { genesis: entry, context: createWireContext(genesis, digest), ed25519: nodeEd25519() };
+  return {
+    genesis: entry,
+    context: createWireContext(genesis, digest),
+    ed25519: bestNativeEd25519(),
+  };
 }
 
 /**
@@ -88,7 +92,7 @@ export function verifyStoredEpochs(
   { genesis, context, ed25519 }: VerificationContext,
 ): EpochHistory {
   const verified = verifyEpochs({ ...context, entry: genesis }, proofs, { ...context, ed25519 });
-  if (typeof verified === 'string') throw notProvenError(path, verified);
+  if (typeof verified === 'string') throw invalidProofError(path, verified);
   return new EpochHistory(genesis, verified);
 }
 
@@ -124,7 +128,7 @@ export function requireSameCluster(
   throw new BackupError(
     'other-cluster',
     path,
-    `is of another cluster, ${clusterName(found)}, and ${expected.of} describes ${clusterName(expected.genesis)}. ` +
+    `is of another cluster, ${formatClusterName(found)}, and ${expected.of} describes ${formatClusterName(expected.genesis)}. ` +
       'No node of that cluster has signed it. If it is the one that you want, name the directory of its own cluster',
   );
 }
@@ -133,15 +137,15 @@ export function requireSameCluster(
  * Returns, for example, `shop (5d41402abc4b2a76)`. Cluster names need not be unique, so the text includes the start of
  * the cluster id.
  */
-export function clusterName({ document, clusterId }: Genesis): string {
+export function formatClusterName({ document, clusterId }: Genesis): string {
   return `${document.name} (${clusterId.slice(0, 16)})`;
 }
 
-export function notProvenError(path: string, reason: string): BackupError {
+export function invalidProofError(path: string, reason: string): BackupError {
   const advice = 'No honest node writes that: do not start this one, and leave it out of a restore';
   return new BackupError('not-proven', path, `${reason}. ${advice}`);
 }
 
-export function describeProofFault(fault: VerificationFailure): string {
+export function describeVerificationFailure(fault: VerificationFailure): string {
   return 'reason' in fault ? fault.reason : 'it is of an epoch that nothing proves';
 }

@@ -14,11 +14,11 @@ import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { SNAPSHOT_SCAN_BATCH_BYTES } from '../replica/snapshots/snapshot-builder.ts';
 import { dropIncompleteState, restoreState } from '../storage/restore-state.ts';
 import type { StateDatabase } from '../storage/restore-state.ts';
-import { compactingDatabase } from '../storage/state-database.ts';
+import { withAutoCompaction } from '../storage/state-database.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
-import type { ChosenChain } from './choose-chain.ts';
+import type { RecoveryChain } from './choose-chain.ts';
 import type { RestoreInput } from './restore-input.ts';
 import type { VerificationContext } from './proven-snapshot.ts';
 import { readLogEntries } from './offline-log.ts';
@@ -36,8 +36,8 @@ export interface ChainReplayDeps {
 }
 
 /** @throws BackupError `unreadable` if the snapshot or an entry is missing */
-export async function replayChain(
-  choice: ChosenChain,
+export async function replayRecoveryChain(
+  choice: RecoveryChain,
   logs: readonly OfflineLog[],
   deps: ChainReplayDeps,
 ): Promise<RestoreInput & AsyncDisposable> {
@@ -45,7 +45,7 @@ export async function replayChain(
   const { genesis, verifier, machine, database, onProgress } = deps;
   await restoreSnapshot(choice, logs, deps);
   const executor = await openExecutor({
-    database: compactingDatabase(database, () => performance.now()),
+    database: withAutoCompaction(database, () => performance.now()),
     digest,
     machine,
   });
@@ -81,7 +81,7 @@ export async function replayChain(
  * compacted needs no snapshot.
  */
 async function restoreSnapshot(
-  { log, last }: ChosenChain,
+  { log, last }: RecoveryChain,
   logs: readonly OfflineLog[],
   { parts, database }: ChainReplayDeps,
 ): Promise<void> {

@@ -6,31 +6,31 @@ import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../base/bytes.ts';
 import { ZERO_HASH } from '../consensus/model/ids.ts';
-import { STATE_KEY } from '../etcd/machine/records.ts';
+import { REVISION_STATE_KEY } from '../etcd/machine/records.ts';
 import { bumpRestoredRevision } from '../etcd/machine/restored.ts';
-import { isMachineDataKey, itemKey } from '../machine/layout.ts';
+import { isMachineDataKey, toItemDbKey } from '../machine/layout.ts';
 import { nativeDigest as digest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import { SnapshotPartWriter, type StateRecord } from '../replica/snapshots/parts.ts';
-import type { NewCluster } from '../storage/cluster-files.ts';
+import type { GeneratedCluster } from '../storage/cluster-files.ts';
 import {
   openDataDirectory,
-  customMachineName,
+  customStateMachineName,
   SNAPSHOTS_DIRECTORY,
 } from '../storage/data-directory.ts';
 import { writeEpochsFile } from '../storage/epochs-file.ts';
-import { openLog } from '../storage/level-log.ts';
+import { openNodeLog } from '../storage/level-log.ts';
 import { FileSnapshotPartStore } from '../storage/part-files.ts';
 import { createWireContext } from '../wire/context.ts';
 import type { ServiceName } from '../wire/service.ts';
 import {
-  certifyFoundingEntry,
-  signFoundingEntry,
-  buildFoundingEntry,
-  foundingTimestamp,
-  signFoundingReason,
+  certifyRestoreProposal,
+  signRestoreProposal,
+  buildRestoredClusterEntry,
+  restoreTimestamp,
+  signRestoreChange,
 } from './founding.ts';
-import type { AdministratorKey, FoundingProposal } from './founding.ts';
+import type { AdministratorKey, RestoreProposal } from './founding.ts';
 import type { RestoreInput } from './restore-input.ts';
 
 export interface RestoredClusterOptions {
@@ -45,17 +45,17 @@ export interface RestoredClusterOptions {
  */
 export async function writeRestoredCluster(
   directory: string,
-  { genesis, nodes }: NewCluster,
+  { genesis, nodes }: GeneratedCluster,
   origin: RestoreInput,
   { administrator, onProgress }: RestoredClusterOptions,
 ): Promise<void> {
   const { last } = origin;
-  const timestamp = foundingTimestamp(last, Date.now(), genesis);
-  const entry = buildFoundingEntry(
+  const timestamp = restoreTimestamp(last, Date.now(), genesis);
+  const entry = buildRestoredClusterEntry(
     genesis,
     last,
     timestamp,
-    signFoundingReason(genesis, administrator),
+    signRestoreChange(genesis, administrator),
   );
   const homes = nodes.map(({ member }) => join(directory, member.id));
   const [first = directory, ...others] = homes;
@@ -63,9 +63,9 @@ export async function writeRestoredCluster(
   for (const home of others)
     await shareParts(join(first, SNAPSHOTS_DIRECTORY), join(home, SNAPSHOTS_DIRECTORY));
   const signatures = nodes.map(({ member, secretKey }) =>
-    signFoundingEntry(founding, member.id, secretKey),
+    signRestoreProposal(founding, member.id, secretKey),
   );
-  const certified = certifyFoundingEntry(founding, signatures);
+  const certified = certifyRestoreProposal(founding, signatures);
   for (const home of homes) await createRestoredLog(home, certified, origin);
   await writeEpochsFile(directory, [certified.proof]);
 }
@@ -76,13 +76,13 @@ export async function writeRestoredCluster(
  */
 export async function writeRestoredState(
   home: string,
-  { genesis, entry }: Omit<FoundingProposal, 'snapshot'>,
+  { genesis, entry }: Omit<RestoreProposal, 'snapshot'>,
   origin: RestoreInput,
   {
     onProgress,
     laterMs = 0,
   }: Pick<RestoredClusterOptions, 'onProgress'> & { readonly laterMs?: number },
-): Promise<FoundingProposal> {
+): Promise<RestoreProposal> {
   const { header } = entry;
   const writer = new SnapshotPartWriter(
     await FileSnapshotPartStore.open(join(home, SNAPSHOTS_DIRECTORY)),
@@ -116,14 +116,14 @@ const NOTHING_APPLIED = { applied: { index: 0, hash: ZERO_HASH } };
 /** Creates the log in a node's directory, which must already hold its key, the genesis document and the snapshot. */
 export async function createRestoredLog(
   home: string,
-  { proof, base }: ReturnType<typeof certifyFoundingEntry>,
+  { proof, base }: ReturnType<typeof certifyRestoreProposal>,
   origin: Pick<RestoreInput, 'genesis' | 'machine'>,
 ): Promise<void> {
   await writeEpochsFile(home, [proof]);
-  const machine = customMachineName(origin.genesis.document.service, origin.machine);
+  const machine = customStateMachineName(origin.genesis.document.service, origin.machine);
   await using data = await openDataDirectory(home, machine);
   const context = createWireContext(data.genesis, digest);
-  const { store } = await openLog(data, { machine: NOTHING_APPLIED, context });
+  const { store } = await openNodeLog(data, { machine: NOTHING_APPLIED, context });
   await store.compact(base, [proof]);
 }
 
@@ -150,7 +150,7 @@ async function* itemsOf(origin: Pick<RestoreInput, 'records'>): RecordBatches {
 
 /** W16: raises etcd's revision above any revision that the old cluster can have issued. */
 async function* withNewRevision(items: RecordBatches, elapsedMs: number): RecordBatches {
-  const at = itemKey(STATE_KEY);
+  const at = toItemDbKey(REVISION_STATE_KEY);
   let isFound = false;
   for await (const records of items)
     yield records.map(([key, record]) => {

@@ -8,7 +8,7 @@ import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   GENESIS_FILE_NAME,
-  MACHINE_NAME_FILE,
+  STATE_MACHINE_NAME_FILE,
   WRITE_COUNTER_FILE,
   REMOVAL_REASON_FILE,
   SNAPSHOTS_DIRECTORY,
@@ -20,28 +20,28 @@ import { BackupError } from './backup-error.ts';
 
 export const BACKUP_FILE = 'backup';
 /** The lock folder, which exists while a command writes to a directory. */
-export const IN_USE_DIRECTORY = 'in-use';
+export const BACKUP_LOCK_DIRECTORY = 'in-use';
 
-export const UNSIGNED_MACHINE_WARNING: string = `Nobody signs the file '${MACHINE_NAME_FILE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
+export const UNSIGNED_MACHINE_FILE_WARNING: string = `Nobody signs the file '${STATE_MACHINE_NAME_FILE}', which says so: if the cluster has no machine of its own, remove that file, and do not trust its author`;
 
 /** These files are read into memory whole, so their size is checked against `SMALL_BYTES_MAX`. */
 const SMALL_FILES = [
   GENESIS_FILE_NAME,
-  MACHINE_NAME_FILE,
+  STATE_MACHINE_NAME_FILE,
   WRITE_COUNTER_FILE,
   REMOVAL_REASON_FILE,
   BACKUP_FILE,
   ...NODE_KEY_FILES,
 ];
 const SMALL_BYTES_MAX = 1_048_576;
-const FOLDERS = ['log', 'state', SNAPSHOTS_DIRECTORY, IN_USE_DIRECTORY];
+const FOLDERS = ['log', 'state', SNAPSHOTS_DIRECTORY, BACKUP_LOCK_DIRECTORY];
 
 /**
  * Checks the type and size of every file that a command may open in `directory`.
  *
  * @throws BackupError `unreadable`; DiskError
  */
-export async function refuseSpecialFiles(directory: string): Promise<void> {
+export async function requireRegularFiles(directory: string): Promise<void> {
   for (const name of SMALL_FILES) await checkFile(join(directory, name), SMALL_BYTES_MAX);
   await checkFile(join(directory, EPOCHS_FILE), Infinity);
   for (const name of FOLDERS) await checkFolder(join(directory, name));

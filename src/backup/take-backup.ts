@@ -6,7 +6,7 @@ import { TangaroaError } from '../client/errors.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import { blockingSetValue, isBlockingSet } from '../consensus/model/quorum.ts';
 import { EpochHistory } from '../crypto/epochs.ts';
-import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { CheckpointTracker } from '../replica/snapshots/checkpoints.ts';
 import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { toDiskError } from '../storage/disk-error.ts';
@@ -14,7 +14,7 @@ import type { Genesis } from '../wire/genesis.ts';
 import type { SnapshotInfo } from '../wire/snapshot-query.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import type { SnapshotManifest } from '../wire/snapshot.ts';
-import { openBackup, openForBackup, writeBackup } from './backup-directory.ts';
+import { openBackup, openBackupDestination, writeBackup } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
 import { SnapshotPartFetcher } from './part-fetcher.ts';
 
@@ -67,7 +67,7 @@ export async function takeBackup(
       path,
       'not made: plain Raft has no snapshots. Use tangaroa export',
     );
-  const parts = await openForBackup(path, genesis);
+  const parts = await openBackupDestination(path, genesis);
   const source = new SnapshotPartFetcher(client, options.signal);
   let newBytes = 0;
   // Reading an existing part verifies it, so a corrupted one is downloaded again.
@@ -142,7 +142,7 @@ async function waitForProof(
   { timeoutMs, signal, onProgress }: TakeBackupOptions,
 ): Promise<ProvenSnapshot | null> {
   const { clusterId } = genesis;
-  const [epochs, ed25519] = [new EpochHistory(genesis.entry), nodeEd25519()];
+  const [epochs, ed25519] = [new EpochHistory(genesis.entry), bestNativeEd25519()];
   let progressMs = performance.now();
   while (performance.now() - progressMs < timeoutMs) {
     const { voters } = client.known;

@@ -13,7 +13,7 @@ export function describeUnknownField(name: string): string {
   return `has a field ${name}, which this release does not know: it is misspelt, or ${LATER_RELEASE_REASON}`;
 }
 
-export function isOfLaterRelease(reason: string): boolean {
+export function isLaterReleaseError(reason: string): boolean {
   return reason.includes(LATER_RELEASE_REASON);
 }
 
@@ -21,5 +21,5 @@ export const LATER_RELEASE_ADVICE =
   'Nothing is damaged: start the later release again, and delete nothing';
 
 export function unreadableFileAdvice(reason: string, otherwise: string): string {
-  return isOfLaterRelease(reason) ? LATER_RELEASE_ADVICE : otherwise;
+  return isLaterReleaseError(reason) ? LATER_RELEASE_ADVICE : otherwise;
 }

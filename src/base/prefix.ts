@@ -11,14 +11,14 @@ const QUOTES_AND_ANCHORS = /^["'^]+|["'$]+$/gu;
  * If a key or prefix looks like a wildcard pattern, returns its literal beginning: `acme/` for `acme/*`. Otherwise
  * null.
  */
-export function textBeforePattern(text: string): string | null {
+export function textBeforeWildcard(text: string): string | null {
   const [literal = ''] = text.replaceAll(QUOTES_AND_ANCHORS, '').split(PATTERN, 1);
   return literal === text ? null : literal;
 }
 
 /** If the prefix looks like a pattern, warns that it is taken literally and suggests another; otherwise null. */
-export function patternWarning(prefix: string): string | null {
-  const literal = textBeforePattern(prefix);
+export function wildcardWarning(prefix: string): string | null {
+  const literal = textBeforeWildcard(prefix);
   if (literal === null) return null;
   const meant =
     literal === ''
@@ -28,8 +28,8 @@ export function patternWarning(prefix: string): string | null {
 }
 
 /** Like `wildcardWarning`, but also warns if a prefix ends in a letter or digit, because `acme` also covers `acme2`. */
-export function prefixWarning(prefix: string): string | null {
+export function keyPrefixWarning(prefix: string): string | null {
   const isOpen = /[\p{L}\p{N}]$/u.test(prefix);
   const open = `${prefix} also covers ${prefix}2: end it with a / to exclude such keys`;
-  return patternWarning(prefix) ?? (isOpen ? open : null);
+  return wildcardWarning(prefix) ?? (isOpen ? open : null);
 }

@@ -9,8 +9,8 @@ import { limits } from './limits.ts';
 import { quoteValue } from './text.ts';
 
 /** The roles without key prefixes. Each is encoded as its index, so the order must not change. */
-export const PLAIN_ROLES = ['reader', 'writer', 'admin'] as const;
-export type PlainRole = (typeof PLAIN_ROLES)[number];
+export const BASIC_CLIENT_ROLES = ['reader', 'writer', 'admin'] as const;
+export type BasicClientRole = (typeof BASIC_CLIENT_ROLES)[number];
 
 /**
  * Duties are administrative rights: `signer` signs configuration changes (G3), `backup` makes backups (B1), and
@@ -18,7 +18,7 @@ export type PlainRole = (typeof PLAIN_ROLES)[number];
  */
 export const ROLE_DUTIES = ['signer', 'backup', 'compactor'] as const;
 export type RoleDuty = (typeof ROLE_DUTIES)[number];
-export type Role = PlainRole | RoleDuty | `${RoleDuty},${string}` | `${string}:${string}`;
+export type Role = BasicClientRole | RoleDuty | `${RoleDuty},${string}` | `${string}:${string}`;
 
 export type AccessMode = 'read' | 'write';
 
@@ -49,32 +49,32 @@ function grantsIn(role: string): readonly (Grant | null)[] {
   });
 }
 
-export function isPlainRole(role: string): role is PlainRole {
+export function isBasicClientRole(role: string): role is BasicClientRole {
   return role === 'writer' || role === 'admin' || role === 'reader';
 }
 
-export function findDuty(role: string): RoleDuty | undefined {
+export function findRoleDuty(role: string): RoleDuty | undefined {
   return ROLE_DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
 }
 
 /** Whether a role grants an administrative right. The role `admin` grants all of them. */
-export function hasDuty(role: string, duty: RoleDuty): boolean {
-  return role === 'admin' || findDuty(role) === duty;
+export function roleHasDuty(role: string, duty: RoleDuty): boolean {
+  return role === 'admin' || findRoleDuty(role) === duty;
 }
 
 /** Returns null for a valid role. */
 export function roleProblem(text: string): string | null {
-  if (isPlainRole(text)) return null;
+  if (isBasicClientRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
     return `a role of more than ${limits.roleBytesMax} bytes`;
-  const startsWithDuty = findDuty(text) !== undefined;
+  const startsWithDuty = findRoleDuty(text) !== undefined;
   const at = grantsIn(text).indexOf(null, startsWithDuty ? 1 : 0);
   if (at < 0)
     return startsWithDuty || text.includes(':')
       ? null
       : `${quoteValue(text)} is not ${ROLE_SYNTAX}`;
   const part = text.split(',')[at] ?? '';
-  if (findDuty(part) !== undefined)
+  if (findRoleDuty(part) !== undefined)
     return `${quoteValue(part)} must begin the role, and a role has only one of ${ROLE_DUTIES.join(', ')}`;
   const isBare = part === 'reader:' || part === 'writer:';
   return isBare
@@ -83,7 +83,7 @@ export function roleProblem(text: string): string | null {
 }
 
 export function isRole(text: string): text is Role {
-  return isPlainRole(text) || roleProblem(text) === null;
+  return isBasicClientRole(text) || roleProblem(text) === null;
 }
 
 /** P2: whether a role permits this access to every key of a range. The whole range must lie within one prefix. */
@@ -92,7 +92,7 @@ export function mayAccess(role: string, access: AccessMode, { start, end }: KeyI
     return true;
   return permittedPrefixes(role, access).some((prefix) => {
     if (prefix === '') return true;
-    const own = keysUnder(prefix);
+    const own = prefixInterval(prefix);
     // No prefix covers a range without an end.
     return (
       end !== null &&
@@ -113,7 +113,7 @@ export function mayWrite(role: string): boolean {
   return role === 'admin' || permittedPrefixes(role, 'write').length > 0;
 }
 
-export function keysUnder(prefix: string): KeyInterval {
+export function prefixInterval(prefix: string): KeyInterval {
   return prefixRange(utf8(prefix));
 }
 

@@ -12,7 +12,7 @@ const HEAD_BYTES: number = MARK.length + ID_CHARACTERS + 1;
 export const SEAL_NONCE_BYTES = 24;
 const TAG_BYTES = 16;
 /** Values are padded to multiples of this, so that their length does not distinguish `true` from `false`. */
-export const PADDING_BLOCK_BYTES = 32;
+export const SEAL_PADDING_BYTES = 32;
 
 const HEAD: RegExp = new RegExp(`^${MARK}[0-9a-f]{${ID_CHARACTERS}}:$`, 'u');
 
@@ -28,7 +28,7 @@ export function isSealed(value: Uint8Array): boolean {
   const whole = value.length - HEAD_BYTES - SEAL_NONCE_BYTES - TAG_BYTES;
   return (
     whole > 0 &&
-    whole % PADDING_BLOCK_BYTES === 0 &&
+    whole % SEAL_PADDING_BYTES === 0 &&
     HEAD.test(toBinaryString(value.subarray(0, HEAD_BYTES)))
   );
 }

@@ -23,7 +23,7 @@ export function isSpaceLimitFull(used: number, bytes: number): boolean {
 }
 
 /** Whether the prefix `target` has a space limit that is almost used up. Calls `sums` only if there is such a limit. */
-export function isPrefixFull(
+export function isPrefixAtSpaceLimit(
   target: string,
   all: readonly SpaceLimit[],
   sums: () => readonly UsedSpace[],
@@ -34,7 +34,7 @@ export function isPrefixFull(
 }
 
 const PREFIX = /^[^\s,=\p{Cc}]*$/u;
-export const PREFIX_SYNTAX: string = `up to ${limits.roleBytesMax} bytes without spaces, commas and =`;
+export const KEY_PREFIX_SYNTAX: string = `up to ${limits.roleBytesMax} bytes without spaces, commas and =`;
 
 export function isValidPrefix(text: string): boolean {
   return PREFIX.test(text) && utf8(text).length <= limits.roleBytesMax;
@@ -45,7 +45,8 @@ export function spaceLimitsProblem(all: readonly SpaceLimit[]): string | null {
   if (all.length > limits.spaceLimitsMax)
     return `${all.length} of them, where ${limits.spaceLimitsMax} are allowed`;
   for (const [at, { prefix, bytes }] of all.entries()) {
-    if (!isValidPrefix(prefix)) return `${quoteValue(prefix)} is not a prefix: ${PREFIX_SYNTAX}`;
+    if (!isValidPrefix(prefix))
+      return `${quoteValue(prefix)} is not a prefix: ${KEY_PREFIX_SYNTAX}`;
     if (!Number.isSafeInteger(bytes) || bytes < 1) return `${bytes} is not a number of bytes`;
     const before = all[at - 1];
     if (before !== undefined && before.prefix >= prefix) return 'not sorted, or a prefix twice';
@@ -60,6 +61,6 @@ export function withoutRemovedLimits(all: readonly SpaceLimitChange[]): readonly
   return all.flatMap(({ prefix, bytes }) => (bytes === null ? [] : [{ prefix, bytes }]));
 }
 
-export function sortLimits(all: readonly SpaceLimit[]): readonly SpaceLimit[] {
+export function sortSpaceLimits(all: readonly SpaceLimit[]): readonly SpaceLimit[] {
   return [...all].sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
 }

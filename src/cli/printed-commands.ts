@@ -4,7 +4,7 @@
  * cluster and the key are added.
  */
 import { shellQuote } from '../base/text.ts';
-import type { AccessLevel } from './cluster/files.ts';
+import type { RequiredAccess } from './cluster/files.ts';
 import type { CliContext, CliFlags } from './command.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from './flags.ts';
 
@@ -31,13 +31,13 @@ function formatFlags(flags: Readonly<Record<string, string | undefined>>): strin
  * Adds the program's name and the current flags to the commands in `text`. `use` is the access that the running command
  * needs, and so shows whether its key is an administrator's.
  */
-export function expandCommands(
+export function makeCommandsPasteable(
   text: string,
   {
     program,
     flags,
     use,
-  }: Pick<CliContext<Partial<CliFlags>>, 'program' | 'flags'> & { readonly use?: AccessLevel },
+  }: Pick<CliContext<Partial<CliFlags>>, 'program' | 'flags'> & { readonly use?: RequiredAccess },
 ): string {
   const { cluster = DEFAULT_CLUSTER_DIRECTORY, key, tlsCa, tlsCert, tlsKey, plain } = flags;
   const folder = formatFlags({
@@ -57,7 +57,7 @@ export function withProgramName(text: string, program: string): string {
 }
 
 /** Replaces the names of library options by those of flags. */
-export function withFlagNames(text: string): string {
+export function replaceOptionsWithFlags(text: string): string {
   return text
     .replace(/allow it \(allowFaults: (\d+)\)/u, 'pass --allow-faults $1')
     .replace('(ignoreOldNodes: true)', 'by adding --ignore-old-nodes');

@@ -9,7 +9,7 @@ import { shellQuote } from '../base/text.ts';
 import { CliError, isSystemError, wrapSystemError } from './cli-error.ts';
 import { displayPath } from './cluster/files.ts';
 import { chooseTextStyler } from './output/style.ts';
-import { describeFailure } from './report-error.ts';
+import { describeCommandFailure } from './report-error.ts';
 import { isUnderNpm, stopOnSignals } from './stop.ts';
 import type { OutputSink, CliRuntime } from './runtime.ts';
 
@@ -91,7 +91,7 @@ export function createProcessRuntime(): CliRuntime {
     // If the reader has ended (`| head`), the process ends quietly, as filters do.
     if (isSystemError(error, 'EPIPE')) process.exit();
     const known = wrapSystemError(`write ${name}`, error);
-    const { text, exitCode } = describeFailure(known, runtime, process.argv);
+    const { text, exitCode } = describeCommandFailure(known, runtime, process.argv);
     process.stderr.write(text);
     // If an earlier failure could not be printed, its exit code takes precedence.
     process.exit(process.exitCode ?? exitCode);

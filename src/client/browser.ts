@@ -5,7 +5,7 @@ import { errorText } from '../base/text.ts';
 import { portableDigest } from '../crypto/digest.ts';
 import { portableEd25519 } from '../crypto/ed25519.ts';
 import { checkArguments } from './errors.ts';
-import { NO_CONNECTION } from './ports.ts';
+import { NULL_CONNECTION } from './ports.ts';
 import type { ClientClock, ClientDeps, Connection, ConnectionEvents, Transport } from './ports.ts';
 
 /** The part of a browser's `globalThis` that is used. */
@@ -117,7 +117,7 @@ export function webSocketTransport(
     if (typeof socket === 'string') {
       // The event is deferred, because the caller has not received the connection yet.
       void Promise.resolve().then(() => events.closed(socket));
-      return NO_CONNECTION;
+      return NULL_CONNECTION;
     }
     listen(socket, events);
     return {

@@ -2,8 +2,8 @@
 import { prefixRange, utf8 } from '../base/bytes.ts';
 import type * as Machine from '../key-value/command.ts';
 import { COMMAND_BYTES_MAX, commandProblem } from '../key-value/command-problem.ts';
-import type { FormatVersion, Revision, Value } from '../key-value/value.ts';
-import { encodeFramedCommand, type FramedCommand } from '../machine/frame.ts';
+import type { KeyValueFormatVersion, Revision, Value } from '../key-value/value.ts';
+import { encodeCustomMachineCommand, type CustomMachineCommand } from '../machine/frame.ts';
 import { revisionIndex, revisionOrder } from './answers.ts';
 import type * as Api from './api.ts';
 import { notSentError } from './errors.ts';
@@ -78,8 +78,11 @@ export function toScanCommand(
 }
 
 /** @throws TangaroaError `value-too-large` */
-export function encodeCustomCommand(type: FramedCommand['type'], body: Api.Bytes): Uint8Array {
-  const encoded = encodeFramedCommand(type, toBytes(body));
+export function toCustomMachineCommand(
+  type: CustomMachineCommand['type'],
+  body: Api.Bytes,
+): Uint8Array {
+  const encoded = encodeCustomMachineCommand(type, toBytes(body));
   if (encoded.length <= COMMAND_BYTES_MAX) return encoded;
   throw notSentError(
     'value-too-large',
@@ -88,7 +91,10 @@ export function encodeCustomCommand(type: FramedCommand['type'], body: Api.Bytes
 }
 
 /** @throws TangaroaError for a command that no node would accept */
-export function checkCommand(command: Machine.KeyValueCommand, version?: FormatVersion): void {
+export function checkCommand(
+  command: Machine.KeyValueCommand,
+  version?: KeyValueFormatVersion,
+): void {
   const problem = commandProblem(command, version);
   if (problem !== null) throw notSentError(problem.code, problem.reason);
 }

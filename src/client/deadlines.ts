@@ -68,7 +68,7 @@ interface DeadlinesOptions {
   readonly onFirst?: () => void;
 }
 
-export class Deadlines {
+export class DeadlineTracker {
   readonly #defaultMs: number;
   readonly #onFirst: (() => void) | undefined;
   readonly #clock: ClientClock;

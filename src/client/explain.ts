@@ -28,7 +28,10 @@ export function clientError(
 }
 
 /** The error for a command that `nodes` executed with different results. At least one of these nodes is honest. */
-export function divergedError(nodes: readonly NodeId[], outcome: ErrorOutcome): TangaroaError {
+export function resultsDivergedError(
+  nodes: readonly NodeId[],
+  outcome: ErrorOutcome,
+): TangaroaError {
   const message = `${formatList(nodes)} executed it and answered differently: ${DIVERGENCE_CAUSES}`;
   return clientError('diverged', message, { outcome });
 }
@@ -90,22 +93,22 @@ export function permanentRefusalError(
   return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`);
 }
 
-export function notExecutedError({ code, operation }: ErrorResult): TangaroaError {
-  if (!(code in REFUSAL_ERRORS)) return incompatibleError('not-applied');
+export function commandNotExecutedError({ code, operation }: ErrorResult): TangaroaError {
+  if (!(code in REFUSAL_ERRORS)) return incompatibleVersionError('not-applied');
   const [ours, reason] = REFUSAL_ERRORS[code as keyof typeof REFUSAL_ERRORS];
   const where = operation === null ? '' : `operation ${operation} of the transaction: `;
   return clientError(ours, `${where}${reason}`, { retryable: code === 'busy' });
 }
 
 /** C2: this error is not retryable, because the state machine gives the same answer if the command is sent again. */
-export function rejectedError({ code, text }: Rejection): TangaroaError {
+export function commandRejectedError({ code, text }: Rejection): TangaroaError {
   const why = text === '' ? '' : `: ${sanitize(text)}`;
   return clientError('rejected', `the machine rejected it: ${sanitize(code)}${why}`, {
     rejection: { code, text },
   });
 }
 
-export function incompatibleError(outcome: ErrorOutcome): TangaroaError {
+export function incompatibleVersionError(outcome: ErrorOutcome): TangaroaError {
   return clientError(
     'incompatible',
     'the nodes agree on an answer that this client cannot read: use one version of tangaroa everywhere',
@@ -114,12 +117,12 @@ export function incompatibleError(outcome: ErrorOutcome): TangaroaError {
 }
 
 /** R2: what is known about an executed operation whose receipt is missing. */
-export type ExecutionDetail = Pick<
+export type MissingReceiptDetail = Pick<
   TangaroaErrorDetail,
   'outcome' | 'retryable' | 'answer' | 'missing'
 >;
 
-export function noReceiptError(reason: string, detail: ExecutionDetail): TangaroaError {
+export function noReceiptError(reason: string, detail: MissingReceiptDetail): TangaroaError {
   const advice =
     ': this receipt cannot be obtained later, but a receipt of a `get` proves the value at that time';
   return clientError('no-receipt', reason + (detail.outcome === 'applied' ? advice : ''), detail);
@@ -133,6 +136,6 @@ export function queueFullError(waiting: number): TangaroaError {
   );
 }
 
-export function closedError(outcome: ErrorOutcome): TangaroaError {
+export function clientClosedError(outcome: ErrorOutcome): TangaroaError {
   return clientError('closed', 'the client was closed', { outcome });
 }

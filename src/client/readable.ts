@@ -7,7 +7,7 @@ import { parseSealed } from '../base/sealed-value.ts';
 import type { Value } from '../key-value/value.ts';
 import type { Readable, Revision } from './api.ts';
 import { quoteKey, TangaroaError } from './errors.ts';
-import { describeMissingKey } from './sealing/seal-error.ts';
+import { describeMissingSealingKey } from './sealing/seal-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -61,7 +61,7 @@ function textOf(value: Value, holder: ValueHolder): string {
   if (text !== null) return text;
   const sealed = parseSealed(value as Uint8Array);
   if (sealed === null) throw wrongTypeError('text in UTF-8', holder);
-  const message = `${describeValue(holder)} is ${describeMissingKey(sealed.keyId)}`;
+  const message = `${describeValue(holder)} is ${describeMissingSealingKey(sealed.keyId)}`;
   throw new TangaroaError('sealed', message, { outcome: 'not-applied', retryable: false });
 }
 
@@ -120,12 +120,12 @@ function defineMethods<T>(fields: T, { text, json, toJSON }: typeof VALUE_METHOD
   return Object.defineProperty(fields, 'toJSON', toJSON) as T & Readable;
 }
 
-export function withValueMethods<T extends ValueHolder>(fields: T): T & Readable {
+export function withTextAndJsonMethods<T extends ValueHolder>(fields: T): T & Readable {
   return defineMethods(fields, VALUE_METHODS);
 }
 
 /** For a value that cannot be read, for example a sealed one: `text` and `json` throw `error`. */
-export function withFailingMethods<T extends ValueHolder>(
+export function withThrowingTextAndJson<T extends ValueHolder>(
   fields: T,
   error: TangaroaError,
 ): T & Readable {
@@ -137,6 +137,6 @@ export function withFailingMethods<T extends ValueHolder>(
   return defineMethods(fields, { ...VALUE_METHODS, text: fail, json: fail });
 }
 
-export function withToJson<T extends object>(fields: T): T {
+export function withToJsonMethod<T extends object>(fields: T): T {
   return Object.defineProperty(fields, 'toJSON', TO_JSON);
 }

@@ -11,8 +11,8 @@ import { SignatureChecker } from '../crypto/signatures.ts';
 import { firstFailure } from '../crypto/verdict.ts';
 import { decodeCommand } from '../key-value/command.ts';
 import type { KeyValueCommand } from '../key-value/command.ts';
-import { decodeFramedCommand } from '../machine/frame.ts';
-import type { FramedCommand } from '../machine/frame.ts';
+import { decodeCustomMachineCommand } from '../machine/frame.ts';
+import type { CustomMachineCommand } from '../machine/frame.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { receiptStatements } from '../wire/receipt.ts';
 import type { Receipt } from '../wire/receipt.ts';
@@ -20,7 +20,7 @@ import { parseReceipt } from '../wire/receipt-file.ts';
 import { encodeCommands } from '../wire/request.ts';
 import { proofFailure, checkClusterId } from './admin/evidence-proof.ts';
 import type { EvidenceDeps, ProofFailure } from './admin/evidence-proof.ts';
-import { resultToAnswer, decodeAnyResult } from './answers.ts';
+import { resultToAnswer, decodeAnyCommandResult } from './answers.ts';
 import type { AnswerByCommand } from './answers.ts';
 import type { Bytes } from './api.ts';
 import { toBytes } from './commands.ts';
@@ -31,11 +31,11 @@ import type { Sealer } from './sealing/sealer.ts';
 
 /** The operation that a receipt proves, with the answer that the client's method of the same name returned. */
 export type ReceiptContent = {
-  readonly [T in (KeyValueCommand | FramedCommand)['type']]: {
-    readonly command: (KeyValueCommand | FramedCommand) & { readonly type: T };
+  readonly [T in (KeyValueCommand | CustomMachineCommand)['type']]: {
+    readonly command: (KeyValueCommand | CustomMachineCommand) & { readonly type: T };
     readonly answer: AnswerByCommand[T];
   };
-}[(KeyValueCommand | FramedCommand)['type']];
+}[(KeyValueCommand | CustomMachineCommand)['type']];
 
 /** A valid receipt: a quorum of voters has signed everything in it. */
 export type ProvenReceipt = ReceiptContent & {
@@ -154,10 +154,10 @@ function faultOf(
 function contentOf({ commands, results, header }: Receipt): ReceiptContent | string {
   const [encoded = new Uint8Array()] = commands;
   const asKeyValue = decodeCommand(encoded);
-  const decoded = asKeyValue.ok ? asKeyValue : decodeFramedCommand(encoded);
+  const decoded = asKeyValue.ok ? asKeyValue : decodeCustomMachineCommand(encoded);
   if (!decoded.ok) return `this version cannot read the command: ${decoded.reason}`;
   const command = decoded.value;
-  const result = decodeAnyResult(results[0]);
+  const result = decodeAnyCommandResult(results[0]);
   if (result?.type === 'error') return `the nodes did not execute the command: ${result.code}`;
   if (result?.type === 'rejected') return `the machine rejected the command: ${result.code}`;
   const provenance = { index: BigInt(header.index), verified: true, node: null };

@@ -3,7 +3,7 @@
  * space, and a remedy (P2, Q2, Q4).
  */
 import { compareBytes, fromUtf8, prefixRange, toHex, utf8 } from '../base/bytes.ts';
-import { patternWarning } from '../base/prefix.ts';
+import { wildcardWarning } from '../base/prefix.ts';
 import { permittedPrefixes, type KeyInterval, type AccessedRange } from '../base/role.ts';
 import { findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { shellQuote, sanitize } from '../base/text.ts';
@@ -12,7 +12,7 @@ import { decodeCommand, type KeyValueCommand } from '../key-value/command.ts';
 import { findForbiddenRange, valuesWrittenBy } from '../key-value/permission.ts';
 import type { TangaroaError } from './errors.ts';
 import { clientError } from './explain.ts';
-import { SEALING_KEY_ADVICE, SealError } from './sealing/seal-error.ts';
+import { MISSING_SEALING_KEY_ADVICE, SealError } from './sealing/seal-error.ts';
 import type { Sealer } from './sealing/sealer.ts';
 
 /** Q2: the command would exceed the space limit of a key prefix. */
@@ -26,7 +26,7 @@ export function noSpaceError(command: Uint8Array): TangaroaError {
 }
 
 /** @throws TangaroaError `not-sealed` if `seal` refuses a value */
-export function translateSealError<T>(seal: () => T): T {
+export function rethrowSealErrors<T>(seal: () => T): T {
   try {
     return seal();
   } catch (error) {
@@ -39,7 +39,7 @@ export function translateSealError<T>(seal: () => T): T {
  * Q4: throws if the command writes a plain value under a sealed prefix. The client checks before sending, because nodes
  * would store the plain value in their logs even though they refuse the command.
  */
-export function checkSealed(
+export function requireSealedValues(
   command: KeyValueCommand,
   prefixes: readonly string[],
   sealer?: Sealer,
@@ -47,7 +47,7 @@ export function checkSealed(
   if (prefixes.length === 0) return;
   const written = valuesWrittenBy(command);
   for (const { key, value } of written)
-    if (value !== null) translateSealError(() => sealer?.checkOwnKey(key, value, prefixes));
+    if (value !== null) rethrowSealErrors(() => sealer?.checkOwnKey(key, value, prefixes));
   const plain = findUnsealedValue(() => written, prefixes);
   if (plain === null) return;
   const { key, value, prefix } = plain;
@@ -57,7 +57,7 @@ export function checkSealed(
     'not-sealed',
     value === null
       ? `not-sealed: ${keyText(key)} would be a counter, which nodes could not add to if it were sealed, and ${why}`
-      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: ${SEALING_KEY_ADVICE}`,
+      : `not-sealed: ${keyText(key)} would be plain, and ${why}. This process has no sealing key for it: ${MISSING_SEALING_KEY_ADVICE}`,
   );
 }
 
@@ -102,7 +102,7 @@ function keyText(key: Uint8Array): string {
  */
 function advice(keys: AccessedRange, role: string): string {
   const prefixes = permittedPrefixes(role, keys.access);
-  const warning = prefixes.map(patternWarning).find((each) => each !== null);
+  const warning = prefixes.map(wildcardWarning).find((each) => each !== null);
   if (warning !== undefined) return `. In that role, ${warning}`;
   if (isSingleKey(keys)) return '';
   const within = prefixes.find((prefix) => {

@@ -3,14 +3,14 @@ import { fromUtf8 } from '../base/bytes.ts';
 import { toJsonFields } from '../base/json.ts';
 import type { JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { ClusterView, Membership } from '../monitoring/health/cluster-view.ts';
+import type { ClusterView, ClusterMembership } from '../monitoring/health/cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { TangaroaError } from './errors.ts';
-import { incompatibleError } from './explain.ts';
+import { incompatibleVersionError } from './explain.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
-import { withToJson } from './readable.ts';
-import type { LocalReadOptions, LocalReads, ReadGroup } from './reads/local-reads.ts';
+import { withToJsonMethod } from './readable.ts';
+import type { LocalReadOptions, LocalReadClient, LocalReadGroup } from './reads/local-reads.ts';
 
 /** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
@@ -29,26 +29,26 @@ export type NodeReport =
   | { readonly node: NodeId; readonly ok: false; readonly error: TangaroaError };
 
 export async function fetchStatus(
-  reads: LocalReads,
+  reads: LocalReadClient,
   node: NodeId,
   options: CallOptions | undefined,
   readOptions: LocalReadOptions = {},
 ): Promise<NodeStatus> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
   const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, readOptions);
-  const report = parseReport(result);
-  if (report === null) throw incompatibleError('not-applied');
-  return withToJson({ node, appliedIndex: BigInt(index), report });
+  const report = parseStatusJson(result);
+  if (report === null) throw incompatibleVersionError('not-applied');
+  return withToJsonMethod({ node, appliedIndex: BigInt(index), report });
 }
 
 /** Returns the results in the order of `nodes`. */
 export function fetchAllStatuses(
-  reads: LocalReads,
+  reads: LocalReadClient,
   nodes: readonly NodeId[],
   { waitForAll = true, ...options }: StatusOptions = {},
   isOwn = false,
 ): Promise<readonly NodeReport[]> {
-  const round: ReadGroup | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
+  const round: LocalReadGroup | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
   return Promise.all(
     nodes.map(async (node): Promise<NodeReport> => {
       try {
@@ -66,7 +66,7 @@ export function fetchAllStatuses(
 }
 
 export function buildClusterView(
-  { configuration, faults, keySince, replacementOf }: Membership,
+  { configuration, faults, keySince, replacementOf }: ClusterMembership,
   reports: readonly NodeReport[],
 ): ClusterView {
   return {
@@ -84,7 +84,7 @@ export function buildClusterView(
 }
 
 /** The JSON object in the bytes, or null. */
-export function parseReport(bytes: Uint8Array): JsonFields | null {
+export function parseStatusJson(bytes: Uint8Array): JsonFields | null {
   const text = fromUtf8(bytes);
   if (text === null) return null;
   try {

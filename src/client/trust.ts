@@ -69,11 +69,11 @@ function trustOf(protocol: ProtocolName): MakeTrust {
   };
 }
 
-export const tangaroaTrust: MakeTrust = trustOf('tangaroa');
-export const raftTrust: MakeTrust = trustOf('raft');
+export const makeTangaroaTrustModel: MakeTrust = trustOf('tangaroa');
+export const makeRaftTrustModel: MakeTrust = trustOf('raft');
 
 /** The trust model of the protocol that the genesis document names. */
-export const protocolTrust: MakeTrust = (options, deps) =>
+export const makeDefaultTrustModel: MakeTrust = (options, deps) =>
   trustOf(options.genesis.document.protocol)(options, deps);
 
 function checkOf(verdict: VerificationResult<unknown>): Check {

@@ -74,7 +74,7 @@ export class CoreState<M> {
   }
 }
 
-export function runStep<M, S extends CoreState<M>>(
+export function runCoreStep<M, S extends CoreState<M>>(
   s: S,
   input: CoreInput<M>,
   handle: (s: S, input: CoreInput<M>) => void,
@@ -88,7 +88,7 @@ export function runStep<M, S extends CoreState<M>>(
 }
 
 /** Writes the records atomically. An effect that must wait until they are durable names the returned ticket. */
-export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): WriteTicket {
+export function emitStore<M>(s: CoreState<M>, records: readonly StoreRecord[]): WriteTicket {
   s.ticket++;
   s.effects.push({ type: 'store', ticket: s.ticket, records });
   return s.ticket;
@@ -98,7 +98,7 @@ export function store<M>(s: CoreState<M>, records: readonly StoreRecord[]): Writ
  * Emits a message. The host holds it back until the write `after` is durable, so that the node never promises what its
  * disk lacks (N3; Raft's figure 2).
  */
-export function send<M>(
+export function emitSend<M>(
   s: CoreState<M>,
   to: NodeId | 'all',
   message: M,
@@ -108,7 +108,7 @@ export function send<M>(
   s.effects.push({ type: 'send', to, message, after: wait });
 }
 
-export function report<M>(
+export function emitReport<M>(
   s: CoreState<M>,
   level: CoreLogLevel,
   code: string,
@@ -119,7 +119,7 @@ export function report<M>(
 }
 
 /** Stops the core: reports why, and stores the proof if there is one. No effect may follow. */
-export function halt<M>(
+export function haltCore<M>(
   s: CoreState<M>,
   code: string,
   text: string,

@@ -7,8 +7,8 @@ import type { FinishedRequest } from './core.ts';
 import type { ClientId, Hash, NodeId, Term } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 import { lastSequenceNumber } from './model/request.ts';
-import { FORWARD_BOUNDS, ForwardQueue, UnorderedRequests } from './pool/lanes.ts';
-import type { ForwardBounds, PendingRequest } from './pool/lanes.ts';
+import { FORWARD_BATCH_LIMITS, ForwardQueue, UnorderedRequests } from './pool/lanes.ts';
+import type { ForwardBatchLimits, PendingRequest } from './pool/lanes.ts';
 import { ExecutedSequenceNumbers } from './pool/executed-numbers.ts';
 
 /**
@@ -212,7 +212,7 @@ export class RequestPool {
   nextForward(
     sinceMs: number,
     nowMs: number,
-    bounds: ForwardBounds = FORWARD_BOUNDS,
+    bounds: ForwardBatchLimits = FORWARD_BATCH_LIMITS,
   ): readonly ClientRequest[] {
     return this.#forwards.next(sinceMs, nowMs, bounds);
   }

@@ -26,7 +26,7 @@ export function acceptForwardedRequests<M>(
   for (const request of requests) s.pool.add(request, from, s.now.monotonicMs);
 }
 
-export function onApplied<M>(
+export function onEntryApplied<M>(
   s: CoreState<M>,
   index: LogIndex,
   executed: readonly FinishedRequest[],
@@ -55,7 +55,7 @@ export function markRequestsOrdered<M>(s: CoreState<M>, uncommitted: readonly En
  * N1: takes the requests for the next entry, if any. `inFlight` is the number of proposed entries whose requests are
  * not answered yet.
  */
-export function nextBatch<M>(s: CoreState<M>, inFlight: number): readonly ClientRequest[] {
+export function takeNextBatch<M>(s: CoreState<M>, inFlight: number): readonly ClientRequest[] {
   const { pool, batches, now, configuration } = s;
   const isEager = inFlight < s.eagerEntries;
   const isDue = batches.isDue(
@@ -70,7 +70,7 @@ export function nextBatch<M>(s: CoreState<M>, inFlight: number): readonly Client
 }
 
 /** N1: creates the leader's next entry. Its timestamp is never below its parent's, even if the clock went back. */
-export function nextEntry<M>(
+export function createNextEntry<M>(
   { now, configuration: { epoch }, term }: CoreState<M>,
   { header, hash }: HashedHeader,
   content: Exclude<EntryContent, { kind: 'malformed' }>,

@@ -2,12 +2,12 @@
 import { assert } from '../base/assert.ts';
 import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type {
-  AnswerFrame,
+  HandshakeAnswerFrame,
   ChallengeFrame,
   HandshakeFrame,
   HelloFrame,
   RejectFrame,
-  RejectCode,
+  HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
@@ -20,11 +20,11 @@ import {
 } from './handshake.ts';
 import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
-export interface AcceptorOptions extends HandshakeOptions {
+export interface HandshakeAcceptorOptions extends HandshakeOptions {
   readonly self: NodeId;
 }
 
-export type AcceptorStep =
+export type HandshakeAcceptorStep =
   /** Frames to send, in order. Empty if this side waits for another frame before its next step. */
   | { readonly type: 'challenge'; readonly frames: readonly HandshakeFrame[] }
   | {
@@ -56,7 +56,10 @@ export class HandshakeAcceptor {
   #hasSignedFirst = false;
   #ended = false;
 
-  constructor({ clusterId, self, nonce, channel = null }: AcceptorOptions, deps: HandshakeDeps) {
+  constructor(
+    { clusterId, self, nonce, channel = null }: HandshakeAcceptorOptions,
+    deps: HandshakeDeps,
+  ) {
     assert(nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
     this.#clusterId = clusterId;
     const { epoch } = deps.epochs.configuration;
@@ -71,14 +74,14 @@ export class HandshakeAcceptor {
     return this.#hasSignedFirst;
   }
 
-  receive(frame: HandshakeFrame): AcceptorStep {
+  receive(frame: HandshakeFrame): HandshakeAcceptorStep {
     assert(!this.#ended, 'a handshake that ended receives nothing');
     const step = this.#step(frame);
     this.#ended = step.type !== 'challenge';
     return step;
   }
 
-  #step(frame: HandshakeFrame): AcceptorStep {
+  #step(frame: HandshakeFrame): HandshakeAcceptorStep {
     if (frame.kind === 'hello' && this.#hello === null) return this.#onHello(frame);
     if (frame.kind === 'answer' && this.#hello !== null) return this.#onAnswer(frame, this.#hello);
     if (frame.kind === 'turn' && this.#hello !== null && this.#maySignFirst(this.#hello)) {
@@ -104,7 +107,7 @@ export class HandshakeAcceptor {
     return !this.#hasSignedFirst && this.#isBehind(hello);
   }
 
-  #onHello(hello: HelloFrame): AcceptorStep {
+  #onHello(hello: HelloFrame): HandshakeAcceptorStep {
     const { id: self } = this.#challenge;
     if (hello.version !== PROTOCOL_VERSION)
       return rejected('version', `version ${hello.version}; this node speaks ${PROTOCOL_VERSION}`);
@@ -119,12 +122,12 @@ export class HandshakeAcceptor {
     return { type: 'challenge', frames: [this.#challenge] };
   }
 
-  #unknown({ role, id }: HelloFrame): AcceptorStep {
+  #unknown({ role, id }: HelloFrame): HandshakeAcceptorStep {
     const whom = role === 'peer' ? 'node' : 'client';
     return rejected('unknown-id', `no ${whom} of this cluster is ${JSON.stringify(id)}`);
   }
 
-  #onAnswer({ signature }: AnswerFrame, hello: HelloFrame): AcceptorStep {
+  #onAnswer({ signature }: HandshakeAnswerFrame, hello: HelloFrame): HandshakeAcceptorStep {
     const { role, id, epoch } = hello;
     const { verify, epochs } = this.#deps;
     const keys = epochs.keysOf(role, id);
@@ -150,10 +153,10 @@ export class HandshakeAcceptor {
 }
 
 function rejected(
-  code: RejectCode,
+  code: HandshakeRejectCode,
   reason: string,
   before: readonly HandshakeFrame[] = [],
-): AcceptorStep {
+): HandshakeAcceptorStep {
   const last = createRejectFrame(code, reason);
   return { type: 'rejected', frames: [...before, last], reject: last };
 }

@@ -1,13 +1,13 @@
 /** Encrypts single values: XChaCha20-Poly1305 with a random nonce. Runs in browsers, too. */
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
-import { PADDING_BLOCK_BYTES } from '../base/sealed-value.ts';
+import { SEAL_PADDING_BYTES } from '../base/sealed-value.ts';
 
 /** Marks the end of the value; zeros follow (ISO/IEC 7816-4). */
 const END = 0x80;
 
 function padded(value: Uint8Array): Uint8Array {
   const whole = new Uint8Array(
-    Math.ceil((value.length + 1) / PADDING_BLOCK_BYTES) * PADDING_BLOCK_BYTES,
+    Math.ceil((value.length + 1) / SEAL_PADDING_BYTES) * SEAL_PADDING_BYTES,
   );
   whole.set(value);
   whole[value.length] = END;

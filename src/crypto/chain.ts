@@ -28,7 +28,7 @@ export function isHashChain(
   });
 }
 
-export function isOnChain(links: readonly HashedHeader[], { index, hash }: Position): boolean {
+export function isOnHashChain(links: readonly HashedHeader[], { index, hash }: Position): boolean {
   const first = links[0];
   return first !== undefined && links[index - first.header.index]?.hash === hash;
 }

@@ -92,14 +92,14 @@ function checkSecretKey(secretKey32: Uint8Array): void {
 }
 
 /** Ed25519 in pure JavaScript, for browsers. It verifies by the same rule as the nodes (L3). */
-export const portableEd25519: Ed25519 = withEncodingChecks({
+export const portableEd25519: Ed25519 = withStrictEd25519Checks({
   verify: verifyEquation,
   sign: (message, secretKey32) => noble.sign(message, secretKey32),
   publicKey: (secretKey32) => noble.getPublicKey(secretKey32),
 });
 
 /** Wraps a library so that it follows L3's rule: the encodings on which libraries disagree are rejected first. */
-export function withEncodingChecks(library: Ed25519): Ed25519 {
+export function withStrictEd25519Checks(library: Ed25519): Ed25519 {
   return {
     verify: (signature, message, publicKey) =>
       isWellFormed(signature, publicKey) && library.verify(signature, message, publicKey),

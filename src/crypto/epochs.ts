@@ -27,7 +27,7 @@ import { SignatureChecker } from './signatures.ts';
 import type { SignatureCheckerDeps, SignatureCheckerOptions } from './signatures.ts';
 
 /** L1: the epochs that one side of a handshake can prove, and a function to learn newer ones. */
-export interface HandshakeEpochs {
+export interface HandshakeEpochDeps {
   readonly epochs: EpochHistory;
   readonly verify: Ed25519['verify'];
   /** Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. */
@@ -178,7 +178,7 @@ export class EpochHistory {
   forHandshakes(
     options: Omit<SignatureCheckerOptions, 'keyring'>,
     deps: { readonly ed25519: Ed25519 },
-  ): HandshakeEpochs {
+  ): HandshakeEpochDeps {
     return {
       epochs: this,
       verify: (signature, message, key) => deps.ed25519.verify(signature, message, key),

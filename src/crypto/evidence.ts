@@ -3,13 +3,13 @@
  * both make.
  */
 import { limits } from '../base/limits.ts';
-import { claimedHashAt, namedPositions } from '../consensus/model/evidence.ts';
+import { claimedHashAt, positionsInStatement } from '../consensus/model/evidence.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
 import type { EvidenceBody, ConflictingStatement } from '../consensus/model/equivocation.ts';
-import { isHashChain, isOnChain, hashHeaders } from './chain.ts';
+import { isHashChain, isOnHashChain, hashHeaders } from './chain.ts';
 import type { SignatureChecker } from './signatures.ts';
 import type { VerificationFailure } from './verdict.ts';
-import { invalidFailure } from './verdict.ts';
+import { failAsInvalid } from './verdict.ts';
 
 /** V1: checks evidence with the keys of the epoch in which it was signed. */
 export function checkEvidence(
@@ -22,7 +22,7 @@ export function checkEvidence(
 }
 
 /** G10: checks evidence against the key with which the culprit votes now. */
-export function checkConviction(
+export function checkCurrentKeyEvidence(
   evidence: EvidenceBody,
   signatures: SignatureChecker,
 ): VerificationFailure | null {
@@ -40,12 +40,12 @@ function checkContradiction(
   const one = first.signed.statement;
   const other = second.signed.statement;
   if (first.signed.signer !== culprit || second.signed.signer !== culprit)
-    return invalidFailure('evidence that another node signed');
+    return failAsInvalid('evidence that another node signed');
   if (one.epoch !== epoch || other.epoch !== epoch || one.term !== other.term)
-    return invalidFailure('evidence from two terms');
-  if (one.kind !== other.kind) return invalidFailure('evidence of two kinds');
+    return failAsInvalid('evidence from two terms');
+  if (one.kind !== other.kind) return failAsInvalid('evidence of two kinds');
   // Index 0 means no entry, so a hash there names no prefix.
-  if (index < 1) return invalidFailure('evidence for no index');
+  if (index < 1) return failAsInvalid('evidence for no index');
   const firstHash = claimedHashAt(first, index, digest);
   const secondHash = claimedHashAt(second, index, digest);
   if (
@@ -54,8 +54,8 @@ function checkContradiction(
     !isLinked(first, digest) ||
     !isLinked(second, digest)
   )
-    return invalidFailure('evidence whose headers do not link the index to a signed position');
-  if (firstHash === secondHash) return invalidFailure('evidence without a contradiction');
+    return failAsInvalid('evidence whose headers do not link the index to a signed position');
+  if (firstHash === secondHash) return failAsInvalid('evidence without a contradiction');
   return checkSignature(first.signed) ?? checkSignature(second.signed);
 }
 
@@ -71,6 +71,7 @@ function isLinked(conflicting: ConflictingStatement, digest: HashFunction): bool
   const links = hashHeaders(headers, digest);
   const end = links.slice(-1);
   return (
-    isHashChain(links) && namedPositions(conflicting).some((position) => isOnChain(end, position))
+    isHashChain(links) &&
+    positionsInStatement(conflicting).some((position) => isOnHashChain(end, position))
   );
 }

@@ -7,16 +7,16 @@ import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, Signature } from '../consensus/model/ids.ts';
 import type {
   ChallengeFrame,
-  EpochFrame,
+  EpochProofFrame,
   HelloFrame,
   RejectFrame,
-  RejectCode,
+  HandshakeRejectCode,
 } from '../consensus/model/handshake.ts';
 import { signingBytes } from '../consensus/model/signing.ts';
-import type { BoundHandshakeStatement, HandshakeStatement } from '../consensus/model/statement.ts';
-import type { HandshakeEpochs } from './epochs.ts';
+import type { TlsHandshakeStatement, HandshakeStatement } from '../consensus/model/statement.ts';
+import type { HandshakeEpochDeps } from './epochs.ts';
 
-export interface HandshakeDeps extends HandshakeEpochs {
+export interface HandshakeDeps extends HandshakeEpochDeps {
   readonly sign: (message: Uint8Array) => Signature;
 }
 
@@ -48,7 +48,7 @@ export function handshakeSigningBytes(
     acceptorNonce: challenge.nonce,
     epoch: hello.epoch,
   };
-  const statement: HandshakeStatement | BoundHandshakeStatement =
+  const statement: HandshakeStatement | TlsHandshakeStatement =
     channel === null ? plain : { ...plain, kind: 'bound-handshake', channel };
   return signingBytes(hello.clusterId, plain[side], statement);
 }
@@ -58,17 +58,17 @@ export function handshakeSigningBytes(
  * peer could send old proofs indefinitely.
  */
 export class EpochFrameReader {
-  readonly #follow: HandshakeEpochs['follow'];
+  readonly #follow: HandshakeEpochDeps['follow'];
   /** The epoch that this side announced, or the last one received since. The next proof must end this epoch. */
   #known: Epoch;
 
-  constructor({ epochs, follow }: HandshakeEpochs) {
+  constructor({ epochs, follow }: HandshakeEpochDeps) {
     this.#follow = follow;
     this.#known = epochs.configuration.epoch;
   }
 
   /** Applies the proof in a frame. Returns null on success, or why the frame is invalid. */
-  read({ proof }: EpochFrame): string | null {
+  read({ proof }: EpochProofFrame): string | null {
     const { epoch } = proof.entry.header;
     if (epoch !== this.#known)
       return `a proof of epoch ${epoch + 1} where that of ${this.#known + 1} is next`;
@@ -77,12 +77,12 @@ export class EpochFrameReader {
   }
 }
 
-export function toEpochFrames(proofs: readonly EpochProof[]): readonly EpochFrame[] {
+export function toEpochFrames(proofs: readonly EpochProof[]): readonly EpochProofFrame[] {
   return proofs.map((proof) => ({ kind: 'epoch', proof }));
 }
 
 /** Truncates the reason to the length that the frame can hold. */
-export function createRejectFrame(code: RejectCode, reason: string): RejectFrame {
+export function createRejectFrame(code: HandshakeRejectCode, reason: string): RejectFrame {
   return { kind: 'reject', code, reason: toPrintableAscii(reason) };
 }
 

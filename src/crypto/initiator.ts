@@ -2,11 +2,11 @@
 import { assert } from '../base/assert.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type {
-  AnswerFrame,
+  HandshakeAnswerFrame,
   ChallengeFrame,
   HandshakeFrame,
   HelloFrame,
-  RejectCode,
+  HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
 import type { LinkRole } from '../consensus/model/statement.ts';
@@ -19,14 +19,14 @@ import {
 } from './handshake.ts';
 import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
-export interface InitiatorOptions extends HandshakeOptions {
+export interface HandshakeInitiatorOptions extends HandshakeOptions {
   readonly role: LinkRole;
   /** The id of this node or client. */
   readonly id: string;
   readonly acceptor: NodeId;
 }
 
-export type InitiatorStep =
+export type HandshakeInitiatorStep =
   /** Frames to send, in order. Empty if this side waits for another frame before its next step. */
   | { readonly type: 'answer'; readonly frames: readonly HandshakeFrame[] }
   /** `key` is the key with which the acceptor authenticated. */
@@ -35,7 +35,7 @@ export type InitiatorStep =
       readonly type: 'failed';
       /** The side that found the fault. A Reject from the acceptor is not signed, so it may be false. */
       readonly by: 'acceptor' | 'initiator';
-      readonly code: RejectCode;
+      readonly code: HandshakeRejectCode;
       readonly reason: string;
     };
 
@@ -53,7 +53,10 @@ export class HandshakeInitiator {
   #acceptorSignsFirst = false;
   #ended = false;
 
-  constructor({ acceptor, channel = null, ...ours }: InitiatorOptions, deps: HandshakeDeps) {
+  constructor(
+    { acceptor, channel = null, ...ours }: HandshakeInitiatorOptions,
+    deps: HandshakeDeps,
+  ) {
     assert(ours.nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
     const { epoch } = deps.epochs.configuration;
     this.hello = { kind: 'hello', version: PROTOCOL_VERSION, ...ours, epoch };
@@ -71,14 +74,14 @@ export class HandshakeInitiator {
     return this.#challenge !== null && !this.#acceptorSignsFirst;
   }
 
-  receive(frame: HandshakeFrame): InitiatorStep {
+  receive(frame: HandshakeFrame): HandshakeInitiatorStep {
     assert(!this.#ended, 'a handshake that ended receives nothing');
     const step = this.#step(frame);
     this.#ended = step.type !== 'answer';
     return step;
   }
 
-  #step(frame: HandshakeFrame): InitiatorStep {
+  #step(frame: HandshakeFrame): HandshakeInitiatorStep {
     if (frame.kind === 'reject')
       return {
         type: 'failed',
@@ -96,7 +99,7 @@ export class HandshakeInitiator {
     return failed('malformed', `a ${frame.kind} came out of turn`);
   }
 
-  #onChallenge(challenge: ChallengeFrame): InitiatorStep {
+  #onChallenge(challenge: ChallengeFrame): HandshakeInitiatorStep {
     const { id, epoch } = challenge;
     if (id !== this.#acceptor)
       return failed('unknown-id', `dialed ${this.#acceptor}, but ${JSON.stringify(id)} answered`);
@@ -108,7 +111,7 @@ export class HandshakeInitiator {
     };
   }
 
-  #signAnswer(challenge: ChallengeFrame): AnswerFrame {
+  #signAnswer(challenge: ChallengeFrame): HandshakeAnswerFrame {
     return {
       kind: 'answer',
       signature: this.#deps.sign(
@@ -117,7 +120,7 @@ export class HandshakeInitiator {
     };
   }
 
-  #onWelcome({ signature }: WelcomeFrame, challenge: ChallengeFrame): InitiatorStep {
+  #onWelcome({ signature }: WelcomeFrame, challenge: ChallengeFrame): HandshakeInitiatorStep {
     const { id, epoch } = challenge;
     const keys = this.#deps.epochs.keysOf('peer', id);
     if (keys.length === 0) return failed('unknown-id', `${id} is not a node of this cluster`);
@@ -132,6 +135,6 @@ export class HandshakeInitiator {
   }
 }
 
-function failed(code: RejectCode, reason: string): InitiatorStep {
+function failed(code: HandshakeRejectCode, reason: string): HandshakeInitiatorStep {
   return { type: 'failed', by: 'initiator', code, reason };
 }

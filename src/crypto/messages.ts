@@ -19,11 +19,11 @@ import {
   checkSuspicionCertificate,
 } from './certificates.ts';
 import { checkConfigurationChange, checkEpochProof } from './change.ts';
-import { checkAppendEntries, checkEntries, checkRequest } from './entries.ts';
+import { checkAppendEntries, checkFetchedEntries, checkRequest } from './entries.ts';
 import { checkEvidence } from './evidence.ts';
 import type { SignatureChecker } from './signatures.ts';
 import type { VerificationFailure } from './verdict.ts';
-import { firstFailure, invalidFailure } from './verdict.ts';
+import { firstFailure, failAsInvalid } from './verdict.ts';
 
 export function checkPeerMessage(
   message: PeerMessage,
@@ -74,7 +74,7 @@ export function checkSingleNodeReply(
 function checkKind({ kind, signed }: PeerMessage | NodeReply): VerificationFailure | null {
   return signed.statement.kind === kind
     ? null
-    : invalidFailure(`a ${kind} message under the statement of another kind`);
+    : failAsInvalid(`a ${kind} message under the statement of another kind`);
 }
 
 /** Checks everything in a message except its own statement. */
@@ -100,12 +100,12 @@ function checkContent(
       return checkClaimedBase(message, signatures);
     case 'transfer-leadership': {
       const { term, wanted } = message.signed.statement;
-      return wanted > term ? null : invalidFailure('leadership transferred to no later term');
+      return wanted > term ? null : failAsInvalid('leadership transferred to no later term');
     }
     case 'fetch-entries':
-      return message.body.from >= 1 ? null : invalidFailure('asks for an entry at index 0');
+      return message.body.from >= 1 ? null : failAsInvalid('asks for an entry at index 0');
     case 'entries':
-      return checkEntries(message, signatures, proven);
+      return checkFetchedEntries(message, signatures, proven);
     case 'forward':
       return firstFailure(message.body.requests, (request) => checkRequest(request, signatures));
     case 'forward-change':
@@ -141,7 +141,7 @@ function checkTermRequested(
   const { term } = signed.statement;
   if (suspicion !== null) return checkSuspicionCertificate(suspicion, term, signatures);
   return term > signatures.keyring.firstTerm
-    ? invalidFailure('a term without proof that a quorum asked for it')
+    ? failAsInvalid('a term without proof that a quorum asked for it')
     : null;
 }
 

@@ -13,10 +13,10 @@ import type {
   DigestSignedBody,
   Refusal,
   RefusalBody,
-  SuccessionMessage,
+  EpochProofMessage,
 } from '../consensus/model/message.ts';
 import type {
-  BodyStatement,
+  BodyDigestStatement,
   NodeStatement,
   ClientStatement,
   Signed,
@@ -54,7 +54,7 @@ export interface NodeSigner {
   readonly sign: CoreDeps['sign'];
   readonly signBody: CoreDeps['signBody'];
   readonly signRefusal: (body: RefusalBody) => Refusal;
-  readonly signSuccession: (body: EpochProof) => SuccessionMessage;
+  readonly signSuccession: (body: EpochProof) => EpochProofMessage;
 }
 
 /** Creates a node's signing functions. Ed25519 is deterministic, so equal statements get equal signatures. */
@@ -71,7 +71,7 @@ export function makeSigner(options: SignerOptions, deps: SignerDeps): NodeSigner
   };
   const signBody = <B extends DigestSignedBody>(
     body: B,
-  ): B & { readonly signed: Signed<BodyStatement> } => ({
+  ): B & { readonly signed: Signed<BodyDigestStatement> } => ({
     ...body,
     signed: sign({ kind: body.kind, bodyDigest: digest(encodeBody(body)) }),
   });

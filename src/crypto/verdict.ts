@@ -21,11 +21,11 @@ export type VerificationFailure =
 export type VerificationResult<T> =
   { readonly type: 'verified'; readonly value: Verified<T> } | VerificationFailure;
 
-export function invalidFailure(reason: string): VerificationFailure {
+export function failAsInvalid(reason: string): VerificationFailure {
   return { type: 'invalid', reason };
 }
 
-export function unverifiableFailure(reason: string): VerificationFailure {
+export function failAsUnverifiable(reason: string): VerificationFailure {
   return { type: 'unknown', reason };
 }
 

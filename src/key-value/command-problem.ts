@@ -2,7 +2,7 @@
 import { limits } from '../base/limits.ts';
 import type { KeyValueCommand, TransactionCompare, KeyValueOperation } from './command.ts';
 import { COUNTER_MAX, COUNTER_MIN, EXPIRY_MS_MAX } from './value.ts';
-import type { FormatVersion, ValueWithTtl } from './value.ts';
+import type { KeyValueFormatVersion, ValueWithTtl } from './value.ts';
 
 export interface CommandProblem {
   readonly code: 'invalid-argument' | 'value-too-large' | 'no-expiry';
@@ -51,7 +51,7 @@ export function expiryUnitProblem(expiresAtMs: number): string | null {
 /** X1: validates the expiry of a put. */
 function expiryProblem(
   { ttlMs, expiresAtMs }: ValueWithTtl,
-  version: FormatVersion,
+  version: KeyValueFormatVersion,
 ): CommandProblem | null {
   if (ttlMs === undefined && expiresAtMs === undefined) return null;
   if (ttlMs !== undefined && expiresAtMs !== undefined)
@@ -71,7 +71,7 @@ function expiryProblem(
 
 function problemOf(
   item: KeyValueOperation | TransactionCompare,
-  version: FormatVersion,
+  version: KeyValueFormatVersion,
 ): CommandProblem | null {
   if (item.key.length === 0) return invalid('a key has at least one byte');
   const ofKey = keyProblem(item.key);
@@ -102,7 +102,7 @@ function sizeOf(item: KeyValueOperation | TransactionCompare): number {
 /** Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. */
 export function commandProblem(
   command: KeyValueCommand,
-  version: FormatVersion = 2,
+  version: KeyValueFormatVersion = 2,
 ): CommandProblem | null {
   if (command.type === 'scan') {
     const { start, end, limit } = command;

@@ -24,7 +24,7 @@ import {
   revisionCodec,
   valueCodec,
 } from './value.ts';
-import type { FormatVersion, ValueWithTtl, Revision, Value } from './value.ts';
+import type { KeyValueFormatVersion, ValueWithTtl, Revision, Value } from './value.ts';
 
 export interface PutCommand extends ValueWithTtl {
   readonly type: 'put';
@@ -123,7 +123,7 @@ const compare: Codec<TransactionCompare> = union(
   'no compare',
 );
 
-const OPERATIONS: UnionCodecs<KeyValueOperation, 'type', FormatVersion> = {
+const OPERATIONS: UnionCodecs<KeyValueOperation, 'type', KeyValueFormatVersion> = {
   put: mergeStructs(struct({ type: constant('put'), key: keyCodec }), valueWithTtlCodec),
   get: struct({ type: constant('get'), key: keyCodec }),
   delete: struct({ type: constant('delete'), key: keyCodec }),
@@ -136,7 +136,7 @@ function upToMax<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> 
 
 const operations = upToMax(union('type', COMMAND_CODE, OPERATIONS, 'no operation'), 'operations');
 
-const COMMANDS: UnionCodecs<KeyValueCommand, 'type', FormatVersion> = {
+const COMMANDS: UnionCodecs<KeyValueCommand, 'type', KeyValueFormatVersion> = {
   ...OPERATIONS,
   scan: struct({
     type: constant('scan'),
@@ -154,7 +154,7 @@ const COMMANDS: UnionCodecs<KeyValueCommand, 'type', FormatVersion> = {
   }),
 };
 
-const command: Codec<KeyValueCommand, FormatVersion> = union(
+const command: Codec<KeyValueCommand, KeyValueFormatVersion> = union(
   'type',
   COMMAND_CODE,
   COMMANDS,
@@ -169,7 +169,7 @@ export function encodeCommand(one: KeyValueCommand): Uint8Array {
 /** Decodes a command as views of `bytes`; never throws. */
 export function decodeCommand(
   bytes: Uint8Array,
-  version: FormatVersion = 2,
+  version: KeyValueFormatVersion = 2,
 ): DecodeResult<KeyValueCommand> {
   return decode(bytes, (reader) => command.read(reader, version));
 }

@@ -37,7 +37,7 @@ export const itemRecordCodec = {
 const REVISION_BYTES = 12;
 
 /** X2: when a record expires; null for never. */
-export function expiryOf(key: Uint8Array, record: Uint8Array): number | null {
+export function recordExpiryMs(key: Uint8Array, record: Uint8Array): number | null {
   // Fast path: most records never expire. The flag byte after the revision shows this without decoding the record.
   if ((record[REVISION_BYTES] ?? 0) <= COUNTER_FLAG) return null;
   return itemRecordCodec.decode(key, record).expiresAtMs ?? null;

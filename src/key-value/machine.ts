@@ -17,7 +17,7 @@ import {
   type GetCommand,
   type ScanCommand,
 } from './command.ts';
-import { expiryOf, getItem, itemRecordCodec, ItemStore } from './items.ts';
+import { recordExpiryMs, getItem, itemRecordCodec, ItemStore } from './items.ts';
 import { findForbiddenRange, valuesWrittenBy } from './permission.ts';
 import {
   maxEncodedValueBytes,
@@ -27,7 +27,7 @@ import {
   type ScanResult,
 } from './result.ts';
 import { executeOperation, maxResultBytes, executeTransaction } from './transaction.ts';
-import type { FormatVersion, KeyValueItem } from './value.ts';
+import type { KeyValueFormatVersion, KeyValueItem } from './value.ts';
 
 /** Records and results are encoded into shared buffers of this size, to save allocations. */
 const ARENA_BYTES = 65_536;
@@ -92,13 +92,13 @@ class KeyValueMachine implements RawMachine {
   readonly raw = true;
   readonly name = 'key-value';
   /** X2: undefined in format version 1, in which nothing expires. */
-  readonly expiryOf?: typeof expiryOf;
-  readonly #version: FormatVersion;
+  readonly expiryOf?: typeof recordExpiryMs;
+  readonly #version: KeyValueFormatVersion;
   #arena = new ByteWriter(0);
 
-  constructor(version: FormatVersion) {
+  constructor(version: KeyValueFormatVersion) {
     this.#version = version;
-    if (version > 1) this.expiryOf = expiryOf;
+    if (version > 1) this.expiryOf = recordExpiryMs;
   }
 
   apply(bytes: Uint8Array, context: RawContext): Uint8Array | Promise<Uint8Array> {
@@ -135,7 +135,7 @@ function isRead(command: KeyValueCommand): command is GetCommand | ScanCommand {
 }
 
 /** Creates the key-value state machine. Clusters that earlier releases created must pass format version 1. */
-export function keyValueMachine(version: FormatVersion = 2): RawMachine {
+export function keyValueMachine(version: KeyValueFormatVersion = 2): RawMachine {
   return new KeyValueMachine(version);
 }
 

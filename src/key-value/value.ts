@@ -21,7 +21,7 @@ export interface Revision {
  * The version of the key-value command set. `GenesisDocument.edition` fixes it for a cluster, because all nodes must
  * execute the same commands. Earlier releases know only version 1, in which no value expires.
  */
-export type FormatVersion = 1 | 2;
+export type KeyValueFormatVersion = 1 | 2;
 
 /** X1: `expiresAtMs` is in milliseconds since 1970. Without it, the value never expires. */
 export interface ExpiringValue {
@@ -76,7 +76,7 @@ export const COUNTER_FLAG = 1;
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
 /** The codec for a value with an optional expiry. `content` is the codec for a value that is bytes, not a counter. */
-function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVersion> {
+function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, KeyValueFormatVersion> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {
       const kind = typeof written === 'bigint' ? COUNTER_FLAG : 0;
@@ -99,7 +99,7 @@ function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, FormatVer
   };
 }
 
-export const valueWithTtlCodec: Codec<ValueWithTtl, FormatVersion> = valueWithTtl(
+export const valueWithTtlCodec: Codec<ValueWithTtl, KeyValueFormatVersion> = valueWithTtl(
   bytes(limits.valueBytesMax),
 );
 

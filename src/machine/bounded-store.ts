@@ -34,7 +34,7 @@ function toKey(given: Bytes): Uint8Array {
 /** The write methods of the store; null for a query. */
 type Writable = Pick<RawStore, 'put' | 'delete'> | null;
 
-export class BoundedStore implements Store {
+export class StepLimitedStore implements Store {
   readonly #context: RawQueryContext;
   readonly #writable: Writable;
   readonly #onLate: () => void;

@@ -13,7 +13,7 @@ export const SMALL_RESULT_BYTES = 32;
  * The reads and result bytes that all requests of a log entry share, so that no batch of reads can block the cluster or
  * fill its memory.
  */
-export class EntryBudget {
+export class EntryExecutionBudget {
   resultBytes: number = limits.entryResultBytesMax;
   reads: number = limits.entryReadsMax;
   /**
@@ -31,14 +31,14 @@ export class EntryBudget {
 }
 
 export class RequestBudget implements Budget {
-  readonly #entry: EntryBudget;
+  readonly #entry: EntryExecutionBudget;
   #operations: number = limits.operationsPerRequestMax;
   #resultBytes: number = limits.resultBytesMax;
   #work = 0;
   /** Commands without a result so far. `SMALL_RESULT_BYTES` are reserved for each. */
   #unanswered: number;
 
-  constructor(entry: EntryBudget, commands: number) {
+  constructor(entry: EntryExecutionBudget, commands: number) {
     this.#entry = entry;
     this.#unanswered = commands;
   }

@@ -12,16 +12,16 @@
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { MachineDatabase } from './database.ts';
-import type { EntryExecution } from './execution.ts';
+import type { EntryExecutionState } from './execution.ts';
 import {
   PROCESS_SESSIONS_LAYOUT,
-  processSessionsKey,
-  processSessionKey,
-  sessionRequestKey,
-  SESSION_SLOT_LAYOUT,
-  sessionSlotKey,
+  processSessionsDbPrefix,
+  processSessionDbKey,
+  sessionRequestDbKey,
+  SESSION_REQUEST_LAYOUT,
+  sessionSlotDbKey,
 } from './layout.ts';
-import type { ExecutedRequest, ProcessSessionsHead, SessionSlot } from './layout.ts';
+import type { ExecutedRequest, ProcessSessionsHeader, SessionRequestRecord } from './layout.ts';
 import type { MachineRequest, RequestId } from './machine.ts';
 import type { WriteOverlay } from './overlay.ts';
 import { ClientSession } from './session.ts';
@@ -35,7 +35,12 @@ type Numbered = Pick<MachineRequest, 'session' | 'first' | 'acknowledged' | 'com
  * Whether the request's sequence numbers are valid. In a per-process session they must be above the acknowledged
  * number. In the shared session of the client key they must be at most `limits.sessionWindow` above it.
  */
-export function hasValidNumbers({ session, first, acknowledged, commands }: Numbered): boolean {
+export function hasValidSequenceNumbers({
+  session,
+  first,
+  acknowledged,
+  commands,
+}: Numbered): boolean {
   if (commands.length < 1 || commands.length > limits.commandsPerRequestMax) return false;
   const last = first + BigInt(commands.length) - 1n;
   const isNear = last <= acknowledged + BigInt(limits.sessionWindow);
@@ -46,14 +51,14 @@ export class ClientSessions {
   readonly #client: string;
   readonly #own: ClientSession;
   readonly #processes: Map<string, ClientSession>;
-  #head: ProcessSessionsHead;
+  #head: ProcessSessionsHeader;
   #processRequestCount: number;
 
   constructor(
     client: string,
     own: ClientSession,
     processes: ReadonlyMap<string, ClientSession> = new Map(),
-    head: ProcessSessionsHead = { newest: 0n, forgotten: 0n },
+    head: ProcessSessionsHeader = { newest: 0n, forgotten: 0n },
   ) {
     this.#client = client;
     this.#own = own;
@@ -98,12 +103,16 @@ export class ClientSessions {
     return first <= this.#head.newest ? { type: 'void', code: 'superseded' } : { type: 'new' };
   }
 
-  record({ session, acknowledged }: Numbered, slot: SessionSlot, execution: EntryExecution): void {
+  record(
+    { session, acknowledged }: Numbered,
+    slot: SessionRequestRecord,
+    execution: EntryExecutionState,
+  ): void {
     const { state, sessions } = execution;
     const { request } = slot;
     const used = this.#sessionOf(session) ?? this.#begin(session as string, acknowledged, state);
     sessions.add(used);
-    state.put(keyOf(used, session, request), SESSION_SLOT_LAYOUT.encode(state.arena, slot));
+    state.put(keyOf(used, session, request), SESSION_REQUEST_LAYOUT.encode(state.arena, slot));
     const passed = used.record(request, acknowledged);
     // The client key's shared session needs no deletions, because later requests overwrite the records in its ring of
     // slots.
@@ -118,7 +127,7 @@ export class ClientSessions {
 
   #begin(id: string, acknowledged: bigint, state: WriteOverlay): ClientSession {
     const { newest, forgotten } = this.#head;
-    const session = new ClientSession(processSessionKey(this.#client, id), {
+    const session = new ClientSession(processSessionDbKey(this.#client, id), {
       floor: forgotten,
       highest: 0n,
     });
@@ -127,13 +136,16 @@ export class ClientSessions {
     return session;
   }
 
-  #writeHead(head: ProcessSessionsHead, state: WriteOverlay): void {
+  #writeHead(head: ProcessSessionsHeader, state: WriteOverlay): void {
     this.#head = head;
-    state.put(processSessionsKey(this.#client), PROCESS_SESSIONS_LAYOUT.encode(state.arena, head));
+    state.put(
+      processSessionsDbPrefix(this.#client),
+      PROCESS_SESSIONS_LAYOUT.encode(state.arena, head),
+    );
   }
 
   #forget({ key }: ClientSession, requests: readonly ExecutedRequest[], state: WriteOverlay): void {
-    for (const { last } of requests) state.delete(sessionRequestKey(key, last));
+    for (const { last } of requests) state.delete(sessionRequestDbKey(key, last));
     this.#processRequestCount -= requests.length;
   }
 
@@ -150,7 +162,7 @@ export class ClientSessions {
 
   #evict(
     [id, session]: readonly [string, ClientSession],
-    { state, sessions }: EntryExecution,
+    { state, sessions }: EntryExecutionState,
   ): void {
     const { newest, forgotten } = this.#head;
     const { highest } = session.head;
@@ -175,7 +187,7 @@ export class ClientSessions {
     const key = keyOf(used, session, request);
     const record = state.getSync(key);
     if (record === undefined && session !== undefined) return null;
-    const slot = SESSION_SLOT_LAYOUT.decode(key, record);
+    const slot = SESSION_REQUEST_LAYOUT.decode(key, record);
     return slot.request.digest === request.digest ? slot.results : null;
   }
 }
@@ -185,5 +197,5 @@ function keyOf(
   session: string | undefined,
   { last }: ExecutedRequest,
 ): Uint8Array {
-  return session === undefined ? sessionSlotKey(key, last) : sessionRequestKey(key, last);
+  return session === undefined ? sessionSlotDbKey(key, last) : sessionRequestDbKey(key, last);
 }

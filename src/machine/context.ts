@@ -2,16 +2,16 @@
 import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
-import type { EntryExecution } from './execution.ts';
-import { parseMarkKey, markKey, STATE_RECORDS_RANGE } from './layout.ts';
+import type { EntryExecutionState } from './execution.ts';
+import { parseLocalIndexDbKey, localIndexDbKey, STATE_RECORDS_RANGE } from './layout.ts';
 import type { RequestingClient, KeyRange, RawContext, RawStore } from './raw.ts';
-import { RecordStore } from './records.ts';
+import { MachineRecordStore } from './records.ts';
 
 /**
  * Opening a scan is charged as this many reads, because it waits for a database thread. That takes as long as 16 reads,
  * or 160 if all threads are busy.
  */
-export const SCAN_OPEN_READS = 64;
+export const SCAN_OPEN_COST_IN_READS = 64;
 /** A scan must also search the entry's pending writes. This many writes are charged as one read. */
 const WRITES_PER_READ = 64;
 
@@ -20,12 +20,12 @@ async function firstMark(
   { start, end }: KeyRange,
 ): Promise<Uint8Array | null> {
   const iterator = marks.iterator({
-    gte: markKey(start),
-    lt: end === null ? STATE_RECORDS_RANGE.gte : markKey(end),
+    gte: localIndexDbKey(start),
+    lt: end === null ? STATE_RECORDS_RANGE.gte : localIndexDbKey(end),
   });
   try {
     const [row] = await iterator.nextv(1);
-    return row === undefined ? null : parseMarkKey(row[0]);
+    return row === undefined ? null : parseLocalIndexDbKey(row[0]);
   } finally {
     await iterator.close();
   }
@@ -36,7 +36,7 @@ export class CommandContext implements RawContext {
   readonly client: RequestingClient;
   readonly budget: RequestBudget;
   readonly findMark: RawContext['findMark'];
-  readonly #execution: EntryExecution;
+  readonly #execution: EntryExecutionState;
   #writesBeforeCommand = 0;
 
   /**
@@ -44,13 +44,13 @@ export class CommandContext implements RawContext {
    * through the log.
    */
   constructor(
-    execution: EntryExecution,
+    execution: EntryExecutionState,
     client: RequestingClient,
     budget: RequestBudget,
     marks: DatabaseReader | null = null,
   ) {
     this.findMark = marks && ((range) => firstMark(marks, range));
-    this.state = new RecordStore(execution, budget);
+    this.state = new MachineRecordStore(execution, budget);
     this.client = client;
     this.budget = budget;
     this.#execution = execution;
@@ -73,7 +73,7 @@ export class CommandContext implements RawContext {
   }
 
   get scanReads(): number {
-    return SCAN_OPEN_READS + Math.ceil(this.#execution.state.count / WRITES_PER_READ);
+    return SCAN_OPEN_COST_IN_READS + Math.ceil(this.#execution.state.count / WRITES_PER_READ);
   }
 
   get isPast(): RawContext['isPast'] {

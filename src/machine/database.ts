@@ -22,7 +22,7 @@ export interface DatabaseReader {
   iterator(range: DatabaseKeyRange & ReadOptions): DatabaseIterator;
 }
 
-export interface SnapshotDatabase extends DatabaseReader {
+export interface DatabaseWithSnapshots extends DatabaseReader {
   /**
    * D7: use a snapshot only for a query with a time limit, because writes may have to wait until the snapshot is
    * closed.
@@ -30,7 +30,7 @@ export interface SnapshotDatabase extends DatabaseReader {
   snapshot(): DatabaseSnapshot;
 }
 
-export interface MachineDatabase extends SnapshotDatabase {
+export interface MachineDatabase extends DatabaseWithSnapshots {
   open(): Promise<void>;
   close(): Promise<void>;
   /** Starts a batch, which is written completely or not at all. */

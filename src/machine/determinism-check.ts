@@ -1,7 +1,7 @@
 /** A4, for tests: runs each command twice on the same state, and compares the effects. */
 import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
-import { encodeFramedResult } from './frame.ts';
+import { encodeCustomMachineResult } from './frame.ts';
 import type { RawContext, RawMachine, RawStore } from './raw.ts';
 
 interface Trial {
@@ -68,7 +68,11 @@ export function withDeterminismCheck(machine: RawMachine): RawMachine {
         equalBytes(first.result, second.result) && equalBytes(first.writes, second.writes);
       if (isSame) return second.result;
       context.undo();
-      return encodeFramedResult({ type: 'rejected', code: 'not-deterministic', text: DIFFERENCE });
+      return encodeCustomMachineResult({
+        type: 'rejected',
+        code: 'not-deterministic',
+        text: DIFFERENCE,
+      });
     },
   };
 }

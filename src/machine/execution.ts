@@ -3,7 +3,7 @@
  * command, whose changes are never written.
  */
 import { ByteWriter } from '../base/writer.ts';
-import { EntryBudget } from './budget.ts';
+import { EntryExecutionBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import { WriteOverlay } from './overlay.ts';
 import type { RawQueryContext } from './raw.ts';
@@ -28,14 +28,14 @@ export const QUERY_EXECUTION_OPTIONS: EntryExecutionOptions = {
   scans: [],
 };
 
-export class EntryExecution {
+export class EntryExecutionState {
   readonly timestamp: number;
   /** Q4: the prefixes of keys that accept only sealed values. */
   readonly sealed: readonly string[];
   readonly isPast: RawQueryContext['isPast'];
   readonly state: WriteOverlay;
   readonly scans: ScanPrefetcher;
-  readonly budget: EntryBudget = new EntryBudget();
+  readonly budget: EntryExecutionBudget = new EntryExecutionBudget();
   /** Tracks the space used under key prefixes; null if no prefix has a limit (Q1). */
   usage: SpaceAccounting | null = null;
   /** The sessions that this entry has changed. */

@@ -7,11 +7,11 @@ import type { DatabaseReader } from './database.ts';
 import {
   EXPIRY_BACKLOG_KEY,
   EXPIRY_INDEX_RANGE,
-  parseExpiryKey,
-  expiryKey,
-  isItemKey,
-  itemKey,
-  keyOfItem,
+  parseExpiryIndexKey,
+  expiryIndexKey,
+  isItemDbKey,
+  toItemDbKey,
+  fromItemDbKey,
   recordLayout,
 } from './layout.ts';
 import type { PendingWrite } from './merge.ts';
@@ -28,7 +28,7 @@ const DELETED_PER_WRITE = 2;
 const EXPIRED = recordLayout(u53, () => 'time of the last expiry');
 const NO_BYTES = new Uint8Array();
 
-export type ExpiryFunction = NonNullable<RawMachine['expiryOf']>;
+export type RecordExpiryFunction = NonNullable<RawMachine['expiryOf']>;
 
 export interface ExpiryOptions {
   /** The timestamp of the entry. */
@@ -42,7 +42,7 @@ export interface ExpiryOptions {
 
 export class RecordExpirer {
   readonly #state: WriteOverlay;
-  readonly #expiryOf: ExpiryFunction;
+  readonly #expiryOf: RecordExpiryFunction;
   readonly #nowMs: number;
   #nextMs: number;
   #writesBefore = 0;
@@ -59,7 +59,7 @@ export class RecordExpirer {
 
   private constructor(
     state: WriteOverlay,
-    expiryOf: ExpiryFunction,
+    expiryOf: RecordExpiryFunction,
     { nowMs, nextMs }: ExpiryOptions,
   ) {
     this.#state = state;
@@ -104,17 +104,17 @@ export class RecordExpirer {
   #index(): void {
     const state = this.#state;
     const endOf = (at: Uint8Array, record: Uint8Array | null): number | null =>
-      record && this.#expiryOf(keyOfItem(at), record);
+      record && this.#expiryOf(fromItemDbKey(at), record);
     const expires = ({ key, value }: PendingWrite): boolean =>
-      isItemKey(key) && endOf(key, value) !== null;
+      isItemDbKey(key) && endOf(key, value) !== null;
     if (this.#nextMs === Infinity && !state.writesSince(this.#writesBefore).some(expires)) return;
     for (const { key, before, after } of [...state.changesSince(this.#writesBefore)]) {
-      if (!isItemKey(key)) continue;
+      if (!isItemDbKey(key)) continue;
       const [was, is] = [endOf(key, before), endOf(key, after)];
       if (was === is) continue;
-      if (was !== null) state.delete(expiryKey(was, keyOfItem(key)));
+      if (was !== null) state.delete(expiryIndexKey(was, fromItemDbKey(key)));
       if (is === null) continue;
-      state.put(expiryKey(is, keyOfItem(key)), NO_BYTES);
+      state.put(expiryIndexKey(is, fromItemDbKey(key)), NO_BYTES);
       this.#nextMs = Math.min(this.#nextMs, is);
     }
   }
@@ -129,7 +129,7 @@ export class RecordExpirer {
         const found = await rows.nextv(countMax + 1 - expired.length);
         if (found.length === 0) break;
         for (const [indexKey] of found) {
-          const [expiresAtMs] = parseExpiryKey(indexKey);
+          const [expiresAtMs] = parseExpiryIndexKey(indexKey);
           if (expiresAtMs <= this.#nowMs && expired.length < countMax) expired.push(indexKey);
           else {
             this.#nextMs = expiresAtMs;
@@ -141,7 +141,7 @@ export class RecordExpirer {
       await rows.close();
     }
     for (const indexKey of expired) {
-      this.#state.delete(itemKey(parseExpiryKey(indexKey)[1]));
+      this.#state.delete(toItemDbKey(parseExpiryIndexKey(indexKey)[1]));
       this.#state.delete(indexKey);
     }
     this.#hasDeleted ||= expired.length > 0;
@@ -155,7 +155,7 @@ export class RecordExpirer {
 const HIDDEN_MS = 10_000;
 
 /** X3: decides which records have expired for a query. It uses the node's clock, or the log's time if that is ahead. */
-export class QueryClock {
+export class QueryExpiryClock {
   readonly #state: Pick<DatabaseReader, 'getSync'>;
   readonly #clockMs: number;
   /** Whether the query treated a record as expired. By the log's time, that record may not have expired yet. */

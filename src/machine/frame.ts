@@ -17,9 +17,9 @@ import {
 import { limits } from '../base/limits.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from './error-result.ts';
-import type { WriteFunction } from './raw.ts';
+import type { SerializeFunction } from './raw.ts';
 
-export interface FramedCommand {
+export interface CustomMachineCommand {
   /** A `query` only reads. It may go through the log, or be sent directly to a node. */
   readonly type: 'command' | 'query';
   readonly body: Uint8Array;
@@ -27,17 +27,17 @@ export interface FramedCommand {
 
 const body = restBytes(limits.requestBytesMax, 'body');
 
-export const FRAME_OVERHEAD_BYTES = 1;
+export const CUSTOM_MACHINE_TAG_BYTES = 1;
 
-const FRAME_CODE = { command: 7, query: 8 } as const;
+const CUSTOM_COMMAND_CODE = { command: 7, query: 8 } as const;
 
-export function isFramedCommand([code]: Uint8Array): boolean {
-  return code === FRAME_CODE.command || code === FRAME_CODE.query;
+export function isCustomMachineCommand([code]: Uint8Array): boolean {
+  return code === CUSTOM_COMMAND_CODE.command || code === CUSTOM_COMMAND_CODE.query;
 }
 
-const framed: Codec<FramedCommand> = union(
+const framed: Codec<CustomMachineCommand> = union(
   'type',
-  FRAME_CODE,
+  CUSTOM_COMMAND_CODE,
   {
     command: struct({ type: constant('command'), body }),
     query: struct({ type: constant('query'), body }),
@@ -45,16 +45,21 @@ const framed: Codec<FramedCommand> = union(
   'no command of a machine',
 );
 
-export function encodeFramedCommand(type: FramedCommand['type'], content: Uint8Array): Uint8Array {
+export function encodeCustomMachineCommand(
+  type: CustomMachineCommand['type'],
+  content: Uint8Array,
+): Uint8Array {
   return encode(framed, { type, body: content });
 }
 
 /** Decodes a command or query as a view of `encoded`; never throws. */
-export function decodeFramedCommand(encoded: Uint8Array): DecodeResult<FramedCommand> {
+export function decodeCustomMachineCommand(
+  encoded: Uint8Array,
+): DecodeResult<CustomMachineCommand> {
   return decode(encoded, (reader) => framed.read(reader, null));
 }
 
-export type FramedResult =
+export type CustomMachineResult =
   | { readonly type: 'answer'; readonly bytes: Uint8Array }
   /** The code and text of the `Rejected` error that the state machine threw. */
   | { readonly type: 'rejected'; readonly code: string; readonly text: string }
@@ -73,11 +78,11 @@ const RESULT_CODE = { error: ERROR_RESULT_TAG, answer: 7, rejected: 8 } as const
  * Whether a result is a custom state machine's answer or rejection. False for errors, whose encoding all state machines
  * share.
  */
-export function isFramedResult([code]: Uint8Array): boolean {
+export function isCustomMachineResult([code]: Uint8Array): boolean {
   return code === RESULT_CODE.answer || code === RESULT_CODE.rejected;
 }
 
-const result: Codec<FramedResult> = union(
+const result: Codec<CustomMachineResult> = union(
   'type',
   RESULT_CODE,
   {
@@ -88,18 +93,18 @@ const result: Codec<FramedResult> = union(
   'no result of a machine',
 );
 
-export function encodeFramedResult(one: FramedResult): Uint8Array {
+export function encodeCustomMachineResult(one: CustomMachineResult): Uint8Array {
   return encode(result, one);
 }
 
 /**
  * Encodes a result of the type `answer`. The callback `write` serializes the answer's bytes directly into the buffer.
  */
-export function encodeFramedAnswer(write: WriteFunction): Uint8Array {
+export function encodeCustomMachineAnswer(write: SerializeFunction): Uint8Array {
   return ByteWriter.toBytes((writer) => write(writer.u8(RESULT_CODE.answer)));
 }
 
 /** Decodes a result as a view of `encoded`; never throws. */
-export function decodeFramedResult(encoded: Uint8Array): DecodeResult<FramedResult> {
+export function decodeCustomMachineResult(encoded: Uint8Array): DecodeResult<CustomMachineResult> {
   return decode(encoded, (reader) => result.read(reader, null));
 }

@@ -3,16 +3,16 @@
  * the command's result (A2). Only a disk error stops a node.
  */
 import { limits } from '../base/limits.ts';
-import { isPlainRole } from '../base/role.ts';
+import { isBasicClientRole } from '../base/role.ts';
 import { isError } from '../base/text.ts';
 import type { Bytes, Context, Machine, Rejected } from './api.ts';
-import { BoundedStore, requireBytes } from './bounded-store.ts';
+import { StepLimitedStore, requireBytes } from './bounded-store.ts';
 import { encodeError, errorResult } from './error-result.ts';
 import {
-  decodeFramedCommand,
-  encodeFramedResult,
-  FRAME_OVERHEAD_BYTES,
-  type FramedResult,
+  decodeCustomMachineCommand,
+  encodeCustomMachineResult,
+  CUSTOM_MACHINE_TAG_BYTES,
+  type CustomMachineResult,
 } from './frame.ts';
 import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
@@ -22,7 +22,7 @@ export type MachineErrorReporter = (code: 'command-failed' | 'late-access', erro
 
 type Answer = Bytes | void;
 
-class FramedMachine implements RawMachine {
+class CustomMachineAdapter implements RawMachine {
   readonly raw = true;
   readonly name: string;
   readonly #machine: Machine;
@@ -37,15 +37,15 @@ class FramedMachine implements RawMachine {
   }
 
   async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
-    const decoded = decodeFramedCommand(command);
+    const decoded = decodeCustomMachineCommand(command);
     if (!decoded.ok) return encodeError('invalid-command');
     const { type, body } = decoded.value;
     if (type === 'query') return this.#ask(body, context, this.#limit);
     const { id, role } = context.client;
     // P2: a role that is limited to key prefixes is refused, because the node cannot know what a custom state machine's
     // keys mean.
-    if (!isPlainRole(role)) return encodeError('forbidden');
-    const store = new BoundedStore(context, context.state, this.#onLate);
+    if (!isBasicClientRole(role)) return encodeError('forbidden');
+    const store = new StepLimitedStore(context, context.state, this.#onLate);
     const own: Context = {
       state: store,
       index: context.index,
@@ -62,11 +62,11 @@ class FramedMachine implements RawMachine {
       this.#machine.apply(new Uint8Array(body), own),
     );
     if (result.type !== 'answer') context.undo();
-    return encodeFramedResult(result);
+    return encodeCustomMachineResult(result);
   }
 
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
-    const decoded = decodeFramedCommand(query);
+    const decoded = decodeCustomMachineCommand(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
     // No time limit is passed, because the executor already enforces one for queries that bypass the log.
     return this.#ask(decoded.value.body, context, null);
@@ -79,8 +79,8 @@ class FramedMachine implements RawMachine {
   ): Promise<Uint8Array> {
     const machine = this.#machine;
     if (machine.query === undefined) return encodeError('invalid-query');
-    if (!isPlainRole(context.client.role)) return encodeError('forbidden');
-    const reader = new BoundedStore(context, null, this.#onLate);
+    if (!isBasicClientRole(context.client.role)) return encodeError('forbidden');
+    const reader = new StepLimitedStore(context, null, this.#onLate);
     const answer = (): Answer | Promise<Answer> => {
       const asked = machine.query?.(new Uint8Array(body), reader, queryContextOf(context));
       if (limit === null) return asked;
@@ -91,14 +91,14 @@ class FramedMachine implements RawMachine {
     const result = await this.#run(context, reader, answer);
     if (result.type === 'error' && result.code === 'forbidden')
       this.#report('command-failed', new Error('a query only reads: write in apply'));
-    return encodeFramedResult(result);
+    return encodeCustomMachineResult(result);
   }
 
   async #run(
     { budget }: RawQueryContext,
-    store: BoundedStore,
+    store: StepLimitedStore,
     work: () => Answer | Promise<Answer>,
-  ): Promise<FramedResult> {
+  ): Promise<CustomMachineResult> {
     // A command starts only if the entry has enough reads left for the largest command. So its success does not depend
     // on the other commands of its entry.
     if (budget.reads < limits.commandStepsMax) return errorResult('busy');
@@ -125,7 +125,7 @@ class FramedMachine implements RawMachine {
     return failure === null ? { type: 'answer', bytes } : this.#resultOfError(failure.error);
   }
 
-  #resultOfError(error: unknown): FramedResult {
+  #resultOfError(error: unknown): CustomMachineResult {
     try {
       // Compared by name, because a program may have loaded the library twice.
       if (isError(error) && error.name === 'Rejected')
@@ -144,7 +144,7 @@ class FramedMachine implements RawMachine {
 }
 
 function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
-  return { room: Math.max(0, budget.room() - FRAME_OVERHEAD_BYTES) };
+  return { room: Math.max(0, budget.room() - CUSTOM_MACHINE_TAG_BYTES) };
 }
 
 /** Adapts a custom state machine. `limit` is the time limit of queries that go through the log; null for no limit. */
@@ -153,5 +153,5 @@ export function toRawMachine(
   report: MachineErrorReporter,
   limit: QueryTimeLimit | null = null,
 ): RawMachine {
-  return new FramedMachine(machine, report, limit);
+  return new CustomMachineAdapter(machine, report, limit);
 }

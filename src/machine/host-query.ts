@@ -15,7 +15,7 @@ import {
 import { limits } from '../base/limits.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 
-export type HostQuery =
+export type BuiltInQuery =
   /** The client's session, so that a new process knows where to continue its sequence numbers (C2). */
   | { readonly type: 'session' }
   /** The last applied entry, and the digest of the state after it. */
@@ -46,7 +46,7 @@ export interface BatchQueryResult {
   readonly results: readonly Uint8Array[];
 }
 
-export type HostQueryResult = SessionQueryResult | StateQueryResult | BatchQueryResult;
+export type BuiltInQueryResult = SessionQueryResult | StateQueryResult | BatchQueryResult;
 
 /**
  * B1: the command that requests a snapshot. If the client may make backups, the nodes take a snapshot after the
@@ -58,7 +58,7 @@ export function isSnapshotCommand(command: Uint8Array): boolean {
   return command.length === 1 && command[0] === SNAPSHOT_COMMAND[0];
 }
 
-export const HOST_QUERY_CODE: Pick<typeof NODE_OPCODES, HostQuery['type']> = {
+export const BUILT_IN_QUERY_CODE: Pick<typeof NODE_OPCODES, BuiltInQuery['type']> = {
   session: NODE_OPCODES.session,
   state: NODE_OPCODES.state,
   all: NODE_OPCODES.all,
@@ -66,9 +66,9 @@ export const HOST_QUERY_CODE: Pick<typeof NODE_OPCODES, HostQuery['type']> = {
 
 const COMMANDS = { min: 1, max: limits.commandsPerRequestMax, what: 'queries' };
 
-const queries: Codec<HostQuery> = union(
+const queries: Codec<BuiltInQuery> = union(
   'type',
-  HOST_QUERY_CODE,
+  BUILT_IN_QUERY_CODE,
   {
     session: struct({ type: constant('session') }),
     state: struct({ type: constant('state') }),
@@ -80,9 +80,9 @@ const queries: Codec<HostQuery> = union(
   'no query',
 );
 
-const results: Codec<HostQueryResult> = union(
+const results: Codec<BuiltInQueryResult> = union(
   'type',
-  HOST_QUERY_CODE,
+  BUILT_IN_QUERY_CODE,
   {
     session: struct({ type: constant('session'), acknowledged: u64, executed: u64 }),
     state: struct({ type: constant('state'), index: u53, hash: hex(32), digest: hex(32) }),
@@ -94,24 +94,24 @@ const results: Codec<HostQueryResult> = union(
   'no answer',
 );
 
-export function isHostQuery([code = 0]: Uint8Array): boolean {
-  return code >= HOST_QUERY_CODE.session;
+export function isBuiltInQuery([code = 0]: Uint8Array): boolean {
+  return code >= BUILT_IN_QUERY_CODE.session;
 }
 
-export function encodeHostQuery(query: HostQuery): Uint8Array {
+export function encodeBuiltInQuery(query: BuiltInQuery): Uint8Array {
   return encode(queries, query);
 }
 
 /** Decodes a query as views of `encoded`; never throws. */
-export function decodeHostQuery(encoded: Uint8Array): DecodeResult<HostQuery> {
+export function decodeBuiltInQuery(encoded: Uint8Array): DecodeResult<BuiltInQuery> {
   return decode(encoded, (reader) => queries.read(reader, null));
 }
 
-export function encodeHostResult(result: HostQueryResult): Uint8Array {
+export function encodeBuiltInQueryResult(result: BuiltInQueryResult): Uint8Array {
   return encode(results, result);
 }
 
 /** Decodes an answer as views of `encoded`; never throws. */
-export function decodeHostResult(encoded: Uint8Array): DecodeResult<HostQueryResult> {
+export function decodeBuiltInQueryResult(encoded: Uint8Array): DecodeResult<BuiltInQueryResult> {
   return decode(encoded, (reader) => results.read(reader, null));
 }

@@ -7,7 +7,7 @@ export type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array];
  * Merges a batch of stored rows with the entry's pending writes, `own`, in key order. `own` must be in descending key
  * order, and is consumed from its end. An empty batch marks the end of the range, and yields the remaining writes.
  */
-export function* mergeWithWrites(
+export function* mergeRowsWithWrites(
   stored: readonly DatabaseRow[],
   own: PendingWrite[],
 ): Generator<PendingWrite> {

@@ -7,7 +7,7 @@ import type {
   DatabaseKeyRange,
   MachineDatabase,
 } from './database.ts';
-import { mergeWithWrites } from './merge.ts';
+import { mergeRowsWithWrites } from './merge.ts';
 import type { PendingWrite } from './merge.ts';
 
 /** A change to the node-local index; see `RawStore.mark`. */
@@ -133,7 +133,7 @@ export class WriteOverlay implements DatabaseReader {
       nextv: async (size) => {
         for (;;) {
           const next = await stored.nextv(size);
-          const rows = [...mergeWithWrites(next, writes)].flatMap(({ key, value }) =>
+          const rows = [...mergeRowsWithWrites(next, writes)].flatMap(({ key, value }) =>
             value === null ? [] : [[key, value] as const],
           );
           if (rows.length > 0 || next.length === 0) return rows;

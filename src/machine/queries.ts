@@ -4,9 +4,9 @@ import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
 import type { MachineDatabase } from './database.ts';
 import { encodeError } from './error-result.ts';
-import { EntryExecution, QUERY_EXECUTION_OPTIONS } from './execution.ts';
-import { QueryClock } from './expiry.ts';
-import { encodeHostResult } from './host-query.ts';
+import { EntryExecutionState, QUERY_EXECUTION_OPTIONS } from './execution.ts';
+import { QueryExpiryClock } from './expiry.ts';
+import { encodeBuiltInQueryResult } from './host-query.ts';
 import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 import type { RequestingClient, RawMachine } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
@@ -21,7 +21,7 @@ export interface QueryRunnerDeps {
 /** An encoded result, and how the expiry of records affected it (X3). */
 export interface QueryResult {
   readonly result: Uint8Array;
-  readonly time: Pick<QueryClock, 'hasHidden' | 'holdsMs'>;
+  readonly time: Pick<QueryExpiryClock, 'hasHidden' | 'holdsMs'>;
 }
 
 export class QueryRunner {
@@ -51,7 +51,7 @@ export class QueryRunner {
       bytes += result.length + 4;
       return bytes > limits.resultBytesMax - 16 ? encodeError('result-too-large') : result;
     });
-    return encodeHostResult({ type: 'all', results });
+    return encodeBuiltInQueryResult({ type: 'all', results });
   }
 
   async ask(
@@ -61,8 +61,8 @@ export class QueryRunner {
   ): Promise<QueryResult> {
     const { database, machine, wallMs, queryLimit } = this.#deps;
     const snapshot = new QuerySnapshot(database);
-    const time = new QueryClock(snapshot, wallMs());
-    const execution = new EntryExecution(snapshot, {
+    const time = new QueryExpiryClock(snapshot, wallMs());
+    const execution = new EntryExecutionState(snapshot, {
       ...QUERY_EXECUTION_OPTIONS,
       isPast: time.isPast,
     });

@@ -4,10 +4,21 @@
  */
 import { ByteWriter } from '../base/writer.ts';
 import type { RequestBudget } from './budget.ts';
-import type { EntryExecution } from './execution.ts';
-import { ITEM_KEY_PREFIX, itemKey, itemRange, keyOfItem, markKey } from './layout.ts';
-import { mergeWithWrites, type DatabaseRow } from './merge.ts';
-import { ReadBudgetExhausted, type KeyRange, type RawStore, type WriteFunction } from './raw.ts';
+import type { EntryExecutionState } from './execution.ts';
+import {
+  ITEM_KEY_PREFIX,
+  toItemDbKey,
+  itemDbRange,
+  fromItemDbKey,
+  localIndexDbKey,
+} from './layout.ts';
+import { mergeRowsWithWrites, type DatabaseRow } from './merge.ts';
+import {
+  ReadBudgetExhausted,
+  type KeyRange,
+  type RawStore,
+  type SerializeFunction,
+} from './raw.ts';
 import { PREFETCH_ROWS } from './scan-prefetcher.ts';
 
 /**
@@ -17,20 +28,20 @@ import { PREFETCH_ROWS } from './scan-prefetcher.ts';
 const ROWS_GROWTH = 4;
 const ROWS_MAX = 1_024;
 
-export class RecordStore implements RawStore {
-  readonly #execution: EntryExecution;
+export class MachineRecordStore implements RawStore {
+  readonly #execution: EntryExecutionState;
   readonly #budget: RequestBudget;
 
-  constructor(execution: EntryExecution, budget: RequestBudget) {
+  constructor(execution: EntryExecutionState, budget: RequestBudget) {
     this.#execution = execution;
     this.#budget = budget;
   }
 
   get(key: Uint8Array): Uint8Array | null {
-    return this.#execution.state.getSync(itemKey(key)) ?? null;
+    return this.#execution.state.getSync(toItemDbKey(key)) ?? null;
   }
 
-  find(key: WriteFunction): Uint8Array | null {
+  find(key: SerializeFunction): Uint8Array | null {
     const { state } = this.#execution;
     return ByteWriter.withShared(
       (writer) => key(writer.u8(ITEM_KEY_PREFIX)),
@@ -40,11 +51,11 @@ export class RecordStore implements RawStore {
 
   put(key: Uint8Array, value: Uint8Array): void {
     const { state } = this.#execution;
-    state.put(itemKey(key), value);
+    state.put(toItemDbKey(key), value);
     this.#execution.written++;
   }
 
-  write(key: WriteFunction, value: WriteFunction): void {
+  write(key: SerializeFunction, value: SerializeFunction): void {
     const { state } = this.#execution;
     const { arena } = state;
     const start = arena.length;
@@ -57,12 +68,12 @@ export class RecordStore implements RawStore {
   }
 
   delete(key: Uint8Array): void {
-    this.#execution.state.delete(itemKey(key));
+    this.#execution.state.delete(toItemDbKey(key));
     this.#execution.written++;
   }
 
   mark(key: Uint8Array, isSet: boolean): void {
-    this.#execution.state.mark(markKey(key), isSet);
+    this.#execution.state.mark(localIndexDbKey(key), isSet);
   }
 
   scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<DatabaseRow> {
@@ -73,12 +84,12 @@ export class RecordStore implements RawStore {
     const { state, scans, commandIndex } = this.#execution;
     const { iterator, first } = scans.take(range, commandIndex);
     try {
-      const own = state.range(itemRange(range.start, range.end));
+      const own = state.range(itemDbRange(range.start, range.end));
       let stored = await first;
       for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
-        for (const { key, value } of mergeWithWrites(stored, own)) {
-          if (!this.#budget.readOne()) throw new ReadBudgetExhausted(keyOfItem(key));
-          if (value !== null) yield [keyOfItem(key), value];
+        for (const { key, value } of mergeRowsWithWrites(stored, own)) {
+          if (!this.#budget.readOne()) throw new ReadBudgetExhausted(fromItemDbKey(key));
+          if (value !== null) yield [fromItemDbKey(key), value];
         }
         if (stored.length === 0) return;
         rows = Math.min(ROWS_MAX, ROWS_GROWTH * rows);

@@ -4,24 +4,24 @@
  */
 import { assert } from '../base/assert.ts';
 import { RequestBudget } from './budget.ts';
-import { hasValidNumbers, type ClientSessions } from './client-sessions.ts';
+import { hasValidSequenceNumbers, type ClientSessions } from './client-sessions.ts';
 import { CommandContext } from './context.ts';
 import { encodeError, type ResultCode } from './error-result.ts';
-import type { EntryExecution } from './execution.ts';
+import type { EntryExecutionState } from './execution.ts';
 import { isSnapshotCommand } from './host-query.ts';
 import type { ExecutedRequest } from './layout.ts';
 import type { MachineRequest, RequestOutcome } from './machine.ts';
 import type { RawMachine } from './raw.ts';
 
 /** The results of a request that the session refuses to execute (C2): a single error. */
-export function voidRequestResults(code: ResultCode): readonly Uint8Array[] {
+export function resultsOfVoidedRequest(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }
 
 async function runCommands(
   { commands, client, role }: MachineRequest,
   machine: RawMachine,
-  execution: EntryExecution,
+  execution: EntryExecutionState,
 ): Promise<Pick<RequestOutcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
   const budget = new RequestBudget(execution.budget, commands.length);
   const context = new CommandContext(execution, { id: client, role }, budget);
@@ -53,15 +53,16 @@ export async function executeRequest(
   request: MachineRequest,
   sessions: ClientSessions,
   machine: RawMachine,
-  execution: EntryExecution,
+  execution: EntryExecutionState,
 ): Promise<RequestOutcome> {
   const { client, session, first, digest, commands } = request;
   const outcome = (index: number, results: RequestOutcome['results'], work = 0): RequestOutcome => {
     return { client, first, digest, index, results, floor: sessions.floorOf(session), work };
   };
-  if (!hasValidNumbers(request)) return outcome(0, voidRequestResults('invalid-request'));
+  if (!hasValidSequenceNumbers(request))
+    return outcome(0, resultsOfVoidedRequest('invalid-request'));
   const status = sessions.classify({ session, first, count: commands.length, digest });
-  if (status.type === 'void') return outcome(0, voidRequestResults(status.code));
+  if (status.type === 'void') return outcome(0, resultsOfVoidedRequest(status.code));
   const { state, budget } = execution;
   if (status.type === 'repeat') {
     const results = sessions.resultsOf(session, status.of, state);

@@ -5,7 +5,7 @@
  */
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, DatabaseReader } from './database.ts';
-import { itemRange } from './layout.ts';
+import { itemDbRange } from './layout.ts';
 import type { KeyRange } from './raw.ts';
 
 /**
@@ -61,7 +61,7 @@ export class ScanPrefetcher {
   }
 
   #begin({ start, end }: KeyRange): PrefetchedScan {
-    const iterator = this.#database.iterator(itemRange(start, end));
+    const iterator = this.#database.iterator(itemDbRange(start, end));
     const first = iterator.nextv(PREFETCH_ROWS);
     // This prevents an unhandled rejection. The command that uses the scan still gets the error.
     first.catch(() => undefined);

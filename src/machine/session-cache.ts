@@ -4,15 +4,15 @@ import { ClientSessions } from './client-sessions.ts';
 import type { DatabaseKeyRange, MachineDatabase } from './database.ts';
 import {
   PROCESS_SESSIONS_LAYOUT,
-  processSessionsRange,
+  processSessionsDbRange,
   parseSessionId,
-  processSessionKey,
-  SESSION_HEAD_LAYOUT,
-  sessionKey,
-  sessionRange,
-  SESSION_SLOT_LAYOUT,
+  processSessionDbKey,
+  SESSION_HEADER_LAYOUT,
+  sessionDbKey,
+  sessionDbRange,
+  SESSION_REQUEST_LAYOUT,
 } from './layout.ts';
-import type { ExecutedRequest, ProcessSessionsHead, SessionHead } from './layout.ts';
+import type { ExecutedRequest, ProcessSessionsHeader, SessionHeader } from './layout.ts';
 import { ClientSession } from './session.ts';
 
 /**
@@ -39,37 +39,37 @@ async function* recordsIn(
 }
 
 const rangesOf = (client: string): readonly DatabaseKeyRange[] => [
-  sessionRange(sessionKey(client)),
-  processSessionsRange(client),
+  sessionDbRange(sessionDbKey(client)),
+  processSessionsDbRange(client),
 ];
 
 async function readOwn(database: MachineDatabase, client: string): Promise<ClientSession> {
-  const own = sessionKey(client);
-  let head: SessionHead = { floor: 0n, highest: 0n };
+  const own = sessionDbKey(client);
+  let head: SessionHeader = { floor: 0n, highest: 0n };
   const executed: ExecutedRequest[] = [];
-  for await (const [key, record] of recordsIn(database, sessionRange(own)))
-    if (key.length === own.length) head = SESSION_HEAD_LAYOUT.decode(key, record);
-    else executed.push(SESSION_SLOT_LAYOUT.decode(key, record).request);
+  for await (const [key, record] of recordsIn(database, sessionDbRange(own)))
+    if (key.length === own.length) head = SESSION_HEADER_LAYOUT.decode(key, record);
+    else executed.push(SESSION_REQUEST_LAYOUT.decode(key, record).request);
   return ClientSession.read(own, head, executed);
 }
 
 async function readSessions(database: MachineDatabase, client: string): Promise<ClientSessions> {
-  let head: ProcessSessionsHead | undefined;
-  const heads = new Map<string, SessionHead>();
+  let head: ProcessSessionsHeader | undefined;
+  const heads = new Map<string, SessionHeader>();
   const executed = new Map<string, ExecutedRequest[]>();
-  for await (const [key, record] of recordsIn(database, processSessionsRange(client))) {
+  for await (const [key, record] of recordsIn(database, processSessionsDbRange(client))) {
     const id = parseSessionId(key);
     if (id === null) head = PROCESS_SESSIONS_LAYOUT.decode(key, record);
-    else if (!heads.has(id)) heads.set(id, SESSION_HEAD_LAYOUT.decode(key, record));
+    else if (!heads.has(id)) heads.set(id, SESSION_HEADER_LAYOUT.decode(key, record));
     else
       executed.set(id, [
         ...(executed.get(id) ?? []),
-        SESSION_SLOT_LAYOUT.decode(key, record).request,
+        SESSION_REQUEST_LAYOUT.decode(key, record).request,
       ]);
   }
   const processes = [...heads].map(
     ([id, each]) =>
-      [id, ClientSession.read(processSessionKey(client, id), each, executed.get(id))] as const,
+      [id, ClientSession.read(processSessionDbKey(client, id), each, executed.get(id))] as const,
   );
   return new ClientSessions(client, await readOwn(database, client), new Map(processes), head);
 }

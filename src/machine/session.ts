@@ -2,7 +2,7 @@
  * One client session (C2). It records which requests have used which sequence numbers. It forgets all numbers up to its
  * _floor_, the highest number that the client has acknowledged.
  */
-import type { ExecutedRequest, SessionHead } from './layout.ts';
+import type { ExecutedRequest, SessionHeader } from './layout.ts';
 
 export type RequestClassification =
   | { readonly type: 'new' }
@@ -12,7 +12,7 @@ export type RequestClassification =
 export class ClientSession {
   /** The database key of the session's header. */
   readonly key: Uint8Array;
-  #head: SessionHead;
+  #head: SessionHeader;
   /**
    * The remembered requests, in ascending order. Their sequence numbers do not overlap, and each request ends above
    * `head.floor`.
@@ -20,7 +20,7 @@ export class ClientSession {
   readonly #executed: ExecutedRequest[];
 
   /** The requests in `executed` must be in ascending order, and end above `head.floor`. */
-  constructor(key: Uint8Array, head: SessionHead, executed: readonly ExecutedRequest[] = []) {
+  constructor(key: Uint8Array, head: SessionHeader, executed: readonly ExecutedRequest[] = []) {
     this.key = key;
     this.#head = head;
     this.#executed = [...executed];
@@ -29,7 +29,7 @@ export class ClientSession {
   /** Makes a session from its records, which may come in any order. */
   static read(
     key: Uint8Array,
-    head: SessionHead,
+    head: SessionHeader,
     slots: readonly ExecutedRequest[] = [],
   ): ClientSession {
     const executed = slots.filter(({ last }) => last > head.floor);
@@ -44,7 +44,7 @@ export class ClientSession {
     return new ClientSession(this.key, this.#head, this.#executed);
   }
 
-  get head(): SessionHead {
+  get head(): SessionHeader {
     return this.#head;
   }
 

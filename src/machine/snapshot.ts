@@ -4,16 +4,16 @@ import type {
   DatabaseReader,
   DatabaseSnapshot,
   DatabaseKeyRange,
-  SnapshotDatabase,
+  DatabaseWithSnapshots,
 } from './database.ts';
 import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 
 export class QuerySnapshot implements DatabaseReader {
-  readonly #database: SnapshotDatabase;
+  readonly #database: DatabaseWithSnapshots;
   #snapshot: DatabaseSnapshot | null = null;
   readonly #iterators: DatabaseIterator[] = [];
 
-  constructor(database: SnapshotDatabase) {
+  constructor(database: DatabaseWithSnapshots) {
     this.#database = database;
   }
 

@@ -3,11 +3,11 @@
  * one batch. So a query is consistent if the position is the same before and after it, or if it reads a snapshot.
  */
 import { equalBytes } from '../base/bytes.ts';
-import { EntryBudget, RequestBudget } from './budget.ts';
+import { EntryExecutionBudget, RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
-import type { SnapshotDatabase } from './database.ts';
-import { EntryExecution } from './execution.ts';
-import { APPLIED_LAYOUT, APPLIED_KEY } from './layout.ts';
+import type { DatabaseWithSnapshots } from './database.ts';
+import { EntryExecutionState } from './execution.ts';
+import { APPLIED_POSITION_LAYOUT, APPLIED_POSITION_KEY } from './layout.ts';
 import type { QueryTimeLimit } from './query-limit.ts';
 import type { RequestingClient, RawQueryContext } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
@@ -31,11 +31,11 @@ const NO_POSITION = new Uint8Array();
  */
 interface Access {
   readonly snapshot: QuerySnapshot;
-  readonly execution: EntryExecution;
+  readonly execution: EntryExecutionState;
 }
 
-export class StateReader {
-  readonly #database: SnapshotDatabase;
+export class CrossThreadStateReader {
+  readonly #database: DatabaseWithSnapshots;
   readonly #client: RequestingClient;
   readonly #limit: QueryTimeLimit | undefined;
   /** The last record of the applied position that was read, and the log index in that record. */
@@ -44,7 +44,7 @@ export class StateReader {
   #access: Access;
 
   /** Without `limit`, a query may take any time (A6). */
-  constructor(database: SnapshotDatabase, client: RequestingClient, limit?: QueryTimeLimit) {
+  constructor(database: DatabaseWithSnapshots, client: RequestingClient, limit?: QueryTimeLimit) {
     this.#limit = limit;
     this.#database = database;
     this.#client = client;
@@ -53,7 +53,7 @@ export class StateReader {
 
   #newAccess(): Access {
     const snapshot = new QuerySnapshot(this.#database);
-    return { snapshot, execution: new EntryExecution(snapshot) };
+    return { snapshot, execution: new EntryExecutionState(snapshot) };
   }
 
   /**
@@ -67,7 +67,7 @@ export class StateReader {
     const { snapshot } = access;
     const position = this.#index < index ? this.#positionIn(snapshot, index) : this.#position;
     const isSame = (): boolean =>
-      equalBytes(position, snapshot.getSync(APPLIED_KEY) ?? NO_POSITION);
+      equalBytes(position, snapshot.getSync(APPLIED_POSITION_KEY) ?? NO_POSITION);
     try {
       const answer = query(this.#contextOf(access), position);
       if (!(answer instanceof Promise)) return isSame() ? answer : this.#askSnapshot(query, index);
@@ -94,9 +94,12 @@ export class StateReader {
   }
 
   #positionIn(snapshot: QuerySnapshot, index: number): Uint8Array {
-    const position = snapshot.getSync(APPLIED_KEY) ?? NO_POSITION;
+    const position = snapshot.getSync(APPLIED_POSITION_KEY) ?? NO_POSITION;
     if (!equalBytes(position, this.#position)) {
-      this.#index = position.length === 0 ? -1 : APPLIED_LAYOUT.decode(APPLIED_KEY, position).index;
+      this.#index =
+        position.length === 0
+          ? -1
+          : APPLIED_POSITION_LAYOUT.decode(APPLIED_POSITION_KEY, position).index;
       this.#position = position;
     }
     if (this.#index < index) throw new StateMissing(`the state does not contain entry ${index}`);
@@ -104,7 +107,7 @@ export class StateReader {
   }
 
   #contextOf({ snapshot, execution }: Access): RawQueryContext {
-    const budget = new RequestBudget(new EntryBudget(), 1);
+    const budget = new RequestBudget(new EntryExecutionBudget(), 1);
     return new CommandContext(execution, this.#client, budget, snapshot);
   }
 }

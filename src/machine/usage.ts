@@ -10,7 +10,13 @@ import type { SpaceLimit, UsedSpace } from '../base/space-limit.ts';
 import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
-import { isItemKey, itemRange, keyOfItem, recordLayout, USAGE_KEY } from './layout.ts';
+import {
+  isItemDbKey,
+  itemDbRange,
+  fromItemDbKey,
+  recordLayout,
+  SPACE_USAGE_KEY,
+} from './layout.ts';
 import type { WriteOverlay } from './overlay.ts';
 import { RECORD_OVERHEAD_BYTES, type RawMachine } from './raw.ts';
 
@@ -40,8 +46,8 @@ const layout: Codec<Sums> = struct<Sums>({
 const SUMS = recordLayout(layout, () => 'sums of the space under prefixes');
 
 export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
-  const record = database.getSync(USAGE_KEY);
-  return record === undefined ? [] : SUMS.decode(USAGE_KEY, record).prefixes;
+  const record = database.getSync(SPACE_USAGE_KEY);
+  return record === undefined ? [] : SUMS.decode(SPACE_USAGE_KEY, record).prefixes;
 }
 
 const EXECUTOR_BUDGET: Pick<RequestBudget, 'begin'> = { begin: () => null };
@@ -80,9 +86,9 @@ export class SpaceAccounting {
     spaceLimits: readonly SpaceLimit[],
     machine: RawMachine,
   ): SpaceAccounting | null {
-    const record = state.getSync(USAGE_KEY);
+    const record = state.getSync(SPACE_USAGE_KEY);
     if (spaceLimits.length > 0) return new SpaceAccounting(state, spaceLimits, machine, record);
-    if (record !== undefined) state.delete(USAGE_KEY);
+    if (record !== undefined) state.delete(SPACE_USAGE_KEY);
     return null;
   }
 
@@ -92,7 +98,7 @@ export class SpaceAccounting {
     { sizeOf = defaultSizeOf, expiryOf }: RawMachine,
     record: Uint8Array | undefined,
   ) {
-    const sums = record === undefined ? null : SUMS.decode(USAGE_KEY, record);
+    const sums = record === undefined ? null : SUMS.decode(SPACE_USAGE_KEY, record);
     const known = new Map((sums?.prefixes ?? []).map((each) => [each.prefix, each]));
     const isNew = spaceLimits.some(({ prefix }) => !known.has(prefix));
     this.#state = state;
@@ -114,7 +120,7 @@ export class SpaceAccounting {
    */
   charge(begin: number, budget: Pick<RequestBudget, 'begin'> = EXECUTOR_BUDGET): ResultCode | null {
     if (this.#state.count === begin) return null;
-    const changes = [...this.#state.changesSince(begin)].filter(({ key }) => isItemKey(key));
+    const changes = [...this.#state.changesSince(begin)].filter(({ key }) => isItemDbKey(key));
     const refusal = budget.begin(0, changes.length);
     if (refusal !== null) return refusal;
     const added = this.#limits.map(() => 0);
@@ -134,7 +140,7 @@ export class SpaceAccounting {
 
   #add(sums: number[], itemKey: Uint8Array, record: Uint8Array | null, sign: 1 | -1): void {
     if (record === null) return;
-    const own = keyOfItem(itemKey);
+    const own = fromItemDbKey(itemKey);
     const size = this.#sizeOf(own, record);
     if (size === null) return;
     // A record that expires is charged for its key twice, because the expiry index stores the key again (X2).
@@ -154,12 +160,15 @@ export class SpaceAccounting {
       used,
       isCounted,
     }));
-    this.#state.put(USAGE_KEY, SUMS.encode(this.#state.arena, { next: this.#next, prefixes }));
+    this.#state.put(
+      SPACE_USAGE_KEY,
+      SUMS.encode(this.#state.arena, { next: this.#next, prefixes }),
+    );
   }
 
   async #countOlder(from: Uint8Array): Promise<void> {
     const max = COUNTED_ROWS + 2 * this.#state.count;
-    const iterator = this.#state.iterator(itemRange(from, null));
+    const iterator = this.#state.iterator(itemDbRange(from, null));
     const sums = this.#limits.map(() => 0);
     let last: Uint8Array | null = null;
     let left = max;
@@ -181,7 +190,7 @@ export class SpaceAccounting {
     }
     const isDone = left > 0;
     // The next entry continues at the lowest key after the last counted one.
-    this.#next = isDone || last === null ? null : singleKeyRange(keyOfItem(last)).end;
+    this.#next = isDone || last === null ? null : singleKeyRange(fromItemDbKey(last)).end;
     for (const [i, limit] of this.#limits.entries())
       if (!limit.isCounted) {
         limit.used += sums[i] as number;

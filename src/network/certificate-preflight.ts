@@ -7,11 +7,11 @@ import { formatList, describeNetworkError } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import { parseAddress } from './address.ts';
-import type { HandshakeFactory, HandshakesOptions } from './handshakes.ts';
+import type { HandshakeFactory, HandshakeFactoryOptions } from './handshakes.ts';
 import { probeNode } from './probe.ts';
 import type { NodeProbeResult } from './probe.ts';
 import { CLOSED_BEFORE_TLS_MESSAGE, isValidityPeriodError, NO_TLS_MESSAGE } from './tls/channel.ts';
-import type { NodeTls } from './tls/demultiplexer.ts';
+import type { NodeTlsSettings } from './tls/demultiplexer.ts';
 import { isCertificateValidAt } from './tls/expiry.ts';
 
 const AUTHORITY_ADVICE =
@@ -43,8 +43,8 @@ export function isTrustFailure({
  * would not, or if too few peers answer to decide.
  */
 export async function diagnoseTlsIsolation(
-  { credentials, plain }: NodeTls,
-  { self, epochs }: Pick<HandshakesOptions, 'self' | 'epochs'>,
+  { credentials, plain }: NodeTlsSettings,
+  { self, epochs }: Pick<HandshakeFactoryOptions, 'self' | 'epochs'>,
   handshakes: Pick<HandshakeFactory, 'initiate'>,
 ): Promise<string | null> {
   // With `--plain`, a node dials without TLS and accepts links with or without it, so certificates cannot isolate it.

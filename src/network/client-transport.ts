@@ -14,10 +14,10 @@ import type {
   ConnectionEvents,
   Transport,
 } from '../client/ports.ts';
-import { NO_CONNECTION } from '../client/ports.ts';
-import { secureRandomBytes, nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { NULL_CONNECTION } from '../client/ports.ts';
+import { secureRandomBytes, nativeDigest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { systemClock } from '../platform/clock.ts';
-import { channelBindingOf, listedKeyDialOptions, secureContext } from './tls/channel.ts';
+import { channelBindingOf, encryptedDialOptions, secureContext } from './tls/channel.ts';
 import type { TlsDialOptions } from './tls/channel.ts';
 import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
@@ -87,7 +87,7 @@ export function nodeClientDeps(tls?: ClientTls): ClientDeps {
     clock: nodeClock,
     randomBytes: secureRandomBytes,
     digest: nativeDigest,
-    ed25519: nodeEd25519(),
+    ed25519: bestNativeEd25519(),
   };
 }
 
@@ -117,7 +117,7 @@ export function createNodeTransport(localAddress?: string, tls?: ClientTls): Tra
     const ws = dialWebSocket(
       address,
       { localAddress },
-      isEncrypted ? listedKeyDialOptions(credentials) : (over ?? null),
+      isEncrypted ? encryptedDialOptions(credentials) : (over ?? null),
       begun,
     );
     return dial(ws, events, () => isWaiting);
@@ -163,7 +163,7 @@ function dial(
   if (ws === null) {
     // The event is deferred, because the caller has no connection object until this function returns.
     setImmediate(() => events.closed('its address cannot be dialed'));
-    return NO_CONNECTION;
+    return NULL_CONNECTION;
   }
   let fault = '';
   let isClosed = false;

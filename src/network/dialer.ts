@@ -17,7 +17,7 @@ import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames } from './handshakes.ts';
 import type { HandshakeFactory } from './handshakes.ts';
 import { channelBindingOf, describeTlsError } from './tls/channel.ts';
-import type { NodeTls } from './tls/demultiplexer.ts';
+import type { NodeTlsSettings } from './tls/demultiplexer.ts';
 import { peerDialOptions } from './tls/demultiplexer.ts';
 import { dialWebSocket } from './web-socket.ts';
 
@@ -35,7 +35,7 @@ export interface DialerDeps extends Pick<HandshakeFactory, 'initiate' | 'context
   /** Uniformly distributed in [0, 1). */
   readonly random: () => number;
   /** Null without TLS. */
-  readonly tls: () => NodeTls | null;
+  readonly tls: () => NodeTlsSettings | null;
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
   /**

@@ -15,14 +15,14 @@ import { decodeHandshake, encodeHandshake } from '../wire/handshake.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import type { Connection, ConnectionHandlers } from './connection.ts';
 
-export interface HandshakesOptions {
+export interface HandshakeFactoryOptions {
   readonly self: NodeId;
   readonly clusterId: ClusterId;
   /** The epochs that this node knows. Handshakes may have proven newer ones than its log contains (L1). */
   readonly epochs: EpochHistory;
 }
 
-export interface HandshakesDeps extends Pick<HandshakeDeps, 'sign'> {
+export interface HandshakeFactoryDeps extends Pick<HandshakeDeps, 'sign'> {
   readonly ed25519: Ed25519;
   /** Unpredictable bytes for nonces. */
   readonly randomBytes: (count: number) => Uint8Array;
@@ -36,8 +36,8 @@ export interface HandshakeFactory {
 }
 
 export function createHandshakeFactory(
-  { self, clusterId, epochs }: HandshakesOptions,
-  { sign, ed25519, randomBytes }: HandshakesDeps,
+  { self, clusterId, epochs }: HandshakeFactoryOptions,
+  { sign, ed25519, randomBytes }: HandshakeFactoryDeps,
 ): HandshakeFactory {
   const digest = nativeDigest;
   const ours: HandshakeDeps = {

@@ -4,9 +4,9 @@
  */
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew } from '../replica/clocks.ts';
-import type { ClockReading } from '../replica/clocks.ts';
+import type { ClockOffsetBounds } from '../replica/clocks.ts';
 import type { Clock, Log } from '../replica/ports.ts';
-import type { HandshakesOptions } from './handshakes.ts';
+import type { HandshakeFactoryOptions } from './handshakes.ts';
 
 /** Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const TIME_BYTES = 6;
@@ -28,15 +28,15 @@ interface PeerClocksDeps {
   readonly clock: Clock;
 }
 
-export class PeerClocks {
-  readonly #options: HandshakesOptions;
+export class PeerClockMonitor {
+  readonly #options: HandshakeFactoryOptions;
   readonly #deps: PeerClocksDeps;
   /** How far each peer's clock was ahead of this node's, the newest reading last. */
   readonly #readings = new Map<NodeId, readonly number[]>();
   /** For each node or group of nodes whose clocks differ, how many successive checks have found the difference. */
   #checks: ReadonlyMap<string, number> = new Map();
 
-  constructor(options: HandshakesOptions, deps: PeerClocksDeps) {
+  constructor(options: HandshakeFactoryOptions, deps: PeerClocksDeps) {
     this.#options = options;
     this.#deps = deps;
   }
@@ -61,7 +61,7 @@ export class PeerClocks {
     const { self, epochs } = this.#options;
     const { voters, parameters } = epochs.configuration;
     const allowedMs = parameters.clockDriftMs;
-    const clocks = new Map<NodeId, ClockReading>([[self, { leastMs: 0, mostMs: 0 }]]);
+    const clocks = new Map<NodeId, ClockOffsetBounds>([[self, { leastMs: 0, mostMs: 0 }]]);
     for (const [peer, readings] of this.#readings)
       if (readings.length === READINGS) {
         const aheadMs = Math.max(...readings);

@@ -14,7 +14,7 @@ import type { Connection } from './connection.ts';
 import { Dialer } from './dialer.ts';
 import type { DialerDeps } from './dialer.ts';
 import type { PeerFeature } from '../replica/ports.ts';
-import type { HandshakesOptions } from './handshakes.ts';
+import type { HandshakeFactoryOptions } from './handshakes.ts';
 
 export interface PeerLinkState {
   readonly dialer: Dialer;
@@ -34,7 +34,7 @@ export interface PeerLinkState {
   adminPort?: number | undefined;
 }
 
-export interface PeersDeps extends DialerDeps {
+export interface PeerTableDeps extends DialerDeps {
   /** The address at which to dial a peer. By default the one in the configuration. */
   readonly addressOf?: ((peer: NodeId) => Address) | undefined;
 }
@@ -44,12 +44,12 @@ export function describeReplacedKey(id: NodeId): string {
 }
 
 export class PeerTable {
-  readonly #options: HandshakesOptions;
-  readonly #deps: PeersDeps;
+  readonly #options: HandshakeFactoryOptions;
+  readonly #deps: PeerTableDeps;
   readonly all: Map<NodeId, PeerLinkState> = new Map();
   #isDialing = false;
 
-  constructor(options: HandshakesOptions, deps: PeersDeps) {
+  constructor(options: HandshakeFactoryOptions, deps: PeerTableDeps) {
     this.#options = options;
     this.#deps = deps;
     this.refresh();

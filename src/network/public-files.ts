@@ -11,15 +11,15 @@ import { formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { EpochHistory, VerifiedEpochs } from '../crypto/epochs.ts';
-import { nativeDigest as digest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { formatGenesis, parseGenesis } from '../wire/genesis.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
-import { dialTls, listedKeyDialOptions } from './tls/channel.ts';
+import { dialTls, encryptedDialOptions } from './tls/channel.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 
-export interface PublicFiles {
+export interface PublicClusterFiles {
   readonly genesis: Genesis;
   readonly epochs: VerifiedEpochs;
 }
@@ -70,9 +70,9 @@ export async function fetchPublicFiles(
   address: Address,
   fingerprint: string,
   signal: AbortSignal,
-): Promise<PublicFiles | string> {
+): Promise<PublicClusterFiles | string> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const createConnection = () => dialTls(listedKeyDialOptions(), address);
+    const createConnection = () => dialTls(encryptedDialOptions(), address);
     get({ ...address, path: `/${fingerprint}`, createConnection, signal }, resolve).on(
       'error',
       reject,
@@ -94,13 +94,13 @@ export async function fetchPublicFiles(
   return isMatch ? files : 'sends other files than those of this fingerprint';
 }
 
-function parseFiles(text: string): PublicFiles | null {
+function parseFiles(text: string): PublicClusterFiles | null {
   try {
     const { genesis: document, epochs: proofs } = toJsonFields(parseJson(text));
     if (typeof document !== 'string' || typeof proofs !== 'string') return null;
     const parsed = parseGenesis(document, digest);
     if (!parsed.ok) return null;
-    const verified = parseEpochs(proofs, parsed.genesis, { digest, ed25519: nodeEd25519() });
+    const verified = parseEpochs(proofs, parsed.genesis, { digest, ed25519: bestNativeEd25519() });
     return verified.ok ? { genesis: parsed.genesis, epochs: verified.epochs } : null;
   } catch (error) {
     if (error instanceof JsonError) return null;

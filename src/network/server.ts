@@ -19,7 +19,7 @@ import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model
 import type { LinkRole } from '../consensus/model/statement.ts';
 import type { PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
-import type { AcceptorStep } from '../crypto/acceptor.ts';
+import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
 import type { Log } from '../replica/ports.ts';
 import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf } from './address.ts';
@@ -27,17 +27,21 @@ import type { Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames } from './handshakes.ts';
 import type { HandshakeFactory } from './handshakes.ts';
-import { channelBindingOf, usesListedKeys, ALPN_WITH_LISTED_KEYS } from './tls/channel.ts';
+import {
+  channelBindingOf,
+  isKeyAuthenticatedTls,
+  ALPN_WITHOUT_CERTIFICATES,
+} from './tls/channel.ts';
 import { isTlsHandshake, TlsDemultiplexer, peekTlsRecord } from './tls/demultiplexer.ts';
-import type { TlsDemultiplexerDeps, NodeTls } from './tls/demultiplexer.ts';
-import { createListedKeyServer } from './tls/listed-key-server.ts';
+import type { TlsDemultiplexerDeps, NodeTlsSettings } from './tls/demultiplexer.ts';
+import { createCertlessTlsServer } from './tls/listed-key-server.ts';
 import { ENCRYPTION_HEADER, LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
 export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'context'> {
   readonly log: Log;
   readonly nowMs: () => number;
   /** Null while this node has no certificate. */
-  readonly tls: () => NodeTls | null;
+  readonly tls: () => NodeTlsSettings | null;
   readonly ownerOf: TlsDemultiplexerDeps['ownerOf'];
   /** Whether the newest known configuration demands encrypted links. */
   readonly isEncrypted: () => boolean;
@@ -113,7 +117,7 @@ export class LinkServer {
     this.#listener = new NetServer(options, (socket) => this.#accept(socket));
     this.#http = new HttpServer({ maxHeaderSize: limits.handshakeBytesMax });
     this.#http.on('request', ({ socket, url = '' }, response) => {
-      const files = usesListedKeys(socket) ? deps.filesFor?.(url.slice(1)) : null;
+      const files = isKeyAuthenticatedTls(socket) ? deps.filesFor?.(url.slice(1)) : null;
       if (files) response.writeHead(200, { connection: 'close' }).end(files);
       else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
@@ -215,8 +219,8 @@ export class LinkServer {
   #beginTls(socket: Socket, record: Buffer): void {
     if (this.#currentDemultiplexer !== null)
       return this.#currentDemultiplexer.accept(socket, record);
-    if (!record.includes(ALPN_WITH_LISTED_KEYS)) return void socket.destroy();
-    this.#listedKeyServer ??= createListedKeyServer((secure) => this.#onTlsEstablished(secure));
+    if (!record.includes(ALPN_WITHOUT_CERTIFICATES)) return void socket.destroy();
+    this.#listedKeyServer ??= createCertlessTlsServer((secure) => this.#onTlsEstablished(secure));
     this.#listedKeyServer.emit('connection', socket);
   }
 
@@ -277,7 +281,7 @@ export class LinkServer {
     pending.connection = connection;
   }
 
-  #answer(pending: PendingConnection, connection: Connection, step: AcceptorStep): void {
+  #answer(pending: PendingConnection, connection: Connection, step: HandshakeAcceptorStep): void {
     if (step.type === 'rejected')
       return this.#refuse(pending, connection, step.reject, step.frames);
     const outdated = this.#checkTransport(pending);
@@ -315,7 +319,9 @@ export class LinkServer {
     }
     // Refuse TLS without a certificate authority while this node requires certificates. Otherwise an upgrade would
     // disable checks on which the operator relies.
-    return usesListedKeys(socket) && this.#deps.tls()?.plain === false ? NEEDS_CERTIFICATE : null;
+    return isKeyAuthenticatedTls(socket) && this.#deps.tls()?.plain === false
+      ? NEEDS_CERTIFICATE
+      : null;
   }
 
   #timeOut(pending: PendingConnection): void {

@@ -18,7 +18,7 @@ export const systemClock: Clock = {
   },
 };
 
-export function threadTimes(): ThreadTimes {
+export function measureThreadTimes(): ThreadTimes {
   // Bun lacks `eventLoopUtilization`.
   const { active, idle } = performance.eventLoopUtilization?.() ?? { active: 0, idle: 0 };
   const load = (loadavg()[0] ?? 0) / availableParallelism();

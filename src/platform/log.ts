@@ -16,7 +16,7 @@ const RETRY_MS = 50;
  * Lines are written synchronously, so that the last one before a crash is not lost. A line that cannot be written is
  * kept and tried again. `fd` must be non-blocking, or a slow reader of a pipe or terminal could stop the node.
  */
-export function makeLog(
+export function createJsonLog(
   options: { readonly level: CoreLogLevel | 'silent' },
   fd: number = STANDARD_ERROR,
 ): Log {

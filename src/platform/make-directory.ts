@@ -24,7 +24,7 @@ export async function makeDirectories(path: string, mode = 0o777): Promise<void>
  * The name for a temporary file or folder of this process. Stale ones are later deleted by name, so it must not collide
  * with a user's own files.
  */
-export function temporaryName(kind: 'copies' | 'new'): string {
+export function temporaryFileName(kind: 'copies' | 'new'): string {
   return `tangaroa.${process.pid}.${kind}`;
 }
 
@@ -91,7 +91,7 @@ export async function createDirectoryAtomically(
   last: string,
   fill: (staging: string) => Promise<void>,
 ): Promise<void> {
-  const name = temporaryName('new');
+  const name = temporaryFileName('new');
   await removeStaleTemporaries(join(directory, name));
   const names = existsSync(directory) ? await listUserFiles(directory) : null;
   if (names !== null && names.length > 0)

@@ -8,7 +8,7 @@ import { createPrivateKey, createPublicKey, hash, randomBytes, sign, verify } fr
 import { createRequire } from 'node:module';
 import type { HashFunction, Hash, PublicKey } from '../consensus/model/ids.ts';
 import type { Ed25519, NativeEd25519 } from '../crypto/ed25519.ts';
-import { withEncodingChecks } from '../crypto/ed25519.ts';
+import { withStrictEd25519Checks } from '../crypto/ed25519.ts';
 
 /** SHA-256, as 64 lower-case hexadecimal digits. */
 export const nativeDigest: HashFunction = (bytes) => hash('sha256', bytes, 'hex') as Hash;
@@ -106,8 +106,8 @@ export function nodeCryptoEd25519(): NativeEd25519 {
 }
 
 /** Ed25519 from the fastest native library that is available, with the encoding checks of L3. */
-export function nodeEd25519(): Ed25519 {
-  return withEncodingChecks(loadSodium() ?? nodeCryptoEd25519());
+export function bestNativeEd25519(): Ed25519 {
+  return withStrictEd25519Checks(loadSodium() ?? nodeCryptoEd25519());
 }
 
 export interface KeyPair {
@@ -117,5 +117,5 @@ export interface KeyPair {
 }
 
 export function deriveKeyPair(secretKey: Uint8Array): KeyPair {
-  return { secretKey, publicKey: nodeEd25519().publicKey(secretKey) };
+  return { secretKey, publicKey: bestNativeEd25519().publicKey(secretKey) };
 }

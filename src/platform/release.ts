@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 export const RELEASE: string = readRelease();
 
 /** The versions of Tangaroa and Node.js, for the first line of a log. */
-export const RELEASE_TEXT: string = `Tangaroa ${RELEASE}, on Node ${process.versions.node}`;
+export const RELEASE_BANNER: string = `Tangaroa ${RELEASE}, on Node ${process.versions.node}`;
 
 function readRelease(): string {
   try {

@@ -36,7 +36,7 @@ function decode(bytes: Uint8Array, encoding: Encoding): string | null {
 }
 
 /** The text of a line in UTF-8, without a byte order mark; null if it is not UTF-8. */
-export function decodeLine(bytes: Uint8Array): string | null {
+export function decodeUtf8Line(bytes: Uint8Array): string | null {
   return decode(bytes, 'utf-8');
 }
 

@@ -10,22 +10,22 @@ interface WaitingRead {
   readonly untilMs: number;
 }
 
-export interface AwaitedReadsDeps {
+export interface MinIndexReadQueueDeps {
   readonly replyKinds: Pick<ReplyModeRegistry, 'readsWaiting'>;
   readonly nowMs: () => number;
   /** Answers the read. Called when the entry is applied or the waiting time is over. */
   readonly answer: (read: ReadRequest) => void;
 }
 
-export class AwaitedReads {
-  readonly #deps: AwaitedReadsDeps;
+export class MinIndexReadQueue {
+  readonly #deps: MinIndexReadQueueDeps;
   /** The waiting reads by client, and then by nonce. */
   readonly #waiting = new Map<ClientId, Map<string, WaitingRead>>();
   #length = 0;
   /** No waiting read needs an index below this one. */
   #lowest = Infinity;
 
-  constructor(deps: AwaitedReadsDeps) {
+  constructor(deps: MinIndexReadQueueDeps) {
     this.#deps = deps;
   }
 

@@ -27,7 +27,7 @@ export interface ClientResponderDeps extends Pick<
 }
 
 /** C10: the result of one request, to be sent under a signature that covers several results. */
-export interface SharedResult extends Pick<SharedReply, 'requestDigest' | 'results'> {
+export interface SharedReplyItem extends Pick<SharedReply, 'requestDigest' | 'results'> {
   readonly client: ClientId;
 }
 
@@ -68,7 +68,7 @@ export class ClientResponder {
    * C10: signs one Merkle root over the results of an entry, and sends each client its own result with an inclusion
    * proof.
    */
-  shared({ index, term }: EntryHeader, all: readonly SharedResult[]): void {
+  shared({ index, term }: EntryHeader, all: readonly SharedReplyItem[]): void {
     const reachable = all.filter(({ client }) => this.#isReachable(client));
     if (reachable.length === 0) return;
     const { signer, counters, epoch, context } = this.#deps;

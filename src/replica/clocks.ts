@@ -8,7 +8,7 @@ import { formatList } from '../base/text.ts';
 import { isBlockingSet } from '../consensus/model/quorum.ts';
 
 /** Bounds on how far a clock is ahead of the observer's clock. */
-export interface ClockReading {
+export interface ClockOffsetBounds {
   readonly leastMs: number;
   readonly mostMs: number;
 }
@@ -26,10 +26,10 @@ export interface ClockDifference {
   readonly allowedMs: number;
 }
 
-type Clocks = ReadonlyMap<NodeId, ClockReading>;
+type Clocks = ReadonlyMap<NodeId, ClockOffsetBounds>;
 
 /** The least amount by which clock `a` is ahead of clock `b`; 0 if `a` is not certainly ahead. */
-function aheadMs(a: ClockReading, b: ClockReading): number {
+function aheadMs(a: ClockOffsetBounds, b: ClockOffsetBounds): number {
   return Math.max(0, Math.round(a.leastMs - b.mostMs));
 }
 

@@ -11,7 +11,7 @@ import type { ClientResponder } from './client-responder.ts';
 import { requestsOf } from './machine-entry.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 
-export interface EarlyRepliesDeps extends Pick<
+export interface EarlyReplySenderDeps extends Pick<
   ReplicaComponentDeps,
   'context' | 'machine' | 'replyKinds'
 > {
@@ -24,12 +24,12 @@ interface AnsweredEntry {
   readonly digests: Set<Hash>;
 }
 
-export class EarlyReplies {
-  readonly #deps: EarlyRepliesDeps;
+export class EarlyReplySender {
+  readonly #deps: EarlyReplySenderDeps;
   readonly #queryDigest: Hash;
   readonly #answered = new Map<LogIndex, AnsweredEntry>();
 
-  constructor(deps: EarlyRepliesDeps) {
+  constructor(deps: EarlyReplySenderDeps) {
     this.#deps = deps;
     this.#queryDigest = deps.context.digest(EARLY_REPLIES_QUERY);
   }

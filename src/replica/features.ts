@@ -2,7 +2,7 @@
  * Finds out whether the peers support a feature that earlier releases lack. Each node announces its features over each
  * link, and a feature that is not announced counts as unsupported.
  */
-import type { Configuration, GatedFeature } from '../consensus/model/configuration.ts';
+import type { Configuration, ReleaseGatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { ReplicatedMachine } from '../machine/machine.ts';
@@ -14,13 +14,13 @@ interface Deps {
   readonly links: Pick<Links, 'peers'>;
 }
 
-export function linkedPeersWithout(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
+export function peersWithoutFeature(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) === false ? [id] : [],
   );
 }
 
-export function linkedPeersWith(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
+export function peersWithFeature(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows }]) =>
     connected && knows?.has(feature) !== false ? [id] : [],
   );
@@ -30,14 +30,14 @@ export function linkedPeersWith(feature: PeerFeature, { links }: Deps): readonly
  * Whether the cluster may begin to use a feature. All connected nodes must support it, and they must form a quorum. A
  * node that is offline now must be upgraded before it can follow the log again.
  */
-export function isSupportedByAll(
+export function clusterSupportsFeature(
   feature: PeerFeature,
   { self, voters }: Voting,
   deps: Deps,
 ): boolean {
   const linked = [...deps.links.peers()].filter(([, { connected }]) => connected);
   return (
-    linkedPeersWithout(feature, deps).length === 0 &&
+    peersWithoutFeature(feature, deps).length === 0 &&
     isQuorum(voters, new Set([self, ...linked.map(([id]) => id)]))
   );
 }
@@ -50,7 +50,7 @@ export function acceptsProcessSessions(
   voting: Voting,
   deps: Deps & { readonly machine: Pick<ReplicatedMachine, 'hasProcesses'> },
 ): boolean {
-  return deps.machine.hasProcesses || isSupportedByAll('sessions', voting, deps);
+  return deps.machine.hasProcesses || clusterSupportsFeature('sessions', voting, deps);
 }
 
 const OUTDATED_OR_OFFLINE =
@@ -59,7 +59,7 @@ const OUTDATED_OR_OFFLINE =
  * For each feature, the reason given when a configuration change is refused because some node may not support the
  * feature.
  */
-export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<GatedFeature, string>> = {
+export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<ReleaseGatedFeature, string>> = {
   prefixes: `${OUTDATED_OR_OFFLINE} prefixes in roles and limits`,
   exchanges: `${OUTDATED_OR_OFFLINE} that standbys replace convicted voters`,
   sealing: `${OUTDATED_OR_OFFLINE} which keys have sealed values`,

@@ -2,7 +2,7 @@
 import { limits } from '../base/limits.ts';
 import type { Effect, CommittedEntriesProof } from '../consensus/core.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { certifiedPosition, firstHeader } from '../consensus/model/certificate.ts';
+import { certifiedPosition, certifiedHeader } from '../consensus/model/certificate.ts';
 import { positionOf } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
@@ -69,7 +69,7 @@ function proofByEnd({
   headers: between,
   certificate: commit,
 }: EpochProof): CommittedEntriesProof {
-  const certified = firstHeader(commit);
+  const certified = certifiedHeader(commit);
   const headers = certified.index > entry.header.index ? [...between, certified] : [];
   return { committed: positionOf(entry), headers, leader: null, commit };
 }

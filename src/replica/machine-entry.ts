@@ -7,7 +7,7 @@ import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import { limits } from '../base/limits.ts';
-import { hasDuty } from '../base/role.ts';
+import { roleHasDuty } from '../base/role.ts';
 import { isSnapshotCommand } from '../machine/host-query.ts';
 import type { ReplicatedMachine, MachineEntry, RequestOutcome } from '../machine/machine.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
@@ -15,9 +15,9 @@ import { rethrowAsHostFailure } from './failure.ts';
 import type { LogStore } from './ports.ts';
 
 /** Returns a client's access role (C1); null if the configuration does not list the client. */
-export type RoleLookup = (client: ClientId) => string | null;
+export type ClientRoleLookup = (client: ClientId) => string | null;
 
-export function createRoleLookup(configuration: Configuration): RoleLookup {
+export function createClientRoleLookup(configuration: Configuration): ClientRoleLookup {
   const roles = new Map(configuration.clients.map(({ id, role }) => [id, role]));
   return (client) => roles.get(client) ?? null;
 }
@@ -45,7 +45,7 @@ export function requestsOf({ header, content }: Entry): readonly ClientRequest[]
 export function toMachineEntry(
   entry: Entry,
   configuration: Configuration,
-  roleOf: RoleLookup = createRoleLookup(configuration),
+  roleOf: ClientRoleLookup = createClientRoleLookup(configuration),
 ): MachineEntry {
   const { header, hash } = entry;
   return {
@@ -71,13 +71,15 @@ export function toMachineEntry(
  * B1: whether a client with the right to make backups requested a snapshot in this entry. Repeated requests do not
  * count, or a faulty leader could trigger any number of snapshots.
  */
-export function requestsSnapshot(
+export function isBackupRequestEntry(
   { index, requests }: MachineEntry,
   outcomes: readonly RequestOutcome[],
 ): boolean {
   return requests.some(
     ({ role, commands }, i) =>
-      hasDuty(role, 'backup') && outcomes[i]?.index === index && commands.some(isSnapshotCommand),
+      roleHasDuty(role, 'backup') &&
+      outcomes[i]?.index === index &&
+      commands.some(isSnapshotCommand),
   );
 }
 
@@ -88,7 +90,7 @@ function removedBy(
 ): readonly ClientId[] {
   if (content.kind !== 'configuration' || header.term === 0) return [];
   assert(content.configuration.epoch === epoch + 1, 'a configuration follows that of its epoch');
-  const roleIn = createRoleLookup(content.configuration);
+  const roleIn = createClientRoleLookup(content.configuration);
   return clients.flatMap(({ id }) => (roleIn(id) === null ? [id] : []));
 }
 
@@ -108,7 +110,7 @@ export function toExecutedRequests(
   });
 }
 
-export interface RequestLoad {
+export interface RequestVolume {
   readonly requests: number;
   readonly bytes: number;
 }
@@ -117,7 +119,7 @@ export interface RequestLoad {
  * Counts the requests, and their bytes, that an entry executed for the first time. A faulty leader may repeat a
  * request, even within one entry.
  */
-export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome[]): RequestLoad {
+export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome[]): RequestVolume {
   const seen = new Set<string>();
   let bytes = 0;
   for (const [at, request] of requestsOf(entry).entries()) {

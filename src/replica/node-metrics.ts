@@ -1,7 +1,7 @@
 /** A node's metrics, which outlive its replicas. They are summarised only on request. */
 import { equalBytes } from '../base/bytes.ts';
 import { DurationHistogram } from '../base/durations.ts';
-import { EPOCH_PROBE } from '../client/admin/epoch-probe.ts';
+import { EPOCH_PROBE_COMMAND } from '../client/admin/epoch-probe.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
@@ -15,12 +15,12 @@ import { parseStatusReport } from '../wire/report.ts';
 import type { ReportCounters, RefusalSummary, StatusReport } from '../wire/report.ts';
 import type { Log } from './ports.ts';
 
-export function zeroCounters(): ReportCounters {
+export function createReportCounters(): ReportCounters {
   return parseStatusReport({}).counters;
 }
 
 export class NodeMetrics {
-  readonly counters: ReportCounters = zeroCounters();
+  readonly counters: ReportCounters = createReportCounters();
   /** The duration of each synced write to the log. */
   readonly syncs: DurationHistogram = new DurationHistogram();
   /**
@@ -77,7 +77,7 @@ export function recordRefusedResults(
   });
 }
 
-const EPOCH_QUERY_COMMAND = encodeCommand(EPOCH_PROBE);
+const EPOCH_QUERY_COMMAND = encodeCommand(EPOCH_PROBE_COMMAND);
 
 function isInternalCommand(command: Uint8Array): boolean {
   return isSnapshotCommand(command) || equalBytes(command, EPOCH_QUERY_COMMAND);

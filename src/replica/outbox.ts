@@ -11,7 +11,7 @@ interface OutboxDeps<M> extends Pick<ReplicaComponentDeps, 'links' | 'counters'>
   readonly wire: Pick<PeerMessageCodec<M>, 'encode'>;
 }
 
-export class Outbox<M> {
+export class PeerOutbox<M> {
   #broadcastPeers: readonly NodeId[];
   readonly #deps: OutboxDeps<M>;
   /** Messages that wait for the disk, in the order in which the core sent them. */

@@ -5,7 +5,7 @@
 import { TokenBucket } from '../base/token-bucket.ts';
 import { limits } from '../base/limits.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { RequestLoad } from './machine-entry.ts';
+import type { RequestVolume } from './machine-entry.ts';
 import { WORK_COST_US } from './work.ts';
 
 const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
@@ -61,7 +61,7 @@ export class PeerRateLimiter {
    * C11: credits every peer for forwarding these requests, because each voter may forward a request even if the leader
    * already has it.
    */
-  creditForwards({ requests, bytes }: RequestLoad): void {
+  creditForwards({ requests, bytes }: RequestVolume): void {
     const us = requests * FORWARD_US + bytes * WORK_COST_US.byteRead;
     for (const account of this.#accounts.values()) account.refund(us);
   }

@@ -6,7 +6,7 @@ import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { Core, CoreEvent } from '../consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../consensus/model/ids.ts';
-import type { RequestLoad } from './machine-entry.ts';
+import type { RequestVolume } from './machine-entry.ts';
 import type { PeerRateLimiter } from './peer-accounts.ts';
 import type { Links } from './ports.ts';
 import type { AnyPeerMessage, InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
@@ -73,7 +73,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   /** L2: credits peers for forwarding these requests, which this node has ordered. */
-  creditForwards(load: RequestLoad): void {
+  creditForwards(load: RequestVolume): void {
     this.#deps.accounts.creditForwards(load);
   }
 

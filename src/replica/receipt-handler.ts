@@ -6,12 +6,12 @@ import type { EntryHeader } from '../consensus/model/header.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
-import { SESSION_BYTES } from '../consensus/model/signing.ts';
+import { SESSION_ID_BYTES } from '../consensus/model/signing.ts';
 import { encodeError } from '../machine/error-result.ts';
-import type { SessionLookup, RequestOutcome } from '../machine/machine.ts';
+import type { SessionLookupResult, RequestOutcome } from '../machine/machine.ts';
 import type { RequestingClient } from '../machine/raw.ts';
 import { sessionNonce } from '../wire/early-reply.ts';
-import { encodeExecution, encodeReceiptQuery } from '../wire/receipt.ts';
+import { encodeRequestExecution, encodeReceiptQuery } from '../wire/receipt.ts';
 import { requestDigest } from '../wire/request.ts';
 import type { ClientResponder } from './client-responder.ts';
 import { rethrowAsHostFailure } from './failure.ts';
@@ -19,7 +19,7 @@ import type { DiskQueryResult } from './ports.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 import { WORK_COST_US } from './work.ts';
 
-type KnownRequest = Extract<SessionLookup, { readonly type: 'known' }>;
+type KnownRequest = Extract<SessionLookupResult, { readonly type: 'known' }>;
 
 export interface ReceiptHandlerDeps extends Pick<
   ReplicaComponentDeps,
@@ -66,7 +66,7 @@ export class ReceiptHandler {
     if (replyKinds.of(request, [request]) !== 'receipt') return false;
     const queryDigest = context.digest(encodeReceiptQuery(statement));
     const read = { kind: 'read', client, nonce: sessionNonce(session), queryDigest } as const;
-    const answer = encodeExecution({ header, results });
+    const answer = encodeRequestExecution({ header, results });
     answers.readReply({ statement: read }, machine.applied.index as LogIndex, answer);
     return true;
   }
@@ -79,12 +79,12 @@ export class ReceiptHandler {
   ): Promise<DiskQueryResult> {
     const { client } = request;
     if (client !== requester.id) return { result: encodeError('forbidden') };
-    const found = await this.#find(request, nonce.slice(0, 2 * SESSION_BYTES));
-    if (found === null) return { result: encodeExecution(null) };
+    const found = await this.#find(request, nonce.slice(0, 2 * SESSION_ID_BYTES));
+    if (found === null) return { result: encodeRequestExecution(null) };
     const header = await this.#headerAt(found.index as LogIndex, client);
     const results = found.results();
     const execution = header === null || results === null ? null : { header, results };
-    return { result: encodeExecution(execution) };
+    return { result: encodeRequestExecution(execution) };
   }
 
   /**

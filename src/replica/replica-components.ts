@@ -2,7 +2,7 @@
 import { unreachable } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { CoreEvent, Effect, WriteTicket } from '../consensus/core.ts';
-import { newGatedFeatures } from '../consensus/model/configuration.ts';
+import { addedGatedFeatures } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
@@ -10,22 +10,22 @@ import { ClientResponder } from './client-responder.ts';
 import { EntryApplier } from './applier.ts';
 import { ClientFairScheduler } from './client-accounts.ts';
 import { ClientHandler } from './client-handler.ts';
-import { EarlyReplies } from './early-replies.ts';
+import { EarlyReplySender } from './early-replies.ts';
 import type { HostFailureCode } from './failure.ts';
-import { isSupportedByAll, acceptsProcessSessions } from './features.ts';
+import { clusterSupportsFeature, acceptsProcessSessions } from './features.ts';
 import { FetchServer } from './fetch-server.ts';
 import { GroupCommitWriter } from './group-writer.ts';
-import { createRoleLookup } from './machine-entry.ts';
+import { createClientRoleLookup } from './machine-entry.ts';
 import type { NodeMetrics } from './node-metrics.ts';
-import { Outbox } from './outbox.ts';
+import { PeerOutbox } from './outbox.ts';
 import { PeerRateLimiter } from './peer-accounts.ts';
 import { PeerHandler } from './peer-handler.ts';
 import type { AnyPeerMessage } from './protocol.ts';
 import { ReceiptHandler } from './receipt-handler.ts';
 import type { ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
 import { ReplyModeRegistry } from './reply-kinds.ts';
-import { SharedReplies } from './shared-replies.ts';
-import type { HostStatus } from './status.ts';
+import { SharedReplySender } from './shared-replies.ts';
+import type { LocalNodeStatus } from './status.ts';
 import { WORK_COST_US } from './work.ts';
 
 interface ComponentCallbacks<M> {
@@ -38,12 +38,12 @@ interface ComponentCallbacks<M> {
   readonly onFailure: (code: HostFailureCode, error: unknown) => void;
   readonly onEvent: (event: CoreEvent<M>) => void;
   readonly wake: () => void;
-  readonly status: () => HostStatus;
+  readonly status: () => LocalNodeStatus;
 }
 
 export interface ReplicaComponents<M extends AnyPeerMessage> {
   readonly writer: GroupCommitWriter;
-  readonly outbox: Outbox<M>;
+  readonly outbox: PeerOutbox<M>;
   readonly applier: EntryApplier;
   readonly fetches: FetchServer;
   /**
@@ -52,8 +52,8 @@ export interface ReplicaComponents<M extends AnyPeerMessage> {
    */
   readonly load: (effect: Extract<Effect, { type: 'load' }>) => void;
   readonly answers: ClientResponder;
-  readonly early: EarlyReplies;
-  readonly shared: SharedReplies;
+  readonly early: EarlyReplySender;
+  readonly shared: SharedReplySender;
   readonly receipts: ReceiptHandler;
   readonly peers: PeerHandler<M>;
   readonly clients: ClientHandler;
@@ -75,12 +75,12 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
   const onMachineFailure = (error: unknown): void => replica.onFailure('machine-failed', error);
   const onStoreFailure = (error: unknown): void => replica.onFailure('store-failed', error);
   const nowMs = (): number => clock.now().monotonicMs;
-  const roleOf = createRoleLookup(configuration);
+  const roleOf = createClientRoleLookup(configuration);
 
   const clientAccounts = new ClientFairScheduler();
   const peerAccounts = new PeerRateLimiter();
   const others = members.map(({ id }) => id).filter((id) => id !== self);
-  const outbox = new Outbox<M>({ others }, { links, counters, wire });
+  const outbox = new PeerOutbox<M>({ others }, { links, counters, wire });
   const answers = new ClientResponder({
     core,
     context,
@@ -98,8 +98,8 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
         nowMs(),
       ),
   });
-  const early = new EarlyReplies({ context, machine, replyKinds, answers });
-  const shared = new SharedReplies({ replyKinds, replyPolicy, answers });
+  const early = new EarlyReplySender({ context, machine, replyKinds, answers });
+  const shared = new SharedReplySender({ replyKinds, replyPolicy, answers });
   const writer = new GroupCommitWriter({
     store,
     syncs,
@@ -182,8 +182,8 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
       status: replica.status,
       takesSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
       findUnsupported: (next) =>
-        newGatedFeatures(configuration, next).find(
-          (feature) => !isSupportedByAll(feature, { self, ...configuration }, deps),
+        addedGatedFeatures(configuration, next).find(
+          (feature) => !clusterSupportsFeature(feature, { self, ...configuration }, deps),
         ),
       isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
       onRequest: (request) => {

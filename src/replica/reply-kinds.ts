@@ -3,7 +3,7 @@
  * form a receipt (R2), or replies that share a signature (C10).
  */
 import { limits } from '../base/limits.ts';
-import type { WaitingVoters } from '../consensus/core.ts';
+import type { VotersAwaitingCommit } from '../consensus/core.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, NodeId } from '../consensus/model/ids.ts';
@@ -64,7 +64,7 @@ export class ReplyModeRegistry {
    * - Otherwise, each node whose own client has a request in the entries, because programs read and watch that node's
    *   state (W10).
    */
-  awaitedBy(entries: readonly Entry[], nodes: ReadonlyMap<ClientId, NodeId>): WaitingVoters {
+  awaitedBy(entries: readonly Entry[], nodes: ReadonlyMap<ClientId, NodeId>): VotersAwaitingCommit {
     if (this.readsWaiting > 0) return 'all';
     const waiting = new Set<NodeId>();
     for (const { content } of entries) {
@@ -85,7 +85,7 @@ export class ReplyModeRegistry {
 }
 
 /** W1: maps each node's own client to that node. A client belongs to the node that has the same name. */
-export function nodesByOwnClient({
+export function mapClientsToOwnerNodes({
   clients,
   members,
 }: Configuration): ReadonlyMap<ClientId, NodeId> {

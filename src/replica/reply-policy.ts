@@ -2,14 +2,14 @@
 import type { ClientRequest } from '../consensus/model/request.ts';
 
 /** How many requests that clients sent directly to this node are remembered until their execution. */
-export const DIRECT_REQUESTS_MAX = 65_536;
+export const TRACKED_REQUESTS_MAX = 65_536;
 
 export class DirectRequestTracker {
   readonly #digests = new Set<string>();
 
   onRequest({ digest }: ClientRequest): void {
     this.#digests.add(digest);
-    if (this.#digests.size <= DIRECT_REQUESTS_MAX) return;
+    if (this.#digests.size <= TRACKED_REQUESTS_MAX) return;
     // Evict the oldest request, which then gets no reply. Its client will retry, and get the result from its session.
     for (const oldest of this.#digests) return void this.#digests.delete(oldest);
   }

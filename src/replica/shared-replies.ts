@@ -3,7 +3,7 @@ import type { Entry } from '../consensus/model/entry.ts';
 import type { Hash } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
-import type { ClientResponder, SharedResult } from './client-responder.ts';
+import type { ClientResponder, SharedReplyItem } from './client-responder.ts';
 import { requestsOf } from './machine-entry.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 import { DirectRequestTracker } from './reply-policy.ts';
@@ -14,18 +14,18 @@ import { DirectRequestTracker } from './reply-policy.ts';
  */
 const RESULT_BYTES_MAX = 65_536;
 
-export interface SharedRepliesDeps extends Pick<
+export interface SharedReplySenderDeps extends Pick<
   ReplicaComponentDeps,
   'replyKinds' | 'replyPolicy'
 > {
   readonly answers: Pick<ClientResponder, 'shared'>;
 }
 
-export class SharedReplies {
-  readonly #deps: SharedRepliesDeps;
+export class SharedReplySender {
+  readonly #deps: SharedReplySenderDeps;
   readonly #direct = new DirectRequestTracker();
 
-  constructor(deps: SharedRepliesDeps) {
+  constructor(deps: SharedReplySenderDeps) {
     this.#deps = deps;
   }
 
@@ -46,7 +46,7 @@ export class SharedReplies {
     if (replyPolicy !== undefined) return new Set();
     const requests = requestsOf(entry);
     const done = new Set<Hash>();
-    const shared: SharedResult[] = [];
+    const shared: SharedReplyItem[] = [];
     for (const [at, request] of requests.entries()) {
       const { digest, statement } = request;
       const isDirect = this.#direct.repliesTo(digest);

@@ -31,7 +31,7 @@ interface Subscription {
 /** The queries that watch one key or prefix: for each subscription, the indexes of these queries. */
 type Watchers = Map<Subscription, Set<number>>;
 
-export interface WatchedReadsDeps extends Pick<
+export interface WatchSubscriptionsDeps extends Pick<
   ReplicaComponentDeps,
   'machine' | 'context' | 'roleOf' | 'nowMs'
 > {
@@ -40,8 +40,8 @@ export interface WatchedReadsDeps extends Pick<
   readonly enqueueRead: (client: ClientId, read: QueuedRead) => void;
 }
 
-export class WatchedReads {
-  readonly #deps: WatchedReadsDeps;
+export class WatchSubscriptions {
+  readonly #deps: WatchSubscriptionsDeps;
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
   readonly #keyWatchers = new PrefixTree<Watchers>();
   readonly #prefixWatchers = new PrefixTree<Watchers>();
@@ -53,7 +53,7 @@ export class WatchedReads {
   readonly #due = new Set<Subscription>();
   #bytes = 0;
 
-  constructor(deps: WatchedReadsDeps) {
+  constructor(deps: WatchSubscriptionsDeps) {
     this.#deps = deps;
   }
 

@@ -1,11 +1,11 @@
 /** Connects a node to its admin port. The port can open before the node's components exist. */
 import { parseListenAddress } from '../network/user-address.ts';
 import type { Log } from '../replica/ports.ts';
-import { toWireReport } from '../replica/status.ts';
+import { toWireStatusReport } from '../replica/status.ts';
 import { faultModelOf } from '../wire/protocol.ts';
 import { KeyFileError } from '../storage/key-files.ts';
-import { readSealingFiles } from '../storage/sealing-files.ts';
-import type { NodeData } from '../storage/node-data.ts';
+import { readSealingKeyFiles } from '../storage/sealing-files.ts';
+import type { NodeStorage } from '../storage/node-data.ts';
 import type { AdminPort } from '../monitoring/port/admin-port.ts';
 import { missingSealingKeys } from './missing-sealing-keys.ts';
 import type { NodeComponents } from './node-components.ts';
@@ -15,7 +15,7 @@ const CACHE_MS = 10_000;
 /** @throws ListenError if it cannot listen on the address */
 export async function openAdminPort(
   listen: string,
-  { self, genesis, known }: Pick<NodeData, 'self' | 'genesis' | 'known'>,
+  { self, genesis, known }: Pick<NodeStorage, 'self' | 'genesis' | 'known'>,
   log: Log,
 ): Promise<AdminPort> {
   // Loaded on demand, because most nodes have no admin port.
@@ -42,7 +42,7 @@ function cachedSealingPrefixes(directory: string): () => readonly string[] {
     if (performance.now() - readMs < CACHE_MS) return known;
     readMs = performance.now();
     try {
-      known = readSealingFiles(directory).map(({ prefix }) => prefix);
+      known = readSealingKeyFiles(directory).map(({ prefix }) => prefix);
     } catch (error) {
       // A damaged key file is ignored here, because `doctor` reports it.
       if (!(error instanceof KeyFileError)) throw error;
@@ -65,7 +65,7 @@ export function connectAdminPort(
   const knownPrefixes = cachedSealingPrefixes(data.path);
   links.adminPort = admin.portAtListedHost;
   admin.watch({
-    report: () => toWireReport(host.status(), context),
+    report: () => toWireStatusReport(host.status(), context),
     membership: () => ({
       configuration: epochs.configuration,
       faults,

@@ -4,10 +4,14 @@ import type { LogIndex } from '../consensus/model/ids.ts';
 import { makeSigner } from '../crypto/sign.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import { encodeBody } from '../wire/body.ts';
-import { decodeClientMessage, encodeNodeToClientMessage, refusalNumberOf } from '../wire/client.ts';
+import {
+  decodeClientMessage,
+  encodeNodeToClientMessage,
+  messageIdForRefusal,
+} from '../wire/client.ts';
 import { STATUS_OPCODE } from '../wire/report.ts';
 import type { LinkHandlers, NodeLinks } from '../network/peer-links.ts';
-import type { NodeData } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-data.ts';
 import type { MakeHostDeps } from './make-host.ts';
 
 interface CatchUpResponderDeps extends Pick<
@@ -20,7 +24,7 @@ interface CatchUpResponderDeps extends Pick<
 
 /** The handler answers status queries, and refuses all other requests, so that clients try another node. */
 export function createCatchUpResponder(
-  { self, keys }: Pick<NodeData, 'self' | 'keys'>,
+  { self, keys }: Pick<NodeStorage, 'self' | 'keys'>,
   { machine, context, ed25519, links, newest, processStatus }: CatchUpResponderDeps,
 ): LinkHandlers['clientFrame'] {
   const { secretKey } = keys.present;
@@ -34,7 +38,7 @@ export function createCatchUpResponder(
         'this node does not serve yet: it repairs its log or gets its state; ask another one';
       const refusal = signer.signRefusal({
         code: 'stopping',
-        first: refusalNumberOf(message),
+        first: messageIdForRefusal(message),
         detail,
       });
       return void links.sendToClient(client, encodeNodeToClientMessage(refusal, context.digest));

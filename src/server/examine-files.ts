@@ -10,21 +10,21 @@ import { copyDatabase } from '../backup/stopped-node.ts';
 import { errorText } from '../base/text.ts';
 import { PathError } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
-import { nodeEd25519 } from '../platform/native-crypto.ts';
+import { bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { checkDirectoryUnlocked } from '../storage/databases.ts';
 import {
-  readMachineName,
-  MACHINE_NAME_FILE,
+  readStateMachineName,
+  STATE_MACHINE_NAME_FILE,
   WRITE_COUNTER_FILE,
   openDataDirectory,
-  customMachineName,
+  customStateMachineName,
   SNAPSHOTS_DIRECTORY,
 } from '../storage/data-directory.ts';
-import type { NodeIdentity } from '../storage/data-directory.ts';
+import type { NodeKeysAndGenesis } from '../storage/data-directory.ts';
 import { DamagedDatabaseError, toDiskError, DiskError } from '../storage/disk-error.ts';
 import { LogError, LostEntriesError } from '../storage/log-errors.ts';
 import { recoverLogAtStart } from './catch-up.ts';
-import { createHostedMachine } from './hosted-machine.ts';
+import { createNodeStateMachine } from './hosted-machine.ts';
 import { toStartupFailure } from './node-failure.ts';
 import { openNodeFiles } from './node-files.ts';
 
@@ -60,7 +60,7 @@ async function checkWritable(path: string): Promise<void> {
 
 export async function predictStartup(
   path: string,
-  identity: NodeIdentity,
+  identity: NodeKeysAndGenesis,
 ): Promise<StartupPrediction> {
   // The copies are on the same file system, so that LevelDB tables can be hard-linked instead of copied.
   const copy = join(path, `doctor.${process.pid}.copies`);
@@ -71,7 +71,7 @@ export async function predictStartup(
     await mkdir(copy, { mode: 0o700 });
     for (const part of ['log', 'state'])
       if (existsSync(join(path, part))) await copyDatabase(join(path, part), join(copy, part));
-    for (const file of [WRITE_COUNTER_FILE, MACHINE_NAME_FILE])
+    for (const file of [WRITE_COUNTER_FILE, STATE_MACHINE_NAME_FILE])
       if (existsSync(join(path, file))) await copyFile(join(path, file), join(copy, file));
     return await openCopy(copy, identity);
   } catch (error) {
@@ -85,17 +85,17 @@ export async function predictStartup(
   }
 }
 
-async function openCopy(copy: string, identity: NodeIdentity): Promise<StartupPrediction> {
+async function openCopy(copy: string, identity: NodeKeysAndGenesis): Promise<StartupPrediction> {
   const { service = 'key-value' } = identity.genesis.document;
   // The name of the node's custom state machine, if it has one. A node that has never run is not bound to a state
   // machine yet.
   const own = existsSync(join(copy, WRITE_COUNTER_FILE))
-    ? customMachineName(service, await readMachineName(copy, service))
+    ? customStateMachineName(service, await readStateMachineName(copy, service))
     : undefined;
   await using data = await openDataDirectory(copy, own, identity);
   const log = (): void => undefined;
-  const machine = createHostedMachine(undefined, identity.genesis.document, { log });
-  const files = await openNodeFiles(data, machine, { log, ed25519: nodeEd25519() });
+  const machine = createNodeStateMachine(undefined, identity.genesis.document, { log });
+  const files = await openNodeFiles(data, machine, { log, ed25519: bestNativeEd25519() });
   let damage = data.damage.log ?? data.damage.state;
   let timeMs = 0;
   try {

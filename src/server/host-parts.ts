@@ -6,14 +6,14 @@ import type { NodeSigner } from '../crypto/sign.ts';
 import type { ReplicatedMachine } from '../machine/machine.ts';
 import type { HostDeps } from '../replica/host.ts';
 import type { Clock, Links, LoadedLog } from '../replica/ports.ts';
-import type { NodeLogData } from '../storage/level-log.ts';
+import type { OpenNodeLogOptions } from '../storage/level-log.ts';
 import type { WireContext } from '../wire/context.ts';
 
 export interface HostComponentDeps extends Omit<
   HostDeps,
   'catchUp' | 'snapshots' | 'removal' | 'epochs' | 'links' | 'whyRemoved'
 > {
-  readonly data: NodeLogData;
+  readonly data: OpenNodeLogOptions;
   readonly machine: ReplicatedMachine;
   readonly loaded: LoadedLog;
   readonly links: Links;

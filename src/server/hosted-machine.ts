@@ -5,7 +5,7 @@ import type { EtcdFormatVersion } from '../etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../etcd/machine/machine.ts';
 import type { Log } from '../replica/ports.ts';
 import { keyValueMachine } from '../key-value/machine.ts';
-import type { FormatVersion } from '../key-value/value.ts';
+import type { KeyValueFormatVersion } from '../key-value/value.ts';
 import type { Machine } from '../machine/api.ts';
 import { toRawMachine, type MachineErrorReporter } from '../machine/framed.ts';
 import type { RawMachine } from '../machine/raw.ts';
@@ -20,7 +20,7 @@ import { createQueryTimeLimit } from './query-limit.ts';
  * Wraps `machine`, the embedding program's state machine. If it is undefined, this uses the built-in state machine of
  * the service that the genesis names.
  */
-export function createHostedMachine(
+export function createNodeStateMachine(
   machine: Machine | RawMachine | undefined,
   { service, edition = 1 }: Pick<GenesisDocument, 'service' | 'edition'>,
   options: { readonly checkDeterminism?: boolean | undefined; readonly log: Log },
@@ -42,7 +42,7 @@ export function createHostedMachine(
   const ofService = (): RawMachine =>
     service === 'etcd'
       ? etcdMachine(edition as EtcdFormatVersion)
-      : keyValueMachine(edition as FormatVersion);
+      : keyValueMachine(edition as KeyValueFormatVersion);
   const chosen =
     machine === undefined
       ? ofService()

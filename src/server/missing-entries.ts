@@ -8,7 +8,7 @@ import { limits } from '../base/limits.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../consensus/model/ids.ts';
 import type { EntriesBody, FetchEntriesBody } from '../consensus/model/message.ts';
-import { isHashChain, isOnChain, hashHeaders } from '../crypto/chain.ts';
+import { isHashChain, isOnHashChain, hashHeaders } from '../crypto/chain.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import { FetchServer } from '../replica/fetch-server.ts';
 import { PeerRateLimiter } from '../replica/peer-accounts.ts';
@@ -154,6 +154,6 @@ function verifiedEntriesOf(
   { digest }: WireContext,
 ): readonly Entry[] {
   const links = [...entries, ...hashHeaders(headers, digest)];
-  if (!isHashChain(links) || !isOnChain(links, head)) return [];
+  if (!isHashChain(links) || !isOnHashChain(links, head)) return [];
   return entries.filter(({ header: { index } }) => index >= from && index <= head.index);
 }

@@ -1,5 +1,5 @@
 /** Finds the sealing keys that a node lacks for its etcd clients, which write through the node's own client (W1). */
-import { keysUnder, mayAccess } from '../base/role.ts';
+import { prefixInterval, mayAccess } from '../base/role.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 
 /**
@@ -14,6 +14,6 @@ export function missingSealingKeys(
   const role = clients.find(({ name }) => name === node)?.role;
   if (role === undefined) return [];
   return sealed.filter(
-    (prefix) => mayAccess(role, 'write', keysUnder(prefix)) && !known.includes(prefix),
+    (prefix) => mayAccess(role, 'write', prefixInterval(prefix)) && !known.includes(prefix),
   );
 }

@@ -16,12 +16,17 @@ import type { RequestingClient, RawMachine } from '../machine/raw.ts';
 import { encodeBody } from '../wire/body.ts';
 import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
-import { answerNextKeyQuery, publicKeysOf, completeKeyRotation, whyRemoved } from './membership.ts';
-import type { NodeData } from '../storage/node-data.ts';
+import {
+  answerNextKeyQuery,
+  publicKeysOf,
+  completeKeyRotation,
+  whyNodeRemoved,
+} from './membership.ts';
+import type { NodeStorage } from '../storage/node-data.ts';
 import { openNodeFiles } from './node-files.ts';
 import type { NodeFilesDeps } from './node-files.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
-import { DiskGauge } from '../storage/disk-use.ts';
+import { DiskUsageMonitor } from '../storage/disk-use.ts';
 import { NodeProgressFeed } from './progress.ts';
 import { createCatchUpResponder } from './catch-up-responder.ts';
 import { NodeSnapshots } from './snapshots.ts';
@@ -31,8 +36,8 @@ import { secureRandomBytes } from '../platform/native-crypto.ts';
 import { RELEASE } from '../platform/release.ts';
 import { NodeLinks } from '../network/peer-links.ts';
 import { servePublicFiles } from '../network/public-files.ts';
-import type { ServerOptions } from './node-options.ts';
-import { threadTimes } from '../platform/clock.ts';
+import type { NodeNetworkOptions } from './node-options.ts';
+import { measureThreadTimes } from '../platform/clock.ts';
 import type { NodeKeys } from '../storage/node-keys.ts';
 import { openNodeTlsIfIssued, openNodeTls } from '../network/tls/node-tls.ts';
 import type { NodeTlsOptions } from '../network/tls/node-tls.ts';
@@ -41,14 +46,14 @@ import type { SnapshotQuery } from '../wire/snapshot-query.ts';
 
 /** The components of a running node. They are closed in reverse order. */
 export interface NodeComponents {
-  readonly data: NodeData;
+  readonly data: NodeStorage;
   /** The configurations that this node has committed. */
   readonly epochs: EpochHistory;
   readonly context: WireContext;
   readonly machine: ReplicatedMachine;
   readonly host: Host;
   readonly links: NodeLinks;
-  readonly disk: DiskGauge;
+  readonly disk: DiskUsageMonitor;
   readonly progress: NodeProgressFeed;
   /** Sets the addresses of this node's etcd API, for its status report. */
   readonly serveAt: (addresses: readonly string[]) => void;
@@ -65,8 +70,8 @@ export interface NodeComponentDeps extends NodeFilesDeps {
 
 /** Opens and connects the components of a node. If this throws, the caller must close `data`. */
 export async function openNodeComponents(
-  data: NodeData,
-  options: Pick<ServerOptions, 'listen' | 'tls'> & { readonly machine: RawMachine },
+  data: NodeStorage,
+  options: Pick<NodeNetworkOptions, 'listen' | 'tls'> & { readonly machine: RawMachine },
   deps: NodeComponentDeps,
 ): Promise<NodeComponents> {
   const { self, genesis } = data;
@@ -125,7 +130,7 @@ export async function openNodeComponents(
     replyKinds: new ReplyModeRegistry(),
     measures,
     publicKeys,
-    threadTimes,
+    threadTimes: measureThreadTimes,
     linkKeys,
     mayRead,
     processStatus,
@@ -177,7 +182,8 @@ export async function openNodeComponents(
       processStatus,
     }),
     makeReplica: (of, onSettled) => makeReplica(of, { ...shared, onSettled }),
-    whyRemoved: (known, settled) => whyRemoved({ self, keys: data.keys, epochs: known, settled }),
+    whyRemoved: (known, settled) =>
+      whyNodeRemoved({ self, keys: data.keys, epochs: known, settled }),
     onInstalled: () => progress.stateInstalled(),
     onSettled: () => {
       data.saveEpochs(newest.proofsAfter(genesis.configuration.epoch)).catch((error: unknown) => {
@@ -188,7 +194,7 @@ export async function openNodeComponents(
       );
     },
   });
-  const disk = new DiskGauge(data, clock);
+  const disk = new DiskUsageMonitor(data, clock);
   try {
     await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));

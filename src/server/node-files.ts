@@ -11,25 +11,25 @@ import type { EntryExecutor } from '../machine/executor.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { rethrowAsHostFailure } from '../replica/failure.ts';
 import type { LoadedLog, Log } from '../replica/ports.ts';
-import { SnapshotLayout } from '../replica/snapshots/snapshot-layout.ts';
+import { SnapshotRangeTracker } from '../replica/snapshots/snapshot-layout.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { checkNodeKeyListed } from '../storage/data-directory.ts';
 import { DiskError } from '../storage/disk-error.ts';
-import { openLog } from '../storage/level-log.ts';
-import type { NodeData } from '../storage/node-data.ts';
+import { openNodeLog } from '../storage/level-log.ts';
+import type { NodeStorage } from '../storage/node-data.ts';
 import { dropIncompleteState } from '../storage/restore-state.ts';
-import { compactingDatabase } from '../storage/state-database.ts';
+import { withAutoCompaction } from '../storage/state-database.ts';
 import type { WireContext } from '../wire/context.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { systemClock } from '../platform/clock.ts';
 import { createQueryTimeLimit } from './query-limit.ts';
-import { composeProtocol } from './protocols.ts';
+import { createReplicaFactory } from './protocols.ts';
 import type { ReplicaFactory } from './protocols.ts';
 
 export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
   readonly context: WireContext;
   readonly machine: EntryExecutor;
-  readonly layout: SnapshotLayout;
+  readonly layout: SnapshotRangeTracker;
   readonly loaded: LoadedLog;
   /** All epochs that the files prove. */
   readonly newest: EpochHistory;
@@ -39,22 +39,22 @@ export interface NodeFilesDeps {
   readonly log: Log;
   readonly ed25519: Ed25519;
   /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
-  readonly compose?: (data: NodeData, ed25519: Ed25519) => ReplicaFactory;
+  readonly compose?: (data: NodeStorage, ed25519: Ed25519) => ReplicaFactory;
 }
 
 /** @throws DiskError, HostFailure */
 export async function openNodeFiles(
-  data: NodeData,
+  data: NodeStorage,
   raw: RawMachine,
   deps: NodeFilesDeps,
 ): Promise<OpenedNodeFiles> {
   const { genesis, damage } = data;
   const { log, ed25519 } = deps;
   checkGenesis(data.path, genesis, log);
-  const { naming, makeReplica } = (deps.compose ?? composeProtocol)(data, ed25519);
+  const { naming, makeReplica } = (deps.compose ?? createReplicaFactory)(data, ed25519);
   const context: WireContext = { clusterId: genesis.clusterId, digest: nativeDigest, naming };
-  const database = compactingDatabase(data.state, () => performance.now());
-  const layout = new SnapshotLayout();
+  const database = withAutoCompaction(data.state, () => performance.now());
+  const layout = new SnapshotRangeTracker();
   const onWrite = (key: Uint8Array): void => layout.written(key);
   const queryLimit = createQueryTimeLimit(systemClock, log);
   const machine = await dropIncompleteState(data.state)
@@ -71,7 +71,7 @@ export async function openNodeFiles(
     .catch(rethrowAsHostFailure('machine-failed'));
   if (damage.state !== null)
     log('warn', 'state-damaged', `the state is rebuilt, because it was damaged: ${damage.state}`);
-  const loaded = await openLog(data, { machine, context }).catch(
+  const loaded = await openNodeLog(data, { machine, context }).catch(
     rethrowAsHostFailure('store-failed'),
   );
   const { epochs } = loaded;

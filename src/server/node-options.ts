@@ -6,7 +6,7 @@ import type { Log } from '../replica/ports.ts';
 import type { MemoryStore } from '../storage/memory-data.ts';
 
 /** Options of every node. */
-export interface ServerOptions {
+export interface NodeNetworkOptions {
   /** `host:port` to listen on, if that is not this node's address in the configuration. */
   readonly listen?: string | undefined;
   /** TLS options. By default, links use TLS if the data directory contains certificates. */
@@ -23,7 +23,7 @@ export interface ServerOptions {
   readonly etcd?: string | readonly string[] | undefined;
 }
 
-export interface NodeOptions extends ServerOptions {
+export interface NodeOptions extends NodeNetworkOptions {
   /**
    * The node's data directory, made by `tangaroa init` or `tangaroa join`. Tests may pass a `MemoryStore` instead. Then
    * everything is kept in memory, and the node must never start again with the same key (A5).
@@ -36,7 +36,7 @@ export interface NodeOptions extends ServerOptions {
 }
 
 /** Options of a node of the key-value service. */
-export interface DirectoryOptions extends ServerOptions {
+export interface DirectoryOptions extends NodeNetworkOptions {
   readonly directory: string;
 }
 

@@ -23,12 +23,12 @@ import {
   KEY_FILE_SUFFIX,
   readKeyFile,
 } from '../storage/key-files.ts';
-import { copySealingFiles } from '../storage/sealing-files.ts';
+import { copySealingKeyFiles } from '../storage/sealing-files.ts';
 import type { PlannedNode } from '../storage/cluster-files.ts';
 import type { GenesisDocument } from '../wire/genesis.ts';
 
 /** The genesis and the newest configuration of the old cluster, from which a restored cluster inherits. */
-export type SourceCluster = Pick<RestoreInput, 'genesis' | 'configuration'>;
+export type ClusterToRestore = Pick<RestoreInput, 'genesis' | 'configuration'>;
 
 type KnownClients = NonNullable<GenesisDocument['clients']>;
 
@@ -37,7 +37,7 @@ type KnownClients = NonNullable<GenesisDocument['clients']>;
  * which get new keys (W1).
  */
 export function inheritedClients(
-  { configuration, genesis }: SourceCluster,
+  { configuration, genesis }: ClusterToRestore,
   replaced: readonly string[],
 ): KnownClients {
   const isOfNode = ({ name }: ClientRecord): boolean =>
@@ -53,14 +53,14 @@ export function inheritedClients(
  */
 export function inheritedNodeRoles({
   configuration,
-}: SourceCluster): (node: string) => Role | null {
+}: ClusterToRestore): (node: string) => Role | null {
   return (node) => {
     if (!configuration.members.some(({ id }) => id === node)) return 'writer';
     return configuration.clients.find(({ name }) => name === node)?.role ?? null;
   };
 }
 
-export function inheritedVoters({ configuration }: SourceCluster): readonly PlannedNode[] {
+export function inheritedVoters({ configuration }: ClusterToRestore): readonly PlannedNode[] {
   const { members, voters } = configuration;
   return members
     .filter(({ id }) => voters.includes(id))
@@ -68,7 +68,7 @@ export function inheritedVoters({ configuration }: SourceCluster): readonly Plan
 }
 
 export async function isDirectoryOfCluster(
-  { genesis }: SourceCluster,
+  { genesis }: ClusterToRestore,
   directory: string,
 ): Promise<boolean> {
   const found = await readGenesis(path.join(directory, GENESIS_FILE_NAME)).catch(() => null);
@@ -109,7 +109,7 @@ export async function copyClientSecrets(
     for (const fileOf of [clientCertificateFile, etcdCertificateFile])
       if (existsSync(fileOf(from, name))) await copyFile(fileOf(from, name), fileOf(to, name));
   }
-  await copySealingFiles(from, to);
+  await copySealingKeyFiles(from, to);
 }
 
 export function findClientBySecretKey(

@@ -16,7 +16,7 @@ import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeSigner } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
-import { nodesByOwnClient } from '../replica/reply-kinds.ts';
+import { mapClientsToOwnerNodes } from '../replica/reply-kinds.ts';
 import { DirectRequestTracker } from '../replica/reply-policy.ts';
 import type { AnyReplica } from '../replica/host.ts';
 import { Replica } from '../replica/replica.ts';
@@ -27,7 +27,7 @@ import { tangaroaMessageCodec } from '../replica/tangaroa.ts';
 import { encodeBody } from '../wire/body.ts';
 import { entryHasherOf } from '../wire/protocol.ts';
 import { encodeEntryContent } from '../wire/payload.ts';
-import type { NodeData } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-data.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { signingKeys } from './membership.ts';
 import type { NodeKeyLookup } from './membership.ts';
@@ -52,16 +52,16 @@ type ProtocolOverride<M extends AnyPeerMessage> = (
   honest: ConsensusProtocol<M>,
 ) => ConsensusProtocol<M>;
 
-type ReplicaOwner = Pick<NodeData, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
+type ReplicaOwner = Pick<NodeStorage, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
 
 /** Uses the protocol that the genesis document names. */
-export function composeProtocol(data: ReplicaOwner, ed25519: Ed25519): ReplicaFactory {
+export function createReplicaFactory(data: ReplicaOwner, ed25519: Ed25519): ReplicaFactory {
   return data.genesis.document.protocol === 'raft'
-    ? composeRaft(data)
-    : composeTangaroa(data, ed25519);
+    ? raftReplicaFactory(data)
+    : tangaroaReplicaFactory(data, ed25519);
 }
 
-export function composeTangaroa(
+export function tangaroaReplicaFactory(
   { self, keys, genesis: { clusterId } }: ReplicaOwner,
   ed25519: Ed25519,
   alter: ProtocolOverride<PeerMessage> = (honest) => honest,
@@ -76,7 +76,7 @@ export function composeTangaroa(
       const configuration = configurationIn(recovered.genesis);
       const { votes, ...secrets } = signingKeys(self, configuration, keys);
       const options = { self, configuration, votes, noticesCopies };
-      const nodes = nodesByOwnClient(configuration);
+      const nodes = mapClientsToOwnerNodes(configuration);
       const keyring = new Keyring({ configuration, genesis: recovered.genesis });
       const verifier = new MessageVerifier(
         {
@@ -120,7 +120,7 @@ export function composeTangaroa(
   };
 }
 
-export function composeRaft(
+export function raftReplicaFactory(
   { self, keys, genesis: { clusterId } }: ReplicaOwner,
   alter: ProtocolOverride<RaftMessage> = (honest) => honest,
   random: Random = new Random(randomBytes(4).readUInt32LE()),

@@ -7,12 +7,12 @@ import { join, resolve } from 'node:path';
 import { writeRestoredCluster } from '../backup/restored-cluster.ts';
 import type { RestoredClusterOptions } from '../backup/restored-cluster.ts';
 import { requireSameCluster } from '../backup/proven-snapshot.ts';
-import { hasDuty } from '../base/role.ts';
+import { roleHasDuty } from '../base/role.ts';
 import { notSentError } from '../client/errors.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { createDirectoryAtomically, temporaryName } from '../platform/make-directory.ts';
-import { planCluster, writeCluster } from '../storage/cluster-files.ts';
+import { createDirectoryAtomically, temporaryFileName } from '../platform/make-directory.ts';
+import { generateCluster, writeClusterFiles } from '../storage/cluster-files.ts';
 import { GENESIS_FILE_NAME, readGenesis } from '../storage/data-directory.ts';
 import {
   clientKeyFile,
@@ -34,7 +34,7 @@ export async function restoreCluster(
   { machine, to, cluster: old, addresses = {} }: RestoreOptions,
 ): Promise<Genesis> {
   const target = resolve(to);
-  const copies = `${target}.${temporaryName('copies')}`;
+  const copies = `${target}.${temporaryFileName('copies')}`;
   await using source = await openRestoreSource(sources, copies, machine);
   const { genesis, configuration, recovery } = source;
   const described = join(old, GENESIS_FILE_NAME);
@@ -65,11 +65,11 @@ export async function restoreCluster(
     known,
     ownRole: inheritedNodeRoles(source),
   };
-  const planned = planCluster(plan, Date.now());
+  const planned = generateCluster(plan, Date.now());
   if (!planned.ok) throw notSentError('invalid-argument', `restore: ${planned.reason}`);
   const { cluster } = planned;
   await createDirectoryAtomically(target, GENESIS_FILE_NAME, async (staging) => {
-    await writeCluster(staging, cluster);
+    await writeClusterFiles(staging, cluster);
     await copyClusterSecrets(old, staging, known);
     const administrator = await administratorIn(staging, cluster.genesis, old);
     await writeRestoredCluster(staging, cluster, await source.origin(), { administrator });
@@ -84,7 +84,7 @@ async function administratorIn(
   { configuration: { clients } }: Genesis,
   old: string,
 ): Promise<RestoredClusterOptions['administrator']> {
-  const admins = clients.filter(({ role }) => hasDuty(role, 'signer'));
+  const admins = clients.filter(({ role }) => roleHasDuty(role, 'signer'));
   const found = admins.find(({ name }) => existsSync(clientKeyFile(staging, name)));
   if (found === undefined) {
     const names = admins.map(({ name }) => name).join(', ') || 'none is listed';

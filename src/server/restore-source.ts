@@ -5,16 +5,16 @@ import { openBackup } from '../backup/backup-directory.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BACKUP_FILE } from '../backup/special-files.ts';
 import type { RestoreInput } from '../backup/restore-input.ts';
-import { openRecovery } from '../backup/recovery.ts';
+import { openClusterRecovery } from '../backup/recovery.ts';
 import type { ClusterRecovery } from '../backup/recovery.ts';
 import { quoteValue } from '../base/text.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { customMachineName } from '../storage/data-directory.ts';
-import { createHostedMachine } from './hosted-machine.ts';
-import type { SourceCluster } from './old-cluster.ts';
+import { customStateMachineName } from '../storage/data-directory.ts';
+import { createNodeStateMachine } from './hosted-machine.ts';
+import type { ClusterToRestore } from './old-cluster.ts';
 
-export interface RestoreSource extends SourceCluster, AsyncDisposable {
+export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
   /**
    * The name of the custom state machine; undefined for the built-in one of the cluster's service. No node has signed
    * this name.
@@ -48,7 +48,7 @@ export async function openRestoreSource(
     (existsSync(path.join(first, BACKUP_FILE)) || !existsSync(path.join(first, 'log')))
   ) {
     const origin = await openBackup(first);
-    const own = customMachineName(origin.genesis.document.service, origin.machine);
+    const own = customStateMachineName(origin.genesis.document.service, origin.machine);
     if (machine !== undefined && own !== machine.name)
       throw new BackupError(
         'unsupported',
@@ -71,9 +71,9 @@ export async function openRestoreSource(
       backup,
       'is a backup: name it alone, or only directories of nodes',
     );
-  const recovery = await openRecovery(paths, scratch);
+  const recovery = await openClusterRecovery(paths, scratch);
   const { genesis, choice } = recovery;
-  const own = customMachineName(genesis.document.service, recovery.machine);
+  const own = customStateMachineName(genesis.document.service, recovery.machine);
   return {
     genesis,
     ownMachine: own,
@@ -87,7 +87,7 @@ export async function openRestoreSource(
           first,
           `has commands of the machine ${recovery.machine}, which only a program that has it can execute: it calls restore() of the package`,
         );
-      const executing = createHostedMachine(machine, genesis.document, { log: () => undefined });
+      const executing = createNodeStateMachine(machine, genesis.document, { log: () => undefined });
       return recovery.origin(executing, onProgress);
     },
     [Symbol.asyncDispose]: () => recovery[Symbol.asyncDispose](),

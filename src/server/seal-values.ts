@@ -11,8 +11,8 @@ import { TangaroaError } from '../client/errors.ts';
 import type { CallOptions } from '../client/ports.ts';
 import { SealError } from '../client/sealing/seal-error.ts';
 import type { Sealer } from '../client/sealing/sealer.ts';
-import { decodeCommandResult, encodeCommand } from '../etcd/machine/command.ts';
-import { decodeAnswer, encodeQuery } from '../etcd/machine/query.ts';
+import { decodeCommandResult, encodeEtcdCommand } from '../etcd/machine/command.ts';
+import { decodeEtcdAnswer, encodeEtcdQuery } from '../etcd/machine/query.ts';
 import type { KeyWrite } from '../etcd/machine/write.ts';
 import type { ServiceName } from '../wire/service.ts';
 
@@ -40,10 +40,10 @@ export interface SealValuesDeps {
   /** The client must have no sealer, so that it reads and writes values as they are stored. */
   readonly client: TangaroaClient;
   readonly sealer: Sealer;
-  readonly onProgress: (summary: SealSummary) => Promise<void>;
+  readonly onProgress: (summary: SealValuesSummary) => Promise<void>;
 }
 
-export interface SealSummary {
+export interface SealValuesSummary {
   /** The number of values that were read. */
   found: number;
   sealed: number;
@@ -95,7 +95,7 @@ async function readEtcdPage(
   limit: number,
 ): Promise<Page> {
   const { end } = prefixRange(utf8(prefix));
-  const query = encodeQuery({
+  const query = encodeEtcdQuery({
     type: 'range',
     keys: { isRange: true, start, end },
     at: null,
@@ -104,7 +104,7 @@ async function readEtcdPage(
     isCounting: false,
     resume: null,
   });
-  const decoded = decodeAnswer((await client.read(query, call)).result);
+  const decoded = decodeEtcdAnswer((await client.read(query, call)).result);
   if (!decoded.ok || decoded.value.type !== 'range')
     throw new Error('the nodes did not answer the range query with a range');
   const items = decoded.value.writes.map((write): StoredValue => ({
@@ -145,7 +145,7 @@ async function replaceInEtcd(
   call: CallOptions,
 ): Promise<boolean> {
   const keys = { isRange: false, key } as const;
-  const command = encodeCommand({
+  const command = encodeEtcdCommand({
     type: 'transaction',
     compares: [{ target: 'modified', keys, relation: 'equal', number: BigInt(revision) }],
     then: [{ type: 'put', key, value, lease: null }],
@@ -197,8 +197,8 @@ async function sealOne(
 export async function sealValues(
   options: SealValuesOptions,
   deps: SealValuesDeps,
-): Promise<SealSummary> {
-  const summary: SealSummary = {
+): Promise<SealValuesSummary> {
+  const summary: SealValuesSummary = {
     found: 0,
     sealed: 0,
     changed: 0,

@@ -16,12 +16,12 @@ import type { Clock, CompactableLogStore, Log } from '../replica/ports.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { directorySize } from '../storage/disk-use.ts';
-import { openLog } from '../storage/level-log.ts';
+import { openNodeLog } from '../storage/level-log.ts';
 import { DamageError } from '../storage/log-errors.ts';
 import { listArchivedStates, type ArchivedState } from '../storage/outdated-state.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import type { NodeFilesDeps } from './node-files.ts';
-import { composeProtocol } from './protocols.ts';
+import { createReplicaFactory } from './protocols.ts';
 
 const MIB = 1_048_576;
 /**
@@ -86,9 +86,9 @@ async function findMissingData(
   applied: Position,
   deps: StateRebuildDeps,
 ): Promise<string | null> {
-  const { naming } = (deps.compose ?? composeProtocol)(data, deps.ed25519);
+  const { naming } = (deps.compose ?? createReplicaFactory)(data, deps.ed25519);
   const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
-  const opening = openLog(data, { machine: { applied }, context });
+  const opening = openNodeLog(data, { machine: { applied }, context });
   const { store } = await opening.catch(rethrowAsHostFailure('store-failed'));
   // A state that is older than the log's first entry needs no check, because the node would replace it anyway (K4).
   if (applied.index < (store.base?.header.index ?? 0)) return null;

@@ -1,6 +1,6 @@
 /** A cluster in memory and in this process, for the tests of a program. */
-import { PLAIN_ROLES } from '../base/role.ts';
-import type { PlainRole } from '../base/role.ts';
+import { BASIC_CLIENT_ROLES } from '../base/role.ts';
+import type { BasicClientRole } from '../base/role.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { checkArguments } from '../client/errors.ts';
 import { DEFAULT_PARAMETERS } from '../consensus/model/configuration.ts';
@@ -9,7 +9,7 @@ import { openClient } from '../network/client-transport.ts';
 import { findFreePorts } from '../network/free-ports.ts';
 import { systemClock } from '../platform/clock.ts';
 import type { Clock, Log } from '../replica/ports.ts';
-import { planCluster } from '../storage/cluster-files.ts';
+import { generateCluster } from '../storage/cluster-files.ts';
 import type { MemoryStore } from '../storage/memory-data.ts';
 import { formatGenesis } from '../wire/genesis.ts';
 import type { Genesis } from '../wire/genesis.ts';
@@ -29,7 +29,7 @@ export interface TestCluster extends AsyncDisposable {
    * Creates a client with its own key; default role: writer. There are at most 16 clients of each role. `stop` closes
    * them.
    */
-  client(role?: PlainRole): TangaroaClient;
+  client(role?: BasicClientRole): TangaroaClient;
   /**
    * Advances the clocks of all nodes, and thereby the timestamps of the log, which state machines see as `context.now`.
    */
@@ -44,8 +44,8 @@ const CLIENTS_OF_ROLE = 16;
 
 async function quietLog(): Promise<Log> {
   // Loaded on demand, because clients do not need it.
-  const { makeLog } = await import('../platform/log.ts');
-  return filterTestClusterLog(makeLog({ level: 'warn' }), () => performance.now());
+  const { createJsonLog } = await import('../platform/log.ts');
+  return filterTestClusterLog(createJsonLog({ level: 'warn' }), () => performance.now());
 }
 
 /** Starts nodes on free ports of this machine. By default it checks that commands are deterministic. */
@@ -59,12 +59,12 @@ export async function startTestCluster(
   const voters = (await findFreePorts(HOST, count)).map((port, i) => {
     return { id: `node${i + 1}` as NodeId, address: `${HOST}:${port}` };
   });
-  const roles = PLAIN_ROLES.flatMap((role) =>
+  const roles = BASIC_CLIENT_ROLES.flatMap((role) =>
     Array.from({ length: CLIENTS_OF_ROLE }, (_, i) => ({ role, name: `${role}${i}` })),
   );
   const parameters = DEFAULT_PARAMETERS;
   const plan = { protocol: 'tangaroa', name: 'test', voters, clients: roles, parameters } as const;
-  const planned = planCluster(plan, Date.now());
+  const planned = generateCluster(plan, Date.now());
   if (!planned.ok) throw new RangeError(planned.reason);
   const { genesis, nodes: members, clients } = planned.cluster;
   const free = [...clients];

@@ -6,7 +6,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../replica/ports.ts';
 import type { DiskUsage } from '../wire/report.ts';
-import type { NodeData } from './node-data.ts';
+import type { NodeStorage } from './node-data.ts';
 
 const INTERVAL_MS = 10_000;
 
@@ -18,7 +18,7 @@ export async function directorySize(folder: string): Promise<number> {
   return bytes;
 }
 
-export async function measureDisk(path: string): Promise<DiskUsage> {
+export async function measureDiskUsage(path: string): Promise<DiskUsage> {
   return {
     log: await directorySize(join(path, 'log')),
     state: await directorySize(join(path, 'state')),
@@ -26,13 +26,13 @@ export async function measureDisk(path: string): Promise<DiskUsage> {
   };
 }
 
-export class DiskGauge {
+export class DiskUsageMonitor {
   /** Null before the first measurement, and for a node in memory. */
   use: DiskUsage | null = null;
   readonly stop: () => void;
   #isMeasuring = false;
 
-  constructor(data: Pick<NodeData, 'measureDisk'>, clock: Pick<Clock, 'every'>) {
+  constructor(data: Pick<NodeStorage, 'measureDisk'>, clock: Pick<Clock, 'every'>) {
     const measure = async (): Promise<void> => {
       if (this.#isMeasuring) return;
       this.#isMeasuring = true;

@@ -7,7 +7,7 @@ import { requireValidEpochs, formatEpochs, parseEpochs } from '../client/epochs.
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { VerifiedEpochs } from '../crypto/epochs.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { nativeDigest, nodeEd25519 } from '../platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { replaceFile } from '../platform/replace-file.ts';
 import { DiskError, toDiskError, readFileIfExists } from './disk-error.ts';
 import { decodeText } from '../platform/text-file.ts';
@@ -24,7 +24,7 @@ export async function readEpochsFile(directory: string, genesis: Genesis): Promi
   const bytes = await readFileIfExists(path);
   if (bytes === null) return noEpochs(genesis);
   const decoded = decodeText(bytes);
-  const deps = { digest: nativeDigest, ed25519: nodeEd25519() };
+  const deps = { digest: nativeDigest, ed25519: bestNativeEd25519() };
   const parsed = decoded.ok ? parseEpochs(decoded.text, genesis, deps) : decoded;
   if (parsed.ok) return parsed.epochs;
   const advice = 'Copy it again from where genesis.json came from, or remove it if that has none';
@@ -33,7 +33,7 @@ export async function readEpochsFile(directory: string, genesis: Genesis): Promi
 }
 
 function noEpochs(genesis: Genesis): VerifiedEpochs {
-  return requireValidEpochs(genesis, [], { digest: nativeDigest, ed25519: nodeEd25519() });
+  return requireValidEpochs(genesis, [], { digest: nativeDigest, ed25519: bestNativeEd25519() });
 }
 
 /** Like `readEpochsFile`, but a damaged file counts as missing, and the damage is returned. @throws DiskError */

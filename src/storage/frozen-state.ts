@@ -5,7 +5,7 @@
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
 import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
-import type { FrozenState } from '../replica/snapshots/ports.ts';
+import type { FrozenStateView } from '../replica/snapshots/ports.ts';
 import type { StateDatabase } from './restore-state.ts';
 
 /**
@@ -15,7 +15,7 @@ import type { StateDatabase } from './restore-state.ts';
 export function openFrozenState(
   database: Pick<StateDatabase, 'iterator'>,
   batchBytes: number,
-): FrozenState {
+): FrozenStateView {
   const records = database.iterator({ ...STATE_RECORDS_RANGE, highWaterMarkBytes: batchBytes });
   const iterator = ({ gte, lt }: DatabaseKeyRange): DatabaseIterator => {
     records.seek(gte);

@@ -17,7 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
-import type { LogBatch, ScanRange } from './log-database.ts';
+import type { LogBatch, DatabaseScanRange } from './log-database.ts';
 import { LevelDbSnapshotTracker } from './open-snapshots.ts';
 import type { StateIteratorOptions, SeekingIterator } from './restore-state.ts';
 
@@ -32,7 +32,7 @@ export interface SafeLevelDbBatch extends LogBatch {
  * The `writeBufferSize` with which LevelDB must be opened. It is LevelDB's maximum, so that LevelDB never flushes on
  * its own. Only the part in use is allocated.
  */
-export const WRITE_BUFFER_BYTES = 1_073_741_824;
+export const LEVELDB_WRITE_BUFFER_BYTES = 1_073_741_824;
 /** Once the memtable has grown to this many times the table size, writes wait for the previous flush to end. */
 const TABLES_DURING_FLUSH_MAX = 4;
 /**
@@ -120,7 +120,7 @@ export class SafeLevelDbReader implements AsyncDisposable {
     return new RegisteredSnapshot(this.#level, this.#snapshots);
   }
 
-  iterator(options: StateIteratorOptions & ScanRange): SeekingIterator {
+  iterator(options: StateIteratorOptions & DatabaseScanRange): SeekingIterator {
     const level = this.#level;
     if (options.snapshot !== undefined) {
       const snapshot = innerOf(options.snapshot);

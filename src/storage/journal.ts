@@ -12,7 +12,7 @@ const [FULL, FIRST] = [1, 2];
 export const SEQUENCE_NUMBER_BYTES = 8;
 const SEQUENCE_MAX = 2n ** 55n;
 
-export interface JournalCheck {
+export interface JournalCheckResult {
   readonly isDamaged: boolean;
   /** The offset at which a torn last write begins; the file's length if there is none. */
   readonly end: number;
@@ -27,7 +27,7 @@ export interface JournalCheck {
  * Checks a journal's records. Unreadable bytes at the end are only a torn write. Unreadable bytes that are followed by
  * a later write count as damage, because they had been synced.
  */
-export function checkJournal(bytes: Uint8Array): JournalCheck {
+export function checkLevelDbJournal(bytes: Uint8Array): JournalCheckResult {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let unreadable: number | null = null;
   let isDamaged = false;

@@ -4,12 +4,12 @@
  */
 import type { DatabaseIterator, DatabaseKeyRange } from '../machine/database.ts';
 
-export interface ScanRange extends DatabaseKeyRange {
+export interface DatabaseScanRange extends DatabaseKeyRange {
   readonly reverse?: boolean;
 }
 
 export interface LogDatabase {
-  iterator(range: ScanRange): DatabaseIterator;
+  iterator(range: DatabaseScanRange): DatabaseIterator;
   clear(range: DatabaseKeyRange): Promise<void>;
   /** Frees the space of deleted pairs now, instead of at LevelDB's next compaction. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
@@ -48,7 +48,7 @@ export async function readLogValue(
 
 export async function* scanLogRange(
   database: LogDatabase,
-  range: ScanRange,
+  range: DatabaseScanRange,
 ): AsyncGenerator<readonly [key: Uint8Array, value: Uint8Array], void, undefined> {
   const iterator = database.iterator(range);
   try {

@@ -9,7 +9,7 @@ import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { AncestorHeaders } from '../replica/ports.ts';
 import { scanLogRange } from './log-database.ts';
-import type { LogDatabase, ScanRange } from './log-database.ts';
+import type { LogDatabase, DatabaseScanRange } from './log-database.ts';
 import { LostEntriesError } from './log-errors.ts';
 import { entryKeyRange, positionOfKey } from './log-records.ts';
 
@@ -25,7 +25,7 @@ export type EntryDecoder<T extends HashedHeader> = (record: Uint8Array) => Decod
 
 export async function* scanEntries<T extends HashedHeader>(
   database: LogDatabase,
-  range: ScanRange,
+  range: DatabaseScanRange,
   decode: EntryDecoder<T>,
 ): AsyncGenerator<StoredEntry<T>, void, undefined> {
   for await (const [key, value] of scanLogRange(database, range)) {
@@ -49,7 +49,7 @@ export function parentPositionOf({ header: { index, parent } }: HashedHeader): P
  *
  * @throws LostEntriesError
  */
-export function selectChain<T extends HashedHeader>(
+export function selectEntryChain<T extends HashedHeader>(
   stored: ReadonlyMap<Hash, T>,
   head: Position,
   from: number,
@@ -65,7 +65,7 @@ export function selectChain<T extends HashedHeader>(
   return chain.reverse();
 }
 
-export interface ChainBounds {
+export interface ChainReadBounds {
   readonly from: LogIndex;
   /** The head of the chain to read. All its entries from `from` on are stored. */
   readonly to: Position;
@@ -81,9 +81,9 @@ export interface ChainBounds {
  *
  * @throws LostEntriesError
  */
-export async function readChain<T extends HashedHeader>(
+export async function readEntryChain<T extends HashedHeader>(
   database: LogDatabase,
-  { from, to, countMax, bytesMax }: ChainBounds,
+  { from, to, countMax, bytesMax }: ChainReadBounds,
   decode: EntryDecoder<T>,
 ): Promise<readonly T[]> {
   const stored = new Map<Hash, T>();
@@ -95,23 +95,23 @@ export async function readChain<T extends HashedHeader>(
     size += bytes;
     if (position.index !== last?.index) {
       if (last !== null && siblings === 1 && (stored.size >= countMax || size > bytesMax))
-        return selectChain(stored, last, from);
+        return selectEntryChain(stored, last, from);
       siblings = 0;
     }
     if (entry !== null) stored.set(entry.hash, entry);
     siblings++;
     last = position;
   }
-  return selectChain(stored, to, from);
+  return selectEntryChain(stored, to, from);
 }
 
 /**
  * Reads the headers of `to` and its ancestors, in descending order. It simply stops at a missing entry: `to` comes from
  * a peer, so a gap does not indicate damage.
  */
-export async function readAncestors(
+export async function readAncestorHeaders(
   database: LogDatabase,
-  { from, to, bytesMax }: Omit<ChainBounds, 'countMax'>,
+  { from, to, bytesMax }: Omit<ChainReadBounds, 'countMax'>,
   decode: EntryDecoder<HashedHeader>,
 ): Promise<AncestorHeaders> {
   const headers: EntryHeader[] = [];

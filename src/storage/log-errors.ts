@@ -1,5 +1,5 @@
 /** Errors of a log that cannot be opened or read (D1). Each names the record, and says what an operator can do. */
-import { isOfLaterRelease, LATER_RELEASE_ADVICE } from '../base/later-release.ts';
+import { isLaterReleaseError, LATER_RELEASE_ADVICE } from '../base/later-release.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 
@@ -47,7 +47,7 @@ export class LaterLogError extends LogError {
 }
 
 export function undecodableRecordError(record: string, reason: string): LogError {
-  return isOfLaterRelease(reason)
+  return isLaterReleaseError(reason)
     ? new LaterLogError(record, reason)
     : new DamageError(record, `cannot be read: ${reason}`);
 }

@@ -11,7 +11,7 @@ import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { parseGenesis } from '../wire/genesis.ts';
 import { nativeDigest, deriveKeyPair } from '../platform/native-crypto.ts';
 import { DiskError } from './disk-error.ts';
-import type { NodeData } from './node-data.ts';
+import type { NodeStorage } from './node-data.ts';
 import { NodeKeys } from './node-keys.ts';
 
 /** The files that a data directory would contain. */
@@ -40,7 +40,7 @@ const disks = new WeakMap<MemoryStore, Disk>();
  *
  * @throws DiskError `genesis-invalid`, `key-not-listed`, `data-locked`
  */
-export async function openMemoryData(store: MemoryStore): Promise<NodeData> {
+export async function openMemoryData(store: MemoryStore): Promise<NodeStorage> {
   const { genesis: text, secretKey } = store;
   const parsed = parseGenesis(text, nativeDigest);
   if (!parsed.ok)

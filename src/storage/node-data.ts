@@ -10,7 +10,7 @@ import type { LogWriteCounter } from './write-counter.ts';
 import type { NodeKeys } from './node-keys.ts';
 import type { StateDatabase } from './restore-state.ts';
 
-export interface NodeData extends AsyncDisposable {
+export interface NodeStorage extends AsyncDisposable {
   /** The path to show in messages. */
   readonly path: string;
   readonly genesis: Genesis;

@@ -9,7 +9,7 @@ import { open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../base/bytes.ts';
 import type { ClientId, PublicKey } from '../consensus/model/ids.ts';
-import { KEY_BYTES } from '../consensus/model/layout.ts';
+import { ED25519_KEY_BYTES } from '../consensus/model/layout.ts';
 import { isTornKeyFile, readKeyFile, writeKeyFile } from './key-files.ts';
 import { secureRandomBytes, deriveKeyPair } from '../platform/native-crypto.ts';
 import type { KeyPair } from '../platform/native-crypto.ts';
@@ -81,7 +81,7 @@ export class NodeKeys {
   }
 
   static inMemory(name: string, present: KeyPair): NodeKeys {
-    return new NodeKeys(null, name, present, deriveKeyPair(secureRandomBytes(KEY_BYTES)));
+    return new NodeKeys(null, name, present, deriveKeyPair(secureRandomBytes(ED25519_KEY_BYTES)));
   }
 
   /** The key that the configuration lists, or listed last. */
@@ -116,7 +116,7 @@ export class NodeKeys {
       // Forget the previous key first, so that the node cannot report being ready to use it while its file is being
       // deleted.
       this.#requested.delete(name);
-      const pair = deriveKeyPair(secureRandomBytes(KEY_BYTES));
+      const pair = deriveKeyPair(secureRandomBytes(ED25519_KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
         // Delete the file without overwriting it, because this key was never in use. A crash during `erase` would leave
@@ -149,7 +149,7 @@ export class NodeKeys {
       if (name !== undefined) this.#requested.delete(name);
       this.#next =
         path === null
-          ? deriveKeyPair(secureRandomBytes(KEY_BYTES))
+          ? deriveKeyPair(secureRandomBytes(ED25519_KEY_BYTES))
           : await openNext(path, this.name);
     });
   }
@@ -177,7 +177,11 @@ async function openNext(path: string, name: string): Promise<KeyPair> {
   // Replace a torn file. An earlier release was killed while writing it, so nothing was signed with that key.
   if (existsSync(file) && (await isTornKeyFile(file))) await rm(file);
   if (!existsSync(file))
-    await writeKeyFile(file, { kind: 'node', name, secretKey: secureRandomBytes(KEY_BYTES) });
+    await writeKeyFile(file, {
+      kind: 'node',
+      name,
+      secretKey: secureRandomBytes(ED25519_KEY_BYTES),
+    });
   return deriveKeyPair((await readKeyFile(file, 'node')).secretKey);
 }
 

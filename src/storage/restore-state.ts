@@ -6,7 +6,11 @@ import { SnapshotRecordReader } from '../replica/snapshots/parts.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { ByteWriter } from '../base/writer.ts';
 import type { Hash } from '../consensus/model/ids.ts';
-import { APPLIED_LAYOUT, APPLIED_KEY, STATE_RECORDS_RANGE } from '../machine/layout.ts';
+import {
+  APPLIED_POSITION_LAYOUT,
+  APPLIED_POSITION_KEY,
+  STATE_RECORDS_RANGE,
+} from '../machine/layout.ts';
 import type {
   DatabaseIterator,
   DatabaseSnapshot,
@@ -48,7 +52,7 @@ export async function flushMemtable(database: Pick<StateDatabase, 'compactRange'
 
 /** Clears the state if it has no applied position. Such a state is incomplete, so nothing in it may be read. */
 export async function dropIncompleteState(database: StateDatabase): Promise<void> {
-  if (database.getSync(APPLIED_KEY) === undefined) await database.clear(ALL);
+  if (database.getSync(APPLIED_POSITION_KEY) === undefined) await database.clear(ALL);
 }
 
 export interface RestoreStateDeps {
@@ -85,7 +89,7 @@ export async function restoreState(
     bytes = 0;
   }
   const applied = { index: header.index, hash, digest: stateDigest };
-  batch.put(APPLIED_KEY, APPLIED_LAYOUT.encode(new ByteWriter(), applied));
+  batch.put(APPLIED_POSITION_KEY, APPLIED_POSITION_LAYOUT.encode(new ByteWriter(), applied));
   await batch.write();
   await flushMemtable(database);
   return reader.isAtEnd;

@@ -27,9 +27,9 @@ import {
   makeSealingKey,
   sortSealingKeys,
   parseSealingFile,
-  supersedingKeys,
+  supersedingKeyLines,
   floorToSeconds,
-  type SealingKeys,
+  type SealingKeyFile,
 } from '../wire/sealing-file.ts';
 import { GENESIS_FILE_NAME } from './data-directory.ts';
 import {
@@ -56,7 +56,7 @@ const RELOAD_MS = 1_000;
  */
 const UNUSABLE_MS = 50;
 
-export interface SealingFile extends SealingKeys {
+export interface StoredSealingKeyFile extends SealingKeyFile {
   readonly path: string;
 }
 
@@ -92,7 +92,7 @@ function foldersOf(location: string): readonly [string, ...string[]] {
   return [join(directory, DIRECTORY), ...(isInside ? [join(parent, DIRECTORY)] : [])];
 }
 
-function readSealingFile(path: string): SealingFile | UnusableFile {
+function readSealingFile(path: string): StoredSealingKeyFile | UnusableFile {
   let file: number | undefined;
   let prefix: string | undefined;
   try {
@@ -120,7 +120,7 @@ function unreadable(path: string, error: unknown): KeyFileError {
   return new KeyFileError('key-missing', path, 'is a link whose target does not exist', error);
 }
 
-function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
+function readFolder(folder: string): readonly (StoredSealingKeyFile | UnusableFile)[] {
   let names: readonly string[];
   try {
     names = readdirSync(folder);
@@ -135,7 +135,7 @@ function readFolder(folder: string): readonly (SealingFile | UnusableFile)[] {
 }
 
 /** The sealing keys for a cluster's folder, its genesis document, or a node's data directory. @throws KeyFileError */
-export function readSealingFiles(location: string): readonly SealingFile[] {
+export function readSealingKeyFiles(location: string): readonly StoredSealingKeyFile[] {
   return foldersOf(location)
     .flatMap(readFolder)
     .map((file) => {
@@ -148,7 +148,7 @@ export function readSealingFiles(location: string): readonly SealingFile[] {
  * A file name such as `acme-eu_20260301T090000Z_22a8a9f2.key`. The time comes before the key id, because release 0.3.0
  * seals with the key whose file name sorts last.
  */
-function fileNameOf({ prefix, keys }: SealingKeys): string {
+function fileNameOf({ prefix, keys }: SealingKeyFile): string {
   const slug = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
   const name = slug.replaceAll(/^[-.]+|-+$/gu, '') || 'all';
   const latest = new Date(Math.max(...keys.map(({ fromMs }) => fromMs)));
@@ -163,14 +163,14 @@ function fileNameOf({ prefix, keys }: SealingKeys): string {
  *
  * @throws KeyFileError, and errors of the file system
  */
-export async function createSealingFile(
+export async function createSealingKeyFile(
   location: string,
   prefix: string,
   fromMs: number = Date.now(),
-): Promise<SealingFile> {
-  const known = readSealingFiles(location).filter((file) => file.prefix === prefix);
+): Promise<StoredSealingKeyFile> {
+  const known = readSealingKeyFiles(location).filter((file) => file.prefix === prefix);
   const key = makeSealingKey(secureRandomBytes(32), floorToSeconds(fromMs), nativeDigest);
-  const sealing = { prefix, keys: supersedingKeys(key, known) };
+  const sealing = { prefix, keys: supersedingKeyLines(key, known) };
   const last = sortSealingKeys(known).at(-1);
   const newest = known.find(({ keys }) => last !== undefined && keys.includes(last))?.path;
   const folder = newest === undefined ? foldersOf(location)[0] : dirname(newest);
@@ -188,9 +188,9 @@ export async function createSealingFile(
 }
 
 /** Copies the sealing keys for `location` into a new cluster's folder. @throws KeyFileError, errors of the file system */
-export async function copySealingFiles(location: string, directory: string): Promise<void> {
+export async function copySealingKeyFiles(location: string, directory: string): Promise<void> {
   const folder = join(directory, DIRECTORY);
-  for (const file of readSealingFiles(location)) {
+  for (const file of readSealingKeyFiles(location)) {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     // Use a new name if this one is taken: release 0.3.0 may have given files in two folders the same name.
     const same = join(folder, basename(file.path));
@@ -206,7 +206,7 @@ export async function copySealingFiles(location: string, directory: string): Pro
  */
 export function openSealer(location: string): Sealer {
   const folders = foldersOf(location);
-  const known = new Map(readSealingFiles(location).map((file) => [contentOf(file), file]));
+  const known = new Map(readSealingKeyFiles(location).map((file) => [contentOf(file), file]));
   let states: readonly SealingKeyFileState[] = [...known.values()];
   let nextMs = performance.now() + RELOAD_MS;
   const currentStates = (): readonly SealingKeyFileState[] => {
@@ -233,7 +233,7 @@ function contentOf({ prefix, keys, fault }: SealingKeyFileState): string {
  */
 function stateOf(
   { error, prefix }: UnusableFile,
-  known: Map<string, SealingFile>,
+  known: Map<string, StoredSealingKeyFile>,
 ): SealingKeyFileState {
   const before = [...known.values()].findLast(({ path }) => path === error.path);
   return { prefix: prefix ?? before?.prefix ?? '', keys: [], fault: error.message };

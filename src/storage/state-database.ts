@@ -9,9 +9,9 @@ import type {
   DatabaseIterator,
   DatabaseKeyRange,
   MachineDatabase,
-  SnapshotDatabase,
+  DatabaseWithSnapshots,
 } from '../machine/database.ts';
-import { APPLIED_KEY } from '../machine/layout.ts';
+import { APPLIED_POSITION_KEY } from '../machine/layout.ts';
 import { flushMemtable } from './restore-state.ts';
 import type { StateDatabase } from './restore-state.ts';
 
@@ -40,19 +40,19 @@ const PROBES = 3;
  */
 const PROBE_BYTES = 1_048_576;
 /** A key that is never written, and that sorts directly after the key of the applied position. */
-const UNUSED_KEY: Uint8Array = Uint8Array.of(...APPLIED_KEY, 0);
+const UNUSED_KEY: Uint8Array = Uint8Array.of(...APPLIED_POSITION_KEY, 0);
 
 type ReadableTables = Pick<StateDatabase, 'getSync' | 'snapshot' | 'iterator'>;
 
-export interface CompactingReaderDeps {
+export interface AutoCompactingReaderDeps {
   readonly nowMs: () => number;
   /** Compacts a range, in the thread that writes the database. */
   readonly compact: (start: Uint8Array, end: Uint8Array) => Promise<void>;
 }
 
 /** Wraps the state's database, in the thread that writes it, so that slow scans trigger compactions. */
-export function compactingDatabase(database: StateDatabase, nowMs: () => number): MachineDatabase {
-  const { idle, ...reader } = compactingReader(database, {
+export function withAutoCompaction(database: StateDatabase, nowMs: () => number): MachineDatabase {
+  const { idle, ...reader } = autoCompactingReader(database, {
     nowMs,
     compact: (start, end) => compactStateRange(database, start, end),
   });
@@ -72,10 +72,10 @@ export function compactingDatabase(database: StateDatabase, nowMs: () => number)
  * Wraps a database for reading, and compacts a range once scans have lost enough time on dead records. `idle` resolves
  * when no compaction is in progress.
  */
-export function compactingReader(
+export function autoCompactingReader(
   database: ReadableTables,
-  deps: CompactingReaderDeps,
-): SnapshotDatabase & { readonly idle: () => Promise<void> } {
+  deps: AutoCompactingReaderDeps,
+): DatabaseWithSnapshots & { readonly idle: () => Promise<void> } {
   const { nowMs } = deps;
   /** The time that all scans have lost on dead records since the last compaction. */
   let lostMs = 0;
@@ -155,7 +155,7 @@ export async function compactStateRange(
   const batch = database.batch();
   batch.del(UNUSED_KEY);
   await batch.write();
-  await database.compactRange?.(APPLIED_KEY, UNUSED_KEY);
+  await database.compactRange?.(APPLIED_POSITION_KEY, UNUSED_KEY);
   await database.compactRange?.(start, end);
 }
 

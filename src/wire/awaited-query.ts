@@ -5,23 +5,23 @@ import { limits } from '../base/limits.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import { ByteWriter } from '../base/writer.ts';
 
-export interface AwaitedQuery {
+export interface AwaitIndexQuery {
   /** The log index that the node must have applied. */
   readonly since: number;
   readonly query: Uint8Array;
 }
 
-const layout: Codec<AwaitedQuery> = struct({
+const layout: Codec<AwaitIndexQuery> = struct({
   since: u53,
   query: restBytes(limits.requestBytesMax, 'query'),
 });
 
-export function encodeAwaitedQuery(awaited: AwaitedQuery): Uint8Array {
+export function encodeAwaitIndexQuery(awaited: AwaitIndexQuery): Uint8Array {
   return ByteWriter.toBytes((writer) => layout.write(writer.u8(NODE_OPCODES.awaited), awaited));
 }
 
 /** Decodes a query as a view of `bytes`; never throws. */
-export function decodeAwaitedQuery(bytes: Uint8Array): DecodeResult<AwaitedQuery> {
+export function decodeAwaitIndexQuery(bytes: Uint8Array): DecodeResult<AwaitIndexQuery> {
   return decode(bytes, (reader) => {
     if (reader.u8() !== NODE_OPCODES.awaited) throw new DecodeError('not an awaited query');
     return layout.read(reader, null);

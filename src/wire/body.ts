@@ -1,4 +1,4 @@
-/** Message bodies, whose digests are signed (M1). Each body has one encoding; see `BodyStatement.bodyDigest`. */
+/** Message bodies, whose digests are signed (M1). Each body has one encoding; see `BodyDigestStatement.bodyDigest`. */
 import {
   bytes,
   withCheck,
@@ -18,16 +18,16 @@ import { headerCodec } from '../consensus/model/header.ts';
 import { indexCodec, positionCodec } from '../consensus/model/layout.ts';
 import type { DigestSignedBody, RefusalBody } from '../consensus/model/message.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
-import type { BodyStatement, Signed } from '../consensus/model/statement.ts';
+import type { BodyDigestStatement, Signed } from '../consensus/model/statement.ts';
 import { commitCertificateCodec, termProofCodec } from './certificate.ts';
-import { changeCodec } from './change.ts';
+import { configurationChangeCodec } from './change.ts';
 import type { ClientWireContext, WireContext } from './context.ts';
-import { countUnprovenSignatures } from './signature-count.ts';
+import { countUncertifiedSignatures } from './signature-count.ts';
 import { entriesCodec } from './entry.ts';
 import { sentEpochProofCodec } from './epoch-proof.ts';
 import { evidenceCodec } from './evidence.ts';
 import { embeddedRequestCodec } from './request.ts';
-import { withSignedDigest, signedCodec } from './signed.ts';
+import { withDigestCheckedField, signedCodec } from './signed.ts';
 
 type Bodies = {
   readonly [K in DigestSignedBody['kind']]: Codec<
@@ -70,13 +70,13 @@ export const BODY_CODECS: Bodies = {
     }),
     (body, { digest }) => {
       const max = limits.unprovenSignaturesMax;
-      return countUnprovenSignatures(body, digest) > max
+      return countUncertifiedSignatures(body, digest) > max
         ? `entries that no certificate proves, with more than ${max} signatures`
         : null;
     },
   ),
   forward: struct({ requests: forwardedRequestsCodec }),
-  'forward-change': changeCodec,
+  'forward-change': configurationChangeCodec,
   proof: struct({ term: termProofCodec, commit: optional(commitCertificateCodec) }),
   succession: sentEpochProofCodec,
   evidence: evidenceCodec,
@@ -90,7 +90,15 @@ export function encodeBody({ kind, body }: DigestSignedBody): Uint8Array {
 export function signedBodyCodec<K extends DigestSignedBody['kind'], B, C extends ClientWireContext>(
   kind: K,
   body: Codec<B, C>,
-): Codec<{ readonly kind: K; readonly signed: Signed<BodyStatement>; readonly body: B }, C> {
-  const head = struct({ kind: constant(kind), signed: signedCodec<BodyStatement['kind']>(kind) });
-  return withSignedDigest(head, 'body', body, (message) => message.signed.statement.bodyDigest);
+): Codec<{ readonly kind: K; readonly signed: Signed<BodyDigestStatement>; readonly body: B }, C> {
+  const head = struct({
+    kind: constant(kind),
+    signed: signedCodec<BodyDigestStatement['kind']>(kind),
+  });
+  return withDigestCheckedField(
+    head,
+    'body',
+    body,
+    (message) => message.signed.statement.bodyDigest,
+  );
 }

@@ -28,7 +28,7 @@ import { hashHeader, headerCodec } from '../consensus/model/header.ts';
 import { indexCodec, positionCodec, rankCodec } from '../consensus/model/layout.ts';
 import type { TermProof } from '../consensus/model/message.ts';
 import { samePosition } from '../consensus/model/position.ts';
-import type { CheckpointCommit } from '../consensus/model/record.ts';
+import type { CheckpointCommitProof } from '../consensus/model/record.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
 import type { ClientWireContext } from './context.ts';
 import { signedCodec } from './signed.ts';
@@ -126,7 +126,7 @@ export const electionBaseCodec: Codec<ElectionBase, ClientWireContext> = {
 };
 
 /** K4: the index of a checkpoint entry, and the certificate that commits it. */
-export const checkpointCommitCodec: Codec<CheckpointCommit, ClientWireContext> = struct({
+export const checkpointCommitCodec: Codec<CheckpointCommitProof, ClientWireContext> = struct({
   index: indexCodec,
   certificate: optional(commitCertificateCodec),
 });

@@ -6,7 +6,7 @@ import { bytes, withCheck, constant, mapCodec, list, struct, union } from '../ba
 import type { Codec } from '../base/codec.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { limits } from '../base/limits.ts';
-import type { ConfigurationChange, ChangeReason } from '../consensus/model/change.ts';
+import type { ConfigurationChange, EpochChangeReason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { HashFunction, Hash } from '../consensus/model/ids.ts';
 import { clientIdCodec, clusterIdCodec, signatureCodec } from '../consensus/model/layout.ts';
@@ -32,7 +32,7 @@ export function configurationDigest(value: Configuration, digest: HashFunction):
  * The configuration has its own length prefix, so that the decoder can hash exactly the bytes whose digest the
  * administrators signed.
  */
-export const changeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCodec(
+export const configurationChangeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCodec(
   struct({
     encoded: bytes(limits.configurationBytesMax),
     signatures: withCheck(
@@ -60,7 +60,7 @@ export const changeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCod
 
 export interface NextConfiguration {
   readonly configuration: Configuration;
-  readonly reason: Exclude<ChangeReason, { type: 'genesis' }>;
+  readonly reason: Exclude<EpochChangeReason, { type: 'genesis' }>;
 }
 
 type Layout = NextConfiguration['reason'] & Pick<NextConfiguration, 'configuration'>;
@@ -70,7 +70,7 @@ const layout = union<Layout, 'type', ClientWireContext>(
   { signed: 1, ready: 2, dead: 3, convicted: 4, restored: 5 },
   {
     signed: mapCodec(
-      changeCodec,
+      configurationChangeCodec,
       (value) => value,
       (value) => ({ type: 'signed' as const, ...value }),
     ),

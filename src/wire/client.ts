@@ -12,14 +12,14 @@ import type {
 } from '../consensus/model/message.ts';
 import { STATEMENT_CODECS, STATEMENT_CODE } from '../consensus/model/signing.ts';
 import { refusalCodec, signedBodyCodec } from './body.ts';
-import { changeCodec } from './change.ts';
+import { configurationChangeCodec } from './change.ts';
 import type { ClientWireContext, WireContext } from './context.ts';
 import { sentEpochProofCodec } from './epoch-proof.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 import { embeddedRequestCodec } from './request.ts';
 import { resultsCodec } from './results.ts';
 import { wrapSharedReply, isSharedReply, unwrapSharedReply } from './shared-reply.ts';
-import { withSignedDigest, signedCodec } from './signed.ts';
+import { withDigestCheckedField, signedCodec } from './signed.ts';
 
 const clientMessages: Codec<ClientMessage, ClientWireContext> = union(
   'kind',
@@ -32,7 +32,7 @@ const clientMessages: Codec<ClientMessage, ClientWireContext> = union(
       request: embeddedRequestCodec(copyOnRead(restBytes(limits.requestBytesMax, 'request'))),
     }),
     // The statement names the client, so the signer is omitted.
-    read: withSignedDigest(
+    read: withDigestCheckedField(
       struct({
         kind: constant('read'),
         statement: STATEMENT_CODECS.read,
@@ -42,7 +42,7 @@ const clientMessages: Codec<ClientMessage, ClientWireContext> = union(
       copyOnRead(restBytes(limits.requestBytesMax, 'query')),
       ({ statement }) => statement.queryDigest,
     ),
-    change: struct({ kind: constant('change'), change: changeCodec }),
+    change: struct({ kind: constant('change'), change: configurationChangeCodec }),
   },
   'nothing that a client sends',
 );
@@ -51,13 +51,13 @@ const nodeMessages: Codec<Exclude<NodeToClientMessage, SharedReply>, WireContext
   'kind',
   STATEMENT_CODE,
   {
-    'client-reply': withSignedDigest(
+    'client-reply': withDigestCheckedField(
       struct({ kind: constant('client-reply'), signed: signedCodec('client-reply') }),
       'results',
       resultsCodec,
       (reply) => reply.signed.statement.resultsDigest,
     ),
-    'read-reply': withSignedDigest(
+    'read-reply': withDigestCheckedField(
       struct({ kind: constant('read-reply'), signed: signedCodec('read-reply') }),
       'result',
       restBytes(limits.answerBytesMax, 'result'),
@@ -112,7 +112,7 @@ export function decodeNodeToClientMessage(
  * The number by which a refusal identifies the refused message: a request's first sequence number, the first half of a
  * read's nonce, or 0 for a configuration change.
  */
-export function refusalNumberOf(message: ClientMessage): bigint {
+export function messageIdForRefusal(message: ClientMessage): bigint {
   if (message.kind === 'change') return 0n;
   if (message.kind === 'read') return BigInt(`0x${message.statement.nonce.slice(0, 16)}`);
   return message.request.statement.first;

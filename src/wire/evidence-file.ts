@@ -6,16 +6,16 @@ import { assert } from '../base/assert.ts';
 import { toBase64 } from '../base/base64.ts';
 import { limits } from '../base/limits.ts';
 import { quoteValue } from '../base/text.ts';
-import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../consensus/model/evidence.ts';
+import { evidenceId, claimedHashAt, evidenceIdFieldsOf } from '../consensus/model/evidence.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { EvidenceBody } from '../consensus/model/equivocation.ts';
 import type { ClusterId, HashFunction } from '../consensus/model/ids.ts';
 import { decodeEvidence, encodeEvidence } from './evidence.ts';
 import { proofLineHeader, ProofLineError, parseProofLine } from './proof-line.ts';
-import type { ProofFormat, ProofLine, ProofLineResult } from './proof-line.ts';
+import type { ProofFileFormat, ProofFileLine, ProofLineResult } from './proof-line.ts';
 
 /** 64-bit numbers are strings, so that programs do not round them. */
-const FORMAT: ProofFormat = {
+const FORMAT: ProofFileFormat = {
   name: 'evidence',
   fields: ['id', 'culprit', 'epoch', 'term', 'kind', 'index', 'hashes'],
   charactersMax: limits.evidenceLineBytesMax,
@@ -34,7 +34,7 @@ function readableFields(
   body: EvidenceBody,
   digest: HashFunction,
 ): Readonly<Record<string, FieldValue>> {
-  const subject = evidenceSubjectOf(body);
+  const subject = evidenceIdFieldsOf(body);
   const { culprit, epoch, term, kind, index } = subject;
   return {
     id: evidenceId(clusterId, subject, digest),
@@ -69,7 +69,10 @@ export function parseEvidenceLine(
   return parseProofLine(text, FORMAT, (line) => readEvidence(line, digest));
 }
 
-function readEvidence({ clusterId, bytes, fields }: ProofLine, digest: HashFunction): EvidenceLine {
+function readEvidence(
+  { clusterId, bytes, fields }: ProofFileLine,
+  digest: HashFunction,
+): EvidenceLine {
   const decoded = decodeEvidence(bytes);
   if (!decoded.ok) throw new ProofLineError(`evidence.bytes holds no evidence: ${decoded.reason}`);
   const body = decoded.value;

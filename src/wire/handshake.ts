@@ -18,7 +18,11 @@ import {
 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { LINK_NONCE_BYTES, PROTOCOL_VERSION, REJECT_CODES } from '../consensus/model/handshake.ts';
+import {
+  LINK_NONCE_BYTES,
+  PROTOCOL_VERSION,
+  HANDSHAKE_REJECT_CODES,
+} from '../consensus/model/handshake.ts';
 import type { HandshakeFrame, HelloFrame } from '../consensus/model/handshake.ts';
 import { isNodeId } from '../consensus/model/ids.ts';
 import {
@@ -76,7 +80,7 @@ const frames: Codec<Fields, WireContext | null> = union(
     },
     reject: struct({
       kind: constant('reject'),
-      code: oneOf(REJECT_CODES, 'reject code'),
+      code: oneOf(HANDSHAKE_REJECT_CODES, 'reject code'),
       reason: clippedText,
     }),
   },

@@ -12,7 +12,7 @@ const INNER = 1;
 /** The rows of the tree, from the leaf hashes up to the row that holds only the root. */
 export type MerkleTree = readonly (readonly Hash[])[];
 
-export function hashLeaf(leaf: Uint8Array, digest: HashFunction): Hash {
+export function hashMerkleLeaf(leaf: Uint8Array, digest: HashFunction): Hash {
   return ByteWriter.withShared((writer) => writer.u8(LEAF).raw(leaf), digest);
 }
 

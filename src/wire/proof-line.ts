@@ -10,14 +10,14 @@ import type { ClusterId } from '../consensus/model/ids.ts';
 
 const VERSION = 1;
 
-export interface ProofFormat {
+export interface ProofFileFormat {
   readonly name: string;
   /** The fields besides `tangaroa`, `version`, `clusterId` and `bytes`. */
   readonly fields: readonly string[];
   readonly charactersMax: number;
 }
 
-export interface ProofLine {
+export interface ProofFileLine {
   readonly clusterId: ClusterId;
   readonly bytes: Uint8Array;
   readonly fields: Readonly<Record<string, unknown>>;
@@ -47,7 +47,7 @@ export class ProofLineError extends Error {
 
 /** The fields with which every line begins. The caller adds its own fields, and `bytes` last. */
 export function proofLineHeader(
-  { name }: ProofFormat,
+  { name }: ProofFileFormat,
   clusterId: ClusterId,
 ): Readonly<Record<'tangaroa' | 'version' | 'clusterId', string | number>> {
   return { tangaroa: name, version: VERSION, clusterId };
@@ -55,8 +55,8 @@ export function proofLineHeader(
 
 export function parseProofLine<T>(
   text: string,
-  format: ProofFormat,
-  read: (line: ProofLine) => T,
+  format: ProofFileFormat,
+  read: (line: ProofFileLine) => T,
 ): ProofLineResult<T> {
   try {
     if (text.length > format.charactersMax)
@@ -71,7 +71,7 @@ export function parseProofLine<T>(
   }
 }
 
-function readLine(text: string, { name, fields }: ProofFormat): ProofLine {
+function readLine(text: string, { name, fields }: ProofFileFormat): ProofFileLine {
   const json = parseJson(text);
   const { tangaroa, version } = toJsonFields(json);
   if (tangaroa === name && Number.isSafeInteger(version) && Number(version) > VERSION)

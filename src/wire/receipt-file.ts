@@ -29,11 +29,11 @@ import { toBase64 } from '../base/base64.ts';
 import { limits } from '../base/limits.ts';
 import type { ClusterId } from '../consensus/model/ids.ts';
 import { proofLineHeader, ProofLineError, parseProofLine } from './proof-line.ts';
-import type { ProofFormat, ProofLineResult } from './proof-line.ts';
+import type { ProofFileFormat, ProofLineResult } from './proof-line.ts';
 import { decodeReceipt, encodeReceipt } from './receipt.ts';
 import type { Receipt } from './receipt.ts';
 
-const FORMAT: ProofFormat = {
+const FORMAT: ProofFileFormat = {
   name: 'receipt',
   fields: [],
   charactersMax: limits.receiptCharactersMax,

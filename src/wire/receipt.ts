@@ -59,11 +59,11 @@ export function decodeReceiptQuery(bytes: Uint8Array): DecodeResult<RequestState
  * Encodes a voter's answer to a receipt query. `answer` is null, which gives no bytes, if the node does not know
  * whether the request was executed.
  */
-export function encodeExecution(answer: RequestExecution | null): Uint8Array {
+export function encodeRequestExecution(answer: RequestExecution | null): Uint8Array {
   return answer === null ? new Uint8Array() : encode(execution, answer);
 }
 
-export function decodeExecution(bytes: Uint8Array): DecodeResult<RequestExecution | null> {
+export function decodeRequestExecution(bytes: Uint8Array): DecodeResult<RequestExecution | null> {
   if (bytes.length === 0) return { ok: true, value: null };
   return decode(bytes, (reader) => execution.read(reader, null));
 }
@@ -151,7 +151,7 @@ export function receiptStatements(
   digest: HashFunction,
 ): readonly Signed<ReadReplyStatement>[] {
   const queryDigest = digest(encodeReceiptQuery(request));
-  const resultDigest = digest(encodeExecution({ header, results }));
+  const resultDigest = digest(encodeRequestExecution({ header, results }));
   return all.map(({ signer, signature: signed, ...fields }) => ({
     signer,
     statement: { kind: 'read-reply', epoch: of, queryDigest, resultDigest, ...fields },

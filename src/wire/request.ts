@@ -17,7 +17,7 @@ import type { RequestStatement } from '../consensus/model/statement.ts';
 import { lastSequenceNumber } from '../consensus/model/request.ts';
 import {
   REQUEST_STATEMENT_BYTES,
-  SESSION_BYTES,
+  SESSION_ID_BYTES,
   STATEMENT_CODECS,
   writeSigningBytes,
 } from '../consensus/model/signing.ts';
@@ -112,7 +112,7 @@ function readRequest(
   if (statement.first === 0n) throw new DecodeError('sequence numbers begin at 1');
   if (lastSequenceNumber(statement) > SEQUENCE_MAX)
     throw new DecodeError('sequence number above 64 bits');
-  const commandsAt = COMMANDS_AT + (statement.session === undefined ? 0 : SESSION_BYTES);
+  const commandsAt = COMMANDS_AT + (statement.session === undefined ? 0 : SESSION_ID_BYTES);
   if (context.digest(encoded.subarray(commandsAt)) !== statement.commandsDigest)
     throw new DecodeError('the commands do not have the digest that is signed for');
   const digest = requestDigest(statement, context);

@@ -18,7 +18,7 @@ export interface SealingKey {
   readonly fromMs: number;
 }
 
-export interface SealingKeys {
+export interface SealingKeyFile {
   /** Values under this key prefix are sealed. */
   readonly prefix: string;
   /** One key for each line of the file. */
@@ -26,7 +26,7 @@ export interface SealingKeys {
 }
 
 export type SealingFileResult =
-  | { readonly ok: true; readonly sealing: SealingKeys }
+  | { readonly ok: true; readonly sealing: SealingKeyFile }
   | { readonly ok: false; readonly reason: string };
 
 const MAGIC = 'tangaroa-sealing-key';
@@ -54,7 +54,7 @@ interface Line {
  * Sorts the keys of all files, oldest first. The result depends on neither the names nor the order of the files, so all
  * computers with the same keys get the same order.
  */
-function ranked(files: readonly SealingKeys[]): readonly Line[] {
+function ranked(files: readonly SealingKeyFile[]): readonly Line[] {
   const lines = files.flatMap(({ keys }) => {
     let rankMs = -Infinity;
     return keys.map((key) => ({ key, rankMs: (rankMs = Math.max(key.fromMs, rankMs + 1)) }));
@@ -63,7 +63,7 @@ function ranked(files: readonly SealingKeys[]): readonly Line[] {
 }
 
 /** The newest key comes last. All files must be for the same prefix. */
-export function sortSealingKeys(files: readonly SealingKeys[]): readonly SealingKey[] {
+export function sortSealingKeys(files: readonly SealingKeyFile[]): readonly SealingKey[] {
   return ranked(files).map(({ key }) => key);
 }
 
@@ -72,9 +72,9 @@ export function sortSealingKeys(files: readonly SealingKeys[]): readonly Sealing
  * `key` is written twice, first with a still later start time, which ranks it above that key. Otherwise the existing
  * key, which a departing user may have copied, would take over later.
  */
-export function supersedingKeys(
+export function supersedingKeyLines(
   key: SealingKey,
-  files: readonly SealingKeys[],
+  files: readonly SealingKeyFile[],
 ): readonly SealingKey[] {
   const highestMs = ranked(files).at(-1)?.rankMs ?? -Infinity;
   if (key.fromMs > highestMs) return [key];
@@ -107,7 +107,7 @@ function checksum(header: string, line: string, digest: HashFunction): string {
   return digest(utf8(`${header}\n${line}`)).slice(0, 16);
 }
 
-export function formatSealingFile({ prefix, keys }: SealingKeys, digest: HashFunction): string {
+export function formatSealingFile({ prefix, keys }: SealingKeyFile, digest: HashFunction): string {
   const header = `${MAGIC} 1 ${quotedPrefix(prefix)}`;
   const lines = keys.map(({ secret, fromMs }) => {
     const line = `${Math.floor(fromMs / 1_000)} ${toHex(secret)}`;

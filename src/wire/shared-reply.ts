@@ -13,7 +13,7 @@ import type { HashFunction, Hash, Term } from '../consensus/model/ids.ts';
 import { hashCodec, termCodec } from '../consensus/model/layout.ts';
 import type { ReadReply, SharedReply } from '../consensus/model/message.ts';
 import { READ_NONCE_BYTES } from '../consensus/model/signing.ts';
-import { hashLeaf, rootFromInclusionProof } from './hash-tree.ts';
+import { hashMerkleLeaf, rootFromInclusionProof } from './hash-tree.ts';
 import { resultsCodec } from './results.ts';
 
 /** A tree has at most 2^16 leaves. */
@@ -32,7 +32,7 @@ export function replyLeafHash(
   const leaf = ByteWriter.toBytes((writer) =>
     resultsCodec.write(writer.hex(requestDigest), results),
   );
-  return hashLeaf(leaf, digest);
+  return hashMerkleLeaf(leaf, digest);
 }
 
 /** The fields that do not fit into the statement of a ReadReply. */

@@ -4,7 +4,7 @@ import type { Certificate } from '../consensus/model/certificate.ts';
 import { hashHeader } from '../consensus/model/header.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
-import type { EntriesBody, PeerMessage, ProofBody } from '../consensus/model/message.ts';
+import type { EntriesBody, PeerMessage, TermProofBody } from '../consensus/model/message.ts';
 import { countEntrySignatures } from './entry.ts';
 
 /** An upper bound on the signatures that verifying a message takes: its own, and all that it contains. */
@@ -31,7 +31,7 @@ export function countMessageSignatures(message: PeerMessage, digest: HashFunctio
     case 'entries': {
       const { leader, commit } = message.body;
       const beside = (leader === null ? 0 : 1) + inCertificate(commit);
-      return 1 + beside + countUnprovenSignatures(message.body, digest);
+      return 1 + beside + countUncertifiedSignatures(message.body, digest);
     }
     case 'succession':
       return 1 + inCertificate(message.body.certificate);
@@ -46,7 +46,7 @@ export function countMessageSignatures(message: PeerMessage, digest: HashFunctio
  * Counts the signatures in the fetched entries that the message's commit certificate does not cover. Only these have to
  * be verified.
  */
-export function countUnprovenSignatures(body: EntriesBody, digest: HashFunction): number {
+export function countUncertifiedSignatures(body: EntriesBody, digest: HashFunction): number {
   const proven = provenIndex(body, digest);
   return inEntries(body.entries.filter(({ header }) => header.index > proven));
 }
@@ -69,7 +69,7 @@ function inCertificate(certificate: Certificate | null): number {
   return certificate === null ? 0 : certificate.responses.length;
 }
 
-function inProof({ term, commit }: ProofBody): number {
+function inProof({ term, commit }: TermProofBody): number {
   const ofTerm =
     term.type === 'genesis'
       ? 0

@@ -32,7 +32,7 @@ export function signedCodec<K extends NodeStatement['kind']>(
  * A codec for `head` followed by a last field called `name`. The sender signed only the digest of that field. Decoding
  * fails unless the field matches the digest that `digestOf` finds in `head`.
  */
-export function withSignedDigest<
+export function withDigestCheckedField<
   H extends object,
   K extends string,
   V,

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { verifyCofactored } from '../../src/crypto/ed25519.ts';
-import { nativeDigest, nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
 import { decodeClientMessage } from '../../src/wire/client.ts';
 import { decodePeerMessage } from '../../src/wire/peer.ts';
@@ -15,7 +15,7 @@ test('L3: signatures with a point of small order satisfy only the cofactored equ
   const secretKey = testSecretKey(1);
   const message = utf8('whatever is signed');
   const signature = smallOrderSigner(secretKey)(message);
-  const ed25519 = nodeEd25519();
+  const ed25519 = bestNativeEd25519();
   const publicKey = ed25519.publicKey(secretKey);
   expect(ed25519.verify(signature, message, publicKey)).toBe(false);
   expect(verifyCofactored(signature, message, publicKey)).toBe(true);

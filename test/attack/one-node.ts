@@ -5,7 +5,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
-import { planCluster } from '../../src/storage/cluster-files.ts';
+import { generateCluster } from '../../src/storage/cluster-files.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import {
@@ -36,7 +36,7 @@ export class SingleRunningNode implements AsyncDisposable {
     const voters = NAMES.map((id, at) => ({ id, address: `127.0.0.1:${ports[at]}` }));
     const clients = [{ name: 'client', role: 'writer' }] as const;
     const plan = { name: 'harbour', voters, clients, parameters: DEFAULT_PARAMETERS };
-    const planned = planCluster({ protocol: 'tangaroa', ...plan }, 1_700_000_000_000);
+    const planned = generateCluster({ protocol: 'tangaroa', ...plan }, 1_700_000_000_000);
     assert(planned.ok, 'the plan is valid');
     const { genesis, nodes, clients: made } = planned.cluster;
     const keys = new Map<string, Uint8Array>();

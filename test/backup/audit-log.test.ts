@@ -1,7 +1,7 @@
 /** B5: tests that an audit checks everything in a log, including the parts that a starting node and `restore` trust. */
 import { expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
-import type { LogAudit } from '../../src/backup/audit-log.ts';
+import type { LogAuditResult } from '../../src/backup/audit-log.ts';
 import { readOfflineLog } from '../../src/backup/offline-log.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
@@ -21,7 +21,7 @@ import {
 async function audit(
   entries: readonly Entry[],
   ...records: readonly StoreRecord[]
-): Promise<LogAudit> {
+): Promise<LogAuditResult> {
   const log = await readOfflineLog(
     await stoppedLogOf(2, entries, ...records),
     null,

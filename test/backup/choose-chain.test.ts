@@ -1,10 +1,10 @@
 /** B4: tests which chain a restore chooses from the remaining logs. */
 import { expect, test } from 'vitest';
-import { chooseChain } from '../../src/backup/choose-chain.ts';
-import type { ChosenChain } from '../../src/backup/choose-chain.ts';
+import { chooseRecoveryChain } from '../../src/backup/choose-chain.ts';
+import type { RecoveryChain } from '../../src/backup/choose-chain.ts';
 import { findMissingVoters } from '../../src/backup/recovery.ts';
 import { readOfflineLog } from '../../src/backup/offline-log.ts';
-import type { LogCopy, OfflineLog } from '../../src/backup/offline-log.ts';
+import type { OfflineLogCopy, OfflineLog } from '../../src/backup/offline-log.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
@@ -29,10 +29,10 @@ import {
   preparedRecord,
 } from './stopped-logs.ts';
 
-async function choose(...copies: readonly LogCopy[]): Promise<ChosenChain> {
+async function choose(...copies: readonly OfflineLogCopy[]): Promise<RecoveryChain> {
   const logs: OfflineLog[] = [];
   for (const copy of copies) logs.push(await readOfflineLog(copy, copies, verificationContext));
-  return chooseChain(logs, verificationContext);
+  return chooseRecoveryChain(logs, verificationContext);
 }
 
 test('the longest of equal chains wins, with everything that is certified on it', async () => {
@@ -124,7 +124,7 @@ async function cutLog(named: Entry): Promise<OfflineLog> {
 }
 
 test('K4: the chosen chain contains the entry above which a log begins, however long the log is', async () => {
-  const choice = await chooseChain([await cutLog(itemAt(CHAIN, 2))], verificationContext);
+  const choice = await chooseRecoveryChain([await cutLog(itemAt(CHAIN, 2))], verificationContext);
   expect(choice.last.hash).toBe(itemAt(CHAIN, -1).hash);
   await expect(cutLog(conflictingEntry(4))).rejects.toMatchObject({
     code: 'not-proven',
@@ -133,7 +133,7 @@ test('K4: the chosen chain contains the entry above which a log begins, however 
 });
 
 /** The log of a node that promised to hold the whole chain, and lost an entry. */
-async function damaged(): Promise<LogCopy> {
+async function damaged(): Promise<OfflineLogCopy> {
   const copy = await stoppedLogOf(3, CHAIN, termRecord(1), acceptedRecord(itemAt(CHAIN, -1)));
   const batch = copy.database.batch();
   batch.del(entryKey(positionOf(itemAt(CHAIN, 2))));

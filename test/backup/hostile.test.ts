@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
-import { chooseChain } from '../../src/backup/choose-chain.ts';
+import { chooseRecoveryChain } from '../../src/backup/choose-chain.ts';
 import { readOfflineLog } from '../../src/backup/offline-log.ts';
-import type { LogCopy } from '../../src/backup/offline-log.ts';
+import type { OfflineLogCopy } from '../../src/backup/offline-log.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { restore } from '../../src/server/index.ts';
@@ -133,7 +133,7 @@ describe('a directory', () => {
 });
 
 describe('a log', () => {
-  const read = (copy: LogCopy) => readOfflineLog(copy, [copy], verificationContext);
+  const read = (copy: OfflineLogCopy) => readOfflineLog(copy, [copy], verificationContext);
   const last = itemAt(CHAIN, -1);
   const batch = batchOf(requestOf(cluster, { from: 1, first: 99n }));
 
@@ -173,14 +173,16 @@ describe('a log', () => {
   test('B4, N2: loses entries with future timestamps, unless a quorum has accepted them', async () => {
     const nowMs = last.header.timestamp;
     const ahead = entryOn(last, batch, { timestamp: nowMs + 86_400_000 });
-    const alone = await chooseChain(
+    const alone = await chooseRecoveryChain(
       [await read(await stoppedLogOf(3, [...CHAIN, ahead]))],
       verificationContext,
       nowMs,
     );
     expect([alone.last.hash, alone.ahead?.hash]).toEqual([last.hash, ahead.hash]);
     const accepted = await read(await stoppedLogOf(3, [...CHAIN, ahead], preparedRecord([ahead])));
-    expect((await chooseChain([accepted], verificationContext, nowMs)).last.hash).toBe(ahead.hash);
+    expect((await chooseRecoveryChain([accepted], verificationContext, nowMs)).last.hash).toBe(
+      ahead.hash,
+    );
   });
 
   test('B5: must be one chain, also below the entries that a starting node reads', async () => {

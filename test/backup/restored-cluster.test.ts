@@ -10,13 +10,18 @@ import { hashHeader } from '../../src/consensus/model/header.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
-import { expiryKey, isMachineDataKey, itemKey, sessionKey } from '../../src/machine/layout.ts';
-import { nativeDigest as digest, nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import {
+  expiryIndexKey,
+  isMachineDataKey,
+  toItemDbKey,
+  sessionDbKey,
+} from '../../src/machine/layout.ts';
+import { nativeDigest as digest, bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { CheckpointTracker } from '../../src/replica/snapshots/checkpoints.ts';
 import { SnapshotRecordReader } from '../../src/replica/snapshots/parts.ts';
 import type { StateRecord } from '../../src/replica/snapshots/parts.ts';
-import { planCluster, writeCluster } from '../../src/storage/cluster-files.ts';
-import type { NewCluster } from '../../src/storage/cluster-files.ts';
+import { generateCluster, writeClusterFiles } from '../../src/storage/cluster-files.ts';
+import type { GeneratedCluster } from '../../src/storage/cluster-files.ts';
 import { openDataDirectory, readGenesis } from '../../src/storage/data-directory.ts';
 import { readEpochsFile } from '../../src/storage/epochs-file.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
@@ -29,11 +34,11 @@ const K = 5_120;
 const LAST_MS = Date.now() + 3_600_000;
 
 let directory: string;
-let cluster: NewCluster;
+let cluster: GeneratedCluster;
 
 useTempDirectory((fresh) => (directory = fresh));
 beforeEach(async () => {
-  const planned = planCluster(
+  const planned = generateCluster(
     {
       protocol: 'tangaroa',
       name: 'new',
@@ -45,7 +50,7 @@ beforeEach(async () => {
   );
   if (!planned.ok) throw new Error(planned.reason);
   ({ cluster } = planned);
-  await writeCluster(directory, cluster);
+  await writeClusterFiles(directory, cluster);
   const [admin] = cluster.genesis.configuration.clients;
   const [{ secretKey } = { secretKey: new Uint8Array() }] = cluster.clients;
   const administrator = { id: admin?.id as never, secretKey };
@@ -53,11 +58,11 @@ beforeEach(async () => {
 });
 
 const RECORDS: readonly StateRecord[] = [
-  [sessionKey('ab'.repeat(32)), utf8('a session')],
-  [itemKey(utf8('fruit')), utf8('ripe')],
-  [itemKey(utf8('greeting')), utf8('kia ora')],
+  [sessionDbKey('ab'.repeat(32)), utf8('a session')],
+  [toItemDbKey(utf8('fruit')), utf8('ripe')],
+  [toItemDbKey(utf8('greeting')), utf8('kia ora')],
   // X2: the expiry record of the key `fruit`.
-  [expiryKey(LAST_MS + 5, utf8('fruit')), new Uint8Array()],
+  [expiryIndexKey(LAST_MS + 5, utf8('fruit')), new Uint8Array()],
 ];
 
 const shown = (record: StateRecord): string => record.map(toHex).join(' ');
@@ -118,7 +123,7 @@ test("B3: each node's log continues above the last entry, in epoch 1, with its t
 
 test('B3: anybody with the genesis document can follow to epoch 1, and use the state with its Checkpoints', async () => {
   const genesis = await readGenesis(path.join(directory, 'genesis.json'));
-  const ed25519 = nodeEd25519();
+  const ed25519 = bestNativeEd25519();
   const epochs = new EpochHistory(genesis.entry);
   const { clusterId } = genesis;
   // Reading the file checks its proofs.

@@ -1,6 +1,6 @@
 /** P1, Q1: tests the hints for prefixes that look like patterns. */
 import { expect, test } from 'vitest';
-import { patternWarning, prefixWarning } from '../../src/base/prefix.ts';
+import { wildcardWarning, keyPrefixWarning } from '../../src/base/prefix.ts';
 
 test.each([
   ['acme/*', 'acme/'],
@@ -17,21 +17,21 @@ test.each([
   ['^acme/', 'acme/'],
   ['"acme/"', 'acme/'],
 ])('the hint says that %s is taken literally, and suggests %s', (prefix, meant) => {
-  expect(patternWarning(prefix)).toBe(
+  expect(wildcardWarning(prefix)).toBe(
     `${prefix} is taken literally, not as a pattern: for all keys that begin with ${meant}, write ${meant}`,
   );
 });
 
 test('for a pattern of all keys, the hint is to name no prefix', () => {
-  expect(patternWarning('*')).toContain('for all keys, name no prefix');
+  expect(wildcardWarning('*')).toContain('for all keys, name no prefix');
 });
 
 test.each(['', 'acme/', '/registry/', 'user#', 'a+b/', 'a.b.', 'käse/', '{tag}:', 'a>'])(
   '%j gets no hint',
-  (prefix) => expect(prefixWarning(prefix)).toBeNull(),
+  (prefix) => expect(keyPrefixWarning(prefix)).toBeNull(),
 );
 
 test('for a prefix that ends within a word, the hint names longer words', () => {
-  expect(prefixWarning('acme')).toContain('acme also covers acme2');
-  expect(patternWarning('acme')).toBeNull();
+  expect(keyPrefixWarning('acme')).toContain('acme also covers acme2');
+  expect(wildcardWarning('acme')).toBeNull();
 });

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, utf8 } from '../../src/base/bytes.ts';
 import {
-  hasDuty,
+  roleHasDuty,
   isRole,
   mayAccess,
   singleKeyRange,
@@ -66,11 +66,18 @@ test('P2: a range is allowed exactly if each of its keys lies in one prefix', ()
 
 test('P1: a role with an operational duty gives no access to keys, and no other duty', () => {
   for (const duty of ['signer', 'backup', 'compactor'] as const) {
-    expect([isRole(duty), hasDuty(duty, duty), hasDuty('admin', duty)]).toEqual([true, true, true]);
-    expect([hasDuty('writer', duty), hasDuty(`writer:${duty}`, duty)]).toEqual([false, false]);
+    expect([isRole(duty), roleHasDuty(duty, duty), roleHasDuty('admin', duty)]).toEqual([
+      true,
+      true,
+      true,
+    ]);
+    expect([roleHasDuty('writer', duty), roleHasDuty(`writer:${duty}`, duty)]).toEqual([
+      false,
+      false,
+    ]);
     expect(mayAccess(duty, 'read', singleKeyRange(utf8('a')))).toBe(false);
   }
-  expect(hasDuty('backup', 'signer')).toBe(false);
+  expect(roleHasDuty('backup', 'signer')).toBe(false);
   expect(permittedPrefixes('compactor,writer:acme/', 'write')).toEqual(['acme/']);
   for (const role of ['writer:acme/,compactor', 'signer,backup'])
     expect(roleProblem(role)).toContain('must begin the role');

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../src/base/bytes.ts';
 import {
-  PADDING_BLOCK_BYTES,
+  SEAL_PADDING_BYTES,
   formatSealed,
   isSealed,
   SEAL_NONCE_BYTES,
@@ -15,7 +15,7 @@ const parts = fc.integer({ min: 1, max: 4 }).chain((blocks) =>
   fc.record({
     keyId: fc.integer({ min: 0, max: 0xffff_ffff }).map((id) => id.toString(16).padStart(8, '0')),
     nonce: bytes(SEAL_NONCE_BYTES),
-    box: bytes(blocks * PADDING_BLOCK_BYTES + TAG_BYTES),
+    box: bytes(blocks * SEAL_PADDING_BYTES + TAG_BYTES),
   }),
 );
 
@@ -31,7 +31,7 @@ test('a sealed value has a recognizable format, whatever it contains', () => {
 
 test('a value with another length or header is not sealed', () => {
   fc.assert(
-    fc.property(parts, fc.integer({ min: 1, max: PADDING_BLOCK_BYTES - 1 }), (sealed, more) => {
+    fc.property(parts, fc.integer({ min: 1, max: SEAL_PADDING_BYTES - 1 }), (sealed, more) => {
       const value = formatSealed(sealed);
       for (const other of [concatBytes(value, new Uint8Array(more)), value.subarray(0, -more)]) {
         expect(isSealed(other)).toBe(false);
@@ -42,7 +42,7 @@ test('a value with another length or header is not sealed', () => {
   const value = formatSealed({
     keyId: '0123abcd',
     nonce: new Uint8Array(SEAL_NONCE_BYTES),
-    box: new Uint8Array(PADDING_BLOCK_BYTES + TAG_BYTES),
+    box: new Uint8Array(SEAL_PADDING_BYTES + TAG_BYTES),
   });
   expect(isSealed(value)).toBe(true);
   for (const head of [

@@ -5,7 +5,11 @@ import type { Http2Server, ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { openGrpcChannel } from '../../bench/load/drivers/grpc.ts';
 import type { GrpcChannel } from '../../bench/load/drivers/grpc.ts';
-import { FrameReader, FrameWriter, FRAME_TYPE } from '../../src/etcd/http2/frames.ts';
+import {
+  Http2FrameReader,
+  Http2FrameWriter,
+  HTTP2_FRAME_TYPE,
+} from '../../src/etcd/http2/frames.ts';
 
 let server: Http2Server | null = null;
 let channel: GrpcChannel | null = null;
@@ -85,14 +89,14 @@ test('pending calls fail when their connection ends', async () => {
 
 test('the reader assembles a server’s frames, which have no preface, from chunks of any size', () => {
   const payloads = ['', 'one', 'x'.repeat(300)].map((payload) => Buffer.from(payload));
-  const writer = new FrameWriter();
+  const writer = new Http2FrameWriter();
   for (const payload of payloads) {
-    writer.begin(FRAME_TYPE.data, 1, 7, payload.length);
+    writer.begin(HTTP2_FRAME_TYPE.data, 1, 7, payload.length);
     writer.put(payload);
   }
   const bytes = writer.take();
   for (const size of [1, 5, 9, 10, 1_000]) {
-    const reader = new FrameReader({ expectsPreface: false });
+    const reader = new Http2FrameReader({ expectsPreface: false });
     const frames = [];
     for (let at = 0; at < bytes.length; at += size)
       frames.push(...reader.read(bytes.subarray(at, at + size)));

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { changedFields } from '../../src/cli/output/changed-fields.ts';
+import { diffConfigurations } from '../../src/cli/output/changed-fields.ts';
 import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
@@ -134,7 +134,7 @@ test('G3: a key that moves to the name of another administrator is named', () =>
     'client till is removed',
     'client ben has the key of till, and is admin',
   ]);
-  expect(changedFields(before, after)).toContainEqual({
+  expect(diffConfigurations(before, after)).toContainEqual({
     field: 'clients.ben.publicKey',
     before: '08'.repeat(16),
     after: '07'.repeat(16),
@@ -164,9 +164,9 @@ test('G3: any difference in any field is shown with its new value, whatever else
   fc.assert(
     fc.property(choices, choices, (one, other) => {
       const [before, meant] = [configurationOf(one), configurationOf(other)];
-      const expected = JSON.stringify(changedFields(before, meant));
+      const expected = JSON.stringify(diffConfigurations(before, meant));
       for (const [altered, text] of alterations(meant)) {
-        const shown = JSON.stringify(changedFields(before, altered as Configuration));
+        const shown = JSON.stringify(diffConfigurations(before, altered as Configuration));
         expect(shown).not.toBe(expected);
         if (text !== 'true' && text !== 'false') expect(shown).toContain(text);
       }

@@ -16,7 +16,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { checkSuspension } from '../../src/cli/doctor/files.ts';
-import type { ExaminedNode } from '../../src/cli/doctor/files.ts';
+import type { NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
@@ -24,7 +24,7 @@ import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import { openDataDirectory } from '../../src/storage/data-directory.ts';
-import { openLog } from '../../src/storage/level-log.ts';
+import { openNodeLog } from '../../src/storage/level-log.ts';
 import { createWireContext } from '../../src/wire/context.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
 import { TestCertificates } from '../network/certificates.ts';
@@ -197,7 +197,7 @@ test('doctor reports the same errors as a starting node, and changes nothing', a
   const { genesis } = halted;
   const context = createWireContext(genesis, nativeDigest);
   const machine = { applied: { index: 0, hash: ZERO_HASH } };
-  const { store } = await openLog(halted, { machine, context });
+  const { store } = await openNodeLog(halted, { machine, context });
   await store.write([{ type: 'halt', code: 'restored-copy', text: 'it forgot.', proof: [] }]);
   await halted.close();
   cpSync(path.join(cwd, 'c/node1/node.key'), path.join(cwd, 'c/node2/node.key'));
@@ -252,11 +252,11 @@ test('doctor checks a node according to the newest configuration that it knows',
 
 test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };
-  const [finding] = checkSuspension({ self: 'n3', known } as unknown as ExaminedNode);
+  const [finding] = checkSuspension({ self: 'n3', known } as unknown as NodeUnderDiagnosis);
   expect(finding).toMatchObject({
     verdict: 'warning',
     text: 'n3 contradicted itself, and n5 votes in its place',
   });
   expect(finding?.advice).toContain('tangaroa member rotate-key n3');
-  expect(checkSuspension({ self: 'n1', known } as unknown as ExaminedNode)).toEqual([]);
+  expect(checkSuspension({ self: 'n1', known } as unknown as NodeUnderDiagnosis)).toEqual([]);
 });

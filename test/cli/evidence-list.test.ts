@@ -1,7 +1,7 @@
 /** Tests that proof and suspicion have separate tables, and that `watch` reports each piece once. */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import type { EvidenceView } from '../../src/cli/cluster/evidence.ts';
+import type { ClusterEvidence } from '../../src/cli/cluster/evidence.ts';
 import { buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import { toJson } from '../../src/cli/output/encode.ts';
 import { evidenceTables, evidenceListJson } from '../../src/cli/output/evidence.ts';
@@ -28,7 +28,7 @@ function held(id: string, culprit = 'n4', heldBy = ['n1', 'n2']): HeldEvidence {
   return { ...subject, id: id.padEnd(64, '0'), hashes, heldBy } as unknown as HeldEvidence;
 }
 
-function view(nodes: readonly NodeReport[], more: Partial<EvidenceReport> = {}): EvidenceView {
+function view(nodes: readonly NodeReport[], more: Partial<EvidenceReport> = {}): ClusterEvidence {
   const cluster = buildClusterStatus('tangaroa', [configurationWithVoters(IDS)], nodes);
   return { signs: true, proven: [], unproven: [], cluster, ...more };
 }

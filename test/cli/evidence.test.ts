@@ -10,7 +10,7 @@ import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { nativeDigest, nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatEvidenceLine } from '../../src/wire/evidence-file.ts';
 import type { VerifiedEpochs } from '../../src/crypto/epochs.ts';
 import { parseGenesis } from '../../src/wire/genesis.ts';
@@ -45,7 +45,7 @@ function make(plan: EvidencePlan = {}): EvidenceBody {
   const { clusterId } = genesis;
   return makeEvidence(
     CULPRIT,
-    signerOf({ self: CULPRIT, secretKey, clusterId }, nodeEd25519()),
+    signerOf({ self: CULPRIT, secretKey, clusterId }, bestNativeEd25519()),
     plan,
   );
 }

@@ -1,7 +1,7 @@
 /** Tests that the last line of an export says whether the export is a consistent snapshot. */
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { buildProgram } from '../../src/cli/program.ts';
+import { buildCliParser } from '../../src/cli/program.ts';
 import { freeAddressFlags, BackupFixture } from '../backup/backup-fixture.ts';
 import { fakeEnvironment } from './fake-world.ts';
 
@@ -34,7 +34,7 @@ test.each([
       await client.put('k0', 'another');
     };
     const disturbed = { ...world, out: { ...world.out, write } };
-    const program = await buildProgram(disturbed, '1.2.3', 'export');
+    const program = await buildCliParser(disturbed, '1.2.3', 'export');
     await program.parseAsync(['export', ...own], { from: 'user' });
     expect(err.text()).toContain(`while the log grew, so they may not be of one moment; ${advice}`);
   },

@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import type { NodeClientOptions } from '../../src/network/client-transport.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import { bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import { ADMIN_KEY, CLIENT_KEY } from '../client/fake-cluster.ts';
 import { ReconfigurableFakeCluster } from '../client/reconfigurable-cluster.ts';
@@ -28,7 +28,7 @@ export class AdminCommandFixture implements Disposable {
   isTerminal = false;
 
   private constructor(administrators: number) {
-    this.cluster = new ReconfigurableFakeCluster({ ed25519: nodeEd25519(), administrators });
+    this.cluster = new ReconfigurableFakeCluster({ ed25519: bestNativeEd25519(), administrators });
     current = this.cluster;
   }
 

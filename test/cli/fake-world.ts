@@ -1,6 +1,6 @@
 /** The environment for commands that run in the test's own process. */
-import { buildProgram } from '../../src/cli/program.ts';
-import { describeFailure } from '../../src/cli/report-error.ts';
+import { buildCliParser } from '../../src/cli/program.ts';
+import { describeCommandFailure } from '../../src/cli/report-error.ts';
 import { chooseTextStyler } from '../../src/cli/output/style.ts';
 import type { OutputSink, CliRuntime } from '../../src/cli/runtime.ts';
 
@@ -72,10 +72,10 @@ export async function run(
   const { world, out, err, exits } = fakeEnvironment(options);
   let code = 0;
   try {
-    const program = await buildProgram(world, '1.2.3', args[0]);
+    const program = await buildCliParser(world, '1.2.3', args[0]);
     await program.parseAsync(args, { from: 'user' });
   } catch (error) {
-    const failure = describeFailure(error, world, args);
+    const failure = describeCommandFailure(error, world, args);
     code = failure.exitCode;
     await err.write(failure.text);
   } finally {

@@ -7,7 +7,7 @@ import { readLines } from '../../src/cli/input/lines.ts';
 import type { InputLine } from '../../src/cli/input/lines.ts';
 import { formatRecordLine, parseRecordLine } from '../../src/cli/input/record.ts';
 import {
-  collectValues,
+  collectFlagValues,
   integerParser,
   parseBytes,
   parseDuration,
@@ -185,7 +185,7 @@ describe('values', () => {
   });
 
   test('lists may be repeated flags, or separated by commas', () => {
-    expect(collectValues('c', collectValues('a, b\r', undefined))).toEqual(['a', 'b', 'c']);
+    expect(collectFlagValues('c', collectFlagValues('a, b\r', undefined))).toEqual(['a', 'b', 'c']);
   });
 
   test('bytes in each notation', () => {

@@ -4,7 +4,7 @@ import { buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import type { ClusterStatus } from '../../src/cli/cluster/status.ts';
 import { collectSuspicions } from '../../src/cli/output/suspicions.ts';
 import { statusJson, statusNotes } from '../../src/cli/output/status.ts';
-import { joiningNodes } from '../../src/client/admin/joining.ts';
+import { progressOfJoiningNodes } from '../../src/client/admin/joining.ts';
 import { describeNodeFaults } from '../../src/monitoring/health/cluster-view.ts';
 import { diagnoseRefusals } from '../../src/monitoring/health/refused.ts';
 import { diagnoseStall } from '../../src/monitoring/health/stalled.ts';
@@ -37,7 +37,7 @@ it('a false commit index makes no other node seem behind', () => {
   const status = statusWith({ committed: 1e6 });
   expect([status.committed, statusNotes(status)]).toEqual([811, [HEALTHY]]);
   const joint = { ...CONFIGURATION, voters: NODES.slice(0, 4), target: NODES };
-  expect(joiningNodes({ ...status, configuration: joint })).toEqual([]);
+  expect(progressOfJoiningNodes({ ...status, configuration: joint })).toEqual([]);
 });
 
 it('a false digest is not reported as divergence, and only its sender is named', () => {

@@ -6,14 +6,14 @@ import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
 import { pluralize, perSecondRate } from '../../src/cli/output/text.ts';
 import { RecordProgressBar } from '../../src/cli/output/progress.ts';
 import { plainStyle, chooseTextStyler, visibleLength } from '../../src/cli/output/style.ts';
-import { formatTable, leftColumn, rightColumn } from '../../src/cli/output/table.ts';
+import { formatTable, leftAlignedColumn, rightAlignedColumn } from '../../src/cli/output/table.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { fakeSink, fakeEnvironment } from './fake-world.ts';
 
 describe('tables', () => {
   test('columns are as wide as their widest cell without colours, and lines have no space at the end', () => {
     const table = formatTable(
-      [leftColumn('node'), rightColumn('index'), leftColumn('digest')],
+      [leftAlignedColumn('node'), rightAlignedColumn('index'), leftAlignedColumn('digest')],
       [
         ['\u001b[31mn1\u001b[39m', '7', 'abc'],
         ['node-22', '63,666', ''],

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CliError } from '../../src/cli/cli-error.ts';
-import { importSource } from '../../src/cli/commands/import.ts';
+import { importWithProgress } from '../../src/cli/commands/import.ts';
 import { importRecords } from '../../src/cli/input/pipeline.ts';
 import type { ImportDeps } from '../../src/cli/input/pipeline.ts';
 import type { KeyValueRecord } from '../../src/cli/input/record.ts';
@@ -185,7 +185,7 @@ test('Ctrl-C ends an import without a quorum, and the message says where to cont
   const client = { put: abandoned } as unknown as TangaroaClient;
   const text = recordLine('a', '1') + recordLine('b', '2');
   const source = { name: 'f.jsonl', chunks: stream(text), size: null };
-  const importing = importSource({ ...world, stop: controller.signal }, client, source);
+  const importing = importWithProgress({ ...world, stop: controller.signal }, client, source);
   await expect(importing).rejects.toMatchObject({
     exitCode: 143,
     message: 'stopped by SIGTERM',

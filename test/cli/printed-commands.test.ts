@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { expandCommands, withProgramName } from '../../src/cli/printed-commands.ts';
-import { startInstructions } from '../../src/cli/cluster/make.ts';
+import { makeCommandsPasteable, withProgramName } from '../../src/cli/printed-commands.ts';
+import { clusterStartInstructions } from '../../src/cli/cluster/make.ts';
 import { exampleCommands } from '../../src/cli/commands/dev.ts';
 import { run } from './fake-world.ts';
 
@@ -45,7 +45,9 @@ test.each(['My data', "it's $HOME", '~a;b', '-dash', 'plain'])(
 
 test('the usual cluster and key need no flags', () => {
   const cli = { program: 'tangaroa', flags: { cluster: 'data/dev' } };
-  expect(expandCommands('see tangaroa evidence list', cli)).toBe('see tangaroa evidence list');
+  expect(makeCommandsPasteable('see tangaroa evidence list', cli)).toBe(
+    'see tangaroa evidence list',
+  );
 });
 
 test('only commands contain the name with which the program was called', () => {
@@ -61,7 +63,7 @@ test('only commands contain the name with which the program was called', () => {
 
 test('a command for administrators keeps the cluster, but not the key', () => {
   const flags = { cluster: 'a b', key: 'shop', tlsCa: 'root.pem', tlsCert: 'shop.pem' };
-  const printed = expandCommands('tangaroa change set --limit a=1; tangaroa status', {
+  const printed = makeCommandsPasteable('tangaroa change set --limit a=1; tangaroa status', {
     program: 'tangaroa',
     flags,
   });
@@ -79,7 +81,7 @@ test('a command for administrators keeps the key of an administrator only', () =
   ]) {
     const [group, verb, ...rest] = command.split(' ');
     const [printed, byAdmin] = (['local', 'admin'] as const).map((use) =>
-      expandCommands(`tangaroa ${command}`, { program: 'tangaroa', flags, use }),
+      makeCommandsPasteable(`tangaroa ${command}`, { program: 'tangaroa', flags, use }),
     );
     expect(printed).toBe(`tangaroa ${group} ${verb} --cluster c ${rest.join(' ')}`);
     expect(byAdmin).toBe(`tangaroa ${group} ${verb} --cluster c --key /safe/key ${rest.join(' ')}`);
@@ -116,8 +118,8 @@ test('W1: a restored node without a client of its own is started without a port 
     service: 'etcd',
     clients: [{ name: 'n1' }],
     voters: ['n1', 'n2'].map((id) => ({ id, address: `${id}:7101` })),
-  } as unknown as Parameters<typeof startInstructions>[2];
-  const steps = startInstructions('/x/new', '/x', document);
+  } as unknown as Parameters<typeof clusterStartInstructions>[2];
+  const steps = clusterStartInstructions('/x/new', '/x', document);
   expect(steps).toContain('  tangaroa start new/n1 --etcd 2379    # n1:7101');
   expect(steps).toContain('  tangaroa start new/n2    # n2:7101');
 });

@@ -16,7 +16,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { envVariableName } from '../../src/cli/environment.ts';
 import { withProgramName } from '../../src/cli/printed-commands.ts';
-import { buildProgram } from '../../src/cli/program.ts';
+import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment, run } from './fake-world.ts';
 
 let cwd = '';
@@ -27,7 +27,7 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 
 const { world } = fakeEnvironment({});
 
-const program = await buildProgram(world, '0');
+const program = await buildCliParser(world, '0');
 
 function allCommands(command: Command = program): Command[] {
   return [command, ...command.commands.flatMap(allCommands)];
@@ -49,12 +49,12 @@ describe('the program', () => {
   test('if the first argument names a command, only that one is loaded, and otherwise all are', async () => {
     const names = program.commands.map((command) => command.name());
     for (const name of names) {
-      const { commands } = await buildProgram(world, '0', name);
+      const { commands } = await buildCliParser(world, '0', name);
       expect(commands.map((command) => command.name())).toContain(name);
       if (name === 'completion') expect(commands).toHaveLength(names.length);
       else expect(commands.length).toBeLessThanOrEqual(4);
     }
-    expect((await buildProgram(world, '0', '--help')).commands).toHaveLength(names.length);
+    expect((await buildCliParser(world, '0', '--help')).commands).toHaveLength(names.length);
   });
 
   test.each([
@@ -68,7 +68,7 @@ describe('the program', () => {
     const helpOf = async (word: string): Promise<string> => (await run([word, '--help'])).out;
     expect(await helpOf(alias)).toBe(await helpOf(name));
     // An alias loads no more commands than the full name.
-    expect((await buildProgram(world, '0', alias)).commands.length).toBeLessThanOrEqual(4);
+    expect((await buildCliParser(world, '0', alias)).commands.length).toBeLessThanOrEqual(4);
   });
 
   test('every command shows examples, and every line of help fits 100 columns', async () => {

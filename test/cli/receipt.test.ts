@@ -7,7 +7,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
 import type { KeyValueResult } from '../../src/key-value/result.ts';
-import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import { bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
@@ -99,7 +99,7 @@ test('checks the conditions that the verifier sets', async () => {
 });
 
 describe('a receipt for every operation', () => {
-  const cluster = new FakeCluster(4, 'tangaroa', { ed25519: nodeEd25519() });
+  const cluster = new FakeCluster(4, 'tangaroa', { ed25519: bestNativeEd25519() });
   const { genesis } = cluster;
   const revision = { index: 5_124, order: 0 };
   const key = utf8('a');
@@ -127,7 +127,7 @@ describe('a receipt for every operation', () => {
   ];
 
   test.each(operations)('%o', async (command, result, said) => {
-    const receipt = makeReceipt(genesis, nodeEd25519(), { command, result, epoch: 1 });
+    const receipt = makeReceipt(genesis, bestNativeEd25519(), { command, result, epoch: 1 });
     const { out, err } = await verify(formatReceipt({ clusterId: genesis.clusterId, receipt }));
     expect(err).toBe('');
     expect(out).toContain(said);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import type { Role } from '../../src/base/role.ts';
 import {
-  accessInstructions,
+  accessCleanupInstructions,
   clientsOfRemovedNodes,
   compactionWarnings,
 } from '../../src/cli/output/remaining-access.ts';
@@ -32,7 +32,7 @@ const SHARED = withClient(withClient(BARE, 'n03', 'writer:acme/', 1), 'acme', 'w
 
 /** Without the warning about the history, which has a test of its own. */
 const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
-  accessInstructions({ before, after: after(before, edit), isEtcd })
+  accessCleanupInstructions({ before, after: after(before, edit), isEtcd })
     .filter((text) => !text.startsWith('warning'))
     .join('\n');
 
@@ -105,7 +105,7 @@ test("P4: revoking the last node's access to all keys warns that no node compact
   const ids = BARE.voters;
   const alone = withClient(withClient(BARE, ids[0] ?? '', 'writer', 1), ids[1] ?? '', 'reader', 2);
   const steps = (edit: Edit, before = alone): string =>
-    accessInstructions({ before, after: after(before, edit), isEtcd: true }).join();
+    accessCleanupInstructions({ before, after: after(before, edit), isEtcd: true }).join();
   const role = { type: 'set-role', name: ids[0] ?? '', role: 'writer:acme/' } as const;
   expect(steps(role)).toContain('no node may compact the history any more');
   expect(steps({ type: 'remove-client', name: role.name })).toContain('no node may compact');

@@ -7,7 +7,7 @@ import { afterAll, assert, beforeAll, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { parseSealed } from '../../src/base/sealed-value.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
-import { openSealer, readSealingFiles } from '../../src/storage/sealing-files.ts';
+import { openSealer, readSealingKeyFiles } from '../../src/storage/sealing-files.ts';
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
 import { sealingKey } from '../sealing.ts';
@@ -60,7 +60,7 @@ class Machines {
   }
 
   ids(at: number, of?: string): readonly string[] {
-    const files = readSealingFiles(this.folder(at)).filter(
+    const files = readSealingKeyFiles(this.folder(at)).filter(
       (file) => file.prefix === (of ?? file.prefix),
     );
     return files.flatMap(({ keys }) => keys.map(({ id }) => id));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { readSealingStatus, sealingNotes } from '../../src/cli/output/sealing.ts';
+import { readSealingStatus, sealingStatusNotes } from '../../src/cli/output/sealing.ts';
 import { run } from './fake-world.ts';
 
 let cwd = '';
@@ -51,7 +51,9 @@ test('the values of all keys are only sealed on request', async () => {
 
 test('status reports prefixes where nodes accept plain values, except below a sealed prefix', () => {
   const told = (...sealed: readonly string[]) =>
-    sealingNotes(readSealingStatus({ directory: path.join(cwd, 'kv') }, { sealed })).join('\n');
+    sealingStatusNotes(readSealingStatus({ directory: path.join(cwd, 'kv') }, { sealed })).join(
+      '\n',
+    );
   expect(told('acme/')).toContain("below x/*, too: tangaroa change set --sealed 'x/*'");
   expect(told('')).not.toContain('nodes accept plain values');
 });

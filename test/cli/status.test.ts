@@ -8,7 +8,7 @@ import type { NodeReport } from '../../src/client/status.ts';
 import { buildClusterStatus } from '../../src/cli/cluster/status.ts';
 import type { ClusterStatus } from '../../src/cli/cluster/status.ts';
 import { plainStyle } from '../../src/cli/output/style.ts';
-import { memberNotes } from '../../src/cli/output/members.ts';
+import { memberListNotes } from '../../src/cli/output/members.ts';
 import {
   briefStatusTable,
   statusJson,
@@ -107,7 +107,7 @@ describe('status', () => {
     const told = (culprits: readonly NodeId[], configuration = present): string => {
       const evidence = culprits.map((culprit) => ({ id: '7f3a', culprit, epoch: 0, index: 7 }));
       const reports = all.voters.map((id) => report(id, { evidence }));
-      return memberNotes(buildClusterStatus('tangaroa', [configuration], reports)).join('\n');
+      return memberListNotes(buildClusterStatus('tangaroa', [configuration], reports)).join('\n');
     };
     expect(told([])).toContain(
       'n5 and n6 may take the place of a voter that is silent for 12 s, or is convicted',
@@ -229,7 +229,9 @@ describe('status', () => {
       'quorum: 3 of 5 nodes answer; n1 leads',
       'the protocol is plain Raft: crash faults only, one lying node breaks it',
     ]);
-    expect(memberNotes(three).at(-1)).toMatch(/cannot be removed: plain Raft keeps its nodes$/u);
+    expect(memberListNotes(three).at(-1)).toMatch(
+      /cannot be removed: plain Raft keeps its nodes$/u,
+    );
   });
 
   test('K6: the status shows how much of the state a node has downloaded', () => {

@@ -10,7 +10,7 @@ import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReadRequest } from '../../src/consensus/model/message.ts';
-import { encodeFramedResult } from '../../src/machine/frame.ts';
+import { encodeCustomMachineResult } from '../../src/machine/frame.ts';
 import { encodeQueryResult } from '../../src/tools/simulator/queries.ts';
 import { proveNextEpoch } from '../epochs.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';
@@ -44,7 +44,7 @@ const alike: QuorumPoll<string>['judge'] = (said, faults) => {
 
 const POLL: Way = {
   ask: (client) => client.polls.ask({ query: utf8('a'), since: null, judge: alike }),
-  answer: (value) => all(encodeFramedResult({ type: 'answer', bytes: utf8(value) })),
+  answer: (value) => all(encodeCustomMachineResult({ type: 'answer', bytes: utf8(value) })),
 };
 
 /** Announces that `next` are to vote instead of n1 to n4. Returns the proof of the epoch in which they do. */

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TangaroaError } from '../../src/client/errors.ts';
-import { closedError } from '../../src/client/explain.ts';
-import { Deadlines } from '../../src/client/deadlines.ts';
+import { clientClosedError } from '../../src/client/explain.ts';
+import { DeadlineTracker } from '../../src/client/deadlines.ts';
 import type { WaitingCaller, CancelReason } from '../../src/client/deadlines.ts';
 import { FakeClock } from './fake-clock.ts';
 
@@ -24,7 +24,7 @@ test('every operation times out once, never early, and at most one tick late', a
       const tickMs = 25;
       const clock = new FakeClock();
       await clock.advance(1_000);
-      const deadlines = new Deadlines({ defaultMs: 1 }, clock);
+      const deadlines = new DeadlineTracker({ defaultMs: 1 }, clock);
       const model = new Set<Operation>();
       for (const step of actions) {
         if (step.type === 'begin') {
@@ -32,7 +32,7 @@ test('every operation times out once, never early, and at most one tick late', a
             expect(why).toEqual({ type: 'timeout', afterMs: step.inMs });
             expect(operation.deadlineMs).toBeLessThanOrEqual(clock.monotonicMs());
             expect(model.delete(operation)).toBe(true);
-            return closedError('not-applied');
+            return clientClosedError('not-applied');
           };
           const ends = { resolve: nothing, reject: nothing, leave };
           const caller = deadlines.begin({ timeoutMs: step.inMs }, ends);
@@ -56,7 +56,7 @@ test('every operation times out once, never early, and at most one tick late', a
 });
 
 test('a finished operation leaves nothing behind', () => {
-  const deadlines = new Deadlines({ defaultMs: 30_000 }, new FakeClock());
+  const deadlines = new DeadlineTracker({ defaultMs: 30_000 }, new FakeClock());
   const leave = (): TangaroaError => expect.fail('it was given up');
   for (let i = 0; i < 10_000; i++)
     deadlines.begin(undefined, { resolve: nothing, reject: nothing, leave }).resolve(undefined);

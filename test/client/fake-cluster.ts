@@ -6,7 +6,7 @@
 import { toHex } from '../../src/base/bytes.ts';
 import { TangaroaClient } from '../../src/client/client.ts';
 import type { ClientDeps, ClientOptions, ConnectionEvents } from '../../src/client/ports.ts';
-import { NO_CONNECTION } from '../../src/client/ports.ts';
+import { NULL_CONNECTION } from '../../src/client/ports.ts';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { Epoch, Hash, NodeId } from '../../src/consensus/model/ids.ts';
@@ -237,7 +237,7 @@ export class FakeCluster {
     const node = this.nodes.find(({ id }) => id === member?.id);
     if (node !== undefined) return node.accept(events);
     this.clock.after(1, () => events.closed('connection refused'));
-    return NO_CONNECTION;
+    return NULL_CONNECTION;
   }
 }
 

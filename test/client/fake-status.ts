@@ -1,6 +1,6 @@
 /** The report of a fake node about itself. */
 import { toHex, utf8 } from '../../src/base/bytes.ts';
-import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceIdFieldsOf } from '../../src/consensus/model/evidence.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { decodeEvidenceQuery, encodeEvidenceAnswer } from '../../src/wire/evidence.ts';
@@ -8,7 +8,7 @@ import type { FakeCluster } from './fake-cluster.ts';
 import type { FakeNode } from './fake-node.ts';
 
 function idOfEvidence(body: EvidenceBody, { genesis }: FakeCluster): string {
-  return evidenceId(genesis.clusterId, evidenceSubjectOf(body), portableDigest);
+  return evidenceId(genesis.clusterId, evidenceIdFieldsOf(body), portableDigest);
 }
 
 /** V4: the answer to a query for evidence that the node holds. */

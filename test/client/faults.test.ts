@@ -1,7 +1,7 @@
 /** Tests the client's results under faults: silent and lying nodes, lost leaders and quorums. */
 import { describe, expect, test } from 'vitest';
 import { toHex, utf8 } from '../../src/base/bytes.ts';
-import { NO_CONNECTION } from '../../src/client/ports.ts';
+import { NULL_CONNECTION } from '../../src/client/ports.ts';
 import type { Transport } from '../../src/client/ports.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
 import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
@@ -291,7 +291,7 @@ test('the client waits longer each time for a slow handshake, up to a limit', as
   const address = cluster.genesis.configuration.members[0]?.address;
   const transport: Transport = (to) => {
     if (to === address) atMs.push(cluster.clock.monotonicMs());
-    return NO_CONNECTION;
+    return NULL_CONNECTION;
   };
   const client = cluster.client({}, { transport });
   await cluster.clock.advance(200_000);
@@ -302,7 +302,7 @@ test('the client waits longer each time for a slow handshake, up to a limit', as
 
 test('the timeout of a connection attempt starts when the attempt leaves the queue', async () => {
   const cluster = new FakeCluster();
-  const connection = { ...NO_CONNECTION, isWaiting: true };
+  const connection = { ...NULL_CONNECTION, isWaiting: true };
   let dials = 0;
   const transport: Transport = () => {
     dials++;

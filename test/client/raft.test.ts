@@ -1,7 +1,7 @@
 /** Tests the client of a Raft cluster, where nobody signs, and the answer of one node is enough. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { raftTrust, tangaroaTrust } from '../../src/client/trust.ts';
+import { makeRaftTrustModel, makeTangaroaTrustModel } from '../../src/client/trust.ts';
 import type { MakeTrust } from '../../src/client/trust.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
@@ -81,8 +81,8 @@ test('C2: the client begins above the highest sequence number that any node repo
 test('trust settings are independent: signed requests work with a single unverified reply', async () => {
   const cluster = new FakeCluster();
   const makeTrust: MakeTrust = (options, deps) => ({
-    ...raftTrust(options, deps),
-    sign: tangaroaTrust(options, deps).sign,
+    ...makeRaftTrustModel(options, deps),
+    sign: makeTangaroaTrustModel(options, deps).sign,
   });
   const client = cluster.client({}, { makeTrust });
   for (const node of cluster.nodes) node.forges = true;

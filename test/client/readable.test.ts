@@ -1,7 +1,7 @@
 /** Tests how programs convert and print answers and errors. */
 import { deepStrictEqual } from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import { withToJson, withValueMethods } from '../../src/client/readable.ts';
+import { withToJsonMethod, withTextAndJsonMethods } from '../../src/client/readable.ts';
 import { clusterWithSession } from './fake-cluster.ts';
 
 const bytes = new Uint8Array([0xff, 0x00]);
@@ -24,33 +24,37 @@ describe('text() and json()', () => {
   });
 
   test('read the answer of a state machine', () => {
-    expect(withValueMethods({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
+    expect(withTextAndJsonMethods({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
   });
 
   test('name the item whose value they refuse', () => {
-    const item = withValueMethods({ key: new TextEncoder().encode('user/7'), value: bytes });
+    const item = withTextAndJsonMethods({ key: new TextEncoder().encode('user/7'), value: bytes });
     expect(() => item.json()).toThrow('the value of "user/7" is not text');
   });
 
   test('refuse a value that would be decoded wrongly', () => {
-    expect(() => withValueMethods({ value: bytes }).text()).toThrow(/not text/u);
-    expect(() => withValueMethods({ value: new TextEncoder().encode('a') }).json()).toThrow(
+    expect(() => withTextAndJsonMethods({ value: bytes }).text()).toThrow(/not text/u);
+    expect(() => withTextAndJsonMethods({ value: new TextEncoder().encode('a') }).json()).toThrow(
       /not JSON/u,
     );
-    expect(() => withValueMethods({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
-    expect(withValueMethods({ value: 2n ** 53n + 1n }).text()).toBe('9007199254740993');
+    expect(() => withTextAndJsonMethods({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
+    expect(withTextAndJsonMethods({ value: 2n ** 53n + 1n }).text()).toBe('9007199254740993');
   });
 });
 
 test('an answer becomes JSON as the command line prints it', () => {
   const found = { key: bytes, value: 7n, revision: (17n << 32n) + 2n };
-  const page = withToJson({ items: [withValueMethods(found)], next: null, index: 2n ** 60n });
+  const page = withToJsonMethod({
+    items: [withTextAndJsonMethods(found)],
+    next: null,
+    index: 2n ** 60n,
+  });
   expect(JSON.parse(JSON.stringify(page))).toEqual({
     items: [{ keyHex: 'ff00', counter: '7', revision: '17.2' }],
     next: null,
     index: '1152921504606846976',
   });
-  expect(JSON.stringify(withValueMethods({ value: null }))).toBe('{"value":null}');
+  expect(JSON.stringify(withTextAndJsonMethods({ value: null }))).toBe('{"value":null}');
 });
 
 test('the reports of nodes become JSON, too', async () => {
@@ -64,8 +68,8 @@ test('the reports of nodes become JSON, too', async () => {
 
 test('programs compare and copy the fields alone', () => {
   const fields = { value: null, revision: 0n };
-  deepStrictEqual(withValueMethods({ ...fields }), fields);
-  expect(structuredClone(withValueMethods({ ...fields }))).toEqual(fields);
+  deepStrictEqual(withTextAndJsonMethods({ ...fields }), fields);
+  expect(structuredClone(withTextAndJsonMethods({ ...fields }))).toEqual(fields);
 });
 
 test('the stack of an error includes the caller, and its message names the operation and the key', async () => {

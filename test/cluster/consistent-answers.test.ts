@@ -12,7 +12,7 @@ import { EtcdResponseChecker } from '../../src/tools/simulator/checkers/etcd-ans
 import { EtcdHistoryChecker } from '../../src/tools/simulator/checkers/etcd-history.ts';
 import type { SimEtcdClientDeps } from '../../src/tools/simulator/etcd/checked-call.ts';
 import type { SimEtcdServer } from '../../src/tools/simulator/etcd/endpoint.ts';
-import { toEtcdKeyRange, toModelEvent } from '../../src/tools/simulator/etcd/messages.ts';
+import { toEtcdKeyRange, toEtcdModelEvent } from '../../src/tools/simulator/etcd/messages.ts';
 import { ALL_WORKLOAD_KEYS, EtcdWorkloadClient } from '../../src/tools/simulator/etcd/program.ts';
 import { EtcdWatchClient } from '../../src/tools/simulator/etcd/watcher.ts';
 import { startLyingNode } from './lying-node.ts';
@@ -46,7 +46,7 @@ test('each answer shows one consistent state, although a node lies', async () =>
   try {
     const create_request = { ...toEtcdKeyRange(ALL_WORKLOAD_KEYS), start_revision: 2 };
     const truth = endpoints[0].stream('Watch.watch', { create_request }, async ({ events }) =>
-      recordWriteOrder(history, events.map(toModelEvent)),
+      recordWriteOrder(history, events.map(toEtcdModelEvent)),
     );
     const random = new Random(Date.now());
     const answers = new EtcdResponseChecker(history);

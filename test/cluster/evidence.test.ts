@@ -16,7 +16,7 @@ import type { Hash, LogIndex, AppendSequence } from '../../src/consensus/model/i
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ConsensusProtocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
-import { composeTangaroa } from '../../src/server/protocols.ts';
+import { tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { runCliProcess, CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const ID = /^[0-9a-f]{64}$/u;
@@ -70,7 +70,7 @@ function startRogue(cluster: RealCluster): Promise<RunningNode> {
     { directory: cluster.dataDirectory('node1') },
     {
       log: () => undefined,
-      compose: (data, ed25519) => composeTangaroa(data, ed25519, equivocator),
+      compose: (data, ed25519) => tangaroaReplicaFactory(data, ed25519, equivocator),
     },
   );
 }

@@ -7,13 +7,20 @@ import { ByteWriter } from '../../src/base/writer.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, ReadReply } from '../../src/consensus/model/message.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
-import { decodeAnswer, etcdAnswerWriter, type EtcdAnswer } from '../../src/etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramedResult } from '../../src/machine/frame.ts';
-import { decodeHostResult, encodeHostResult } from '../../src/machine/host-query.ts';
+import {
+  decodeEtcdAnswer,
+  etcdAnswerWriter,
+  type EtcdAnswer,
+} from '../../src/etcd/machine/query.ts';
+import { decodeCustomMachineResult, encodeCustomMachineResult } from '../../src/machine/frame.ts';
+import {
+  decodeBuiltInQueryResult,
+  encodeBuiltInQueryResult,
+} from '../../src/machine/host-query.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { Links } from '../../src/replica/ports.ts';
 import { startNode, type NodeDeps, type RunningNode } from '../../src/server/node.ts';
-import { composeTangaroa } from '../../src/server/protocols.ts';
+import { tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { encodeBody } from '../../src/wire/body.ts';
 import { decodeNodeToClientMessage, encodeNodeToClientMessage } from '../../src/wire/client.ts';
 import { createWireContext } from '../../src/wire/context.ts';
@@ -28,17 +35,17 @@ const LIES: readonly Lie[] = [(answer) => answer, ahead, behind, silent];
 
 /** Applies `change` to each answer in an encoded result. */
 function changed(result: Uint8Array, change: Lie): Uint8Array {
-  const decoded = decodeHostResult(result);
+  const decoded = decodeBuiltInQueryResult(result);
   if (!decoded.ok || decoded.value.type !== 'all') return result;
   const results = decoded.value.results.map((one) => {
-    const framed = decodeFramedResult(one);
+    const framed = decodeCustomMachineResult(one);
     if (!framed.ok || framed.value.type !== 'answer') return one;
-    const answer = decodeAnswer(framed.value.bytes);
+    const answer = decodeEtcdAnswer(framed.value.bytes);
     if (!answer.ok) return one;
     const bytes = ByteWriter.toBytes(etcdAnswerWriter(change(answer.value)));
-    return encodeFramedResult({ type: 'answer', bytes });
+    return encodeCustomMachineResult({ type: 'answer', bytes });
   });
-  return encodeHostResult({ type: 'all', results });
+  return encodeBuiltInQueryResult({ type: 'all', results });
 }
 
 /** Starts the node, which counts its false answers in `told`. */
@@ -66,7 +73,7 @@ export async function startLyingNode(
       told.lies++;
       return { kind: 'read-reply', signed: signer.sign(lie), result };
     };
-    const { naming, makeReplica } = composeTangaroa(data, ed25519);
+    const { naming, makeReplica } = tangaroaReplicaFactory(data, ed25519);
     const context = createWireContext(genesis, nativeDigest);
     const lying = (links: Links): Links => ({
       sendToPeer: (peer, frame) => links.sendToPeer(peer, frame),

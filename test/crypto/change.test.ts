@@ -6,7 +6,7 @@ import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
-import { applyReplacement } from '../../src/consensus/model/voter-replacement.ts';
+import { applyVoterReplacement } from '../../src/consensus/model/voter-replacement.ts';
 import type { Epoch, NodeId, PublicKey } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
@@ -234,7 +234,7 @@ describe('G10: the replacement of a convicted voter', () => {
   const evidence = makeEvidence(n03, strict.signer(n03), { epoch: 0, term: 5 });
   const judge = (given: EvidenceBody, by = strict): Verdict => {
     const reason = { type: 'convicted', evidence: given, ready } as const;
-    const configuration = applyReplacement(by.configuration, reason, n00);
+    const configuration = applyVoterReplacement(by.configuration, reason, n00);
     return judged(by, parent, { kind: 'configuration', configuration, reason });
   };
 
@@ -272,7 +272,7 @@ describe('G10: the replacement of a convicted voter', () => {
     });
     const base = termEntryOn(late, late.genesis, late.firstTerm);
     const reason = { type: 'convicted', evidence, ready: signedReady(late, nodeName(4)) } as const;
-    const configuration = applyReplacement(late.configuration, reason, n00);
+    const configuration = applyVoterReplacement(late.configuration, reason, n00);
     const content = { kind: 'configuration', configuration, reason } as const;
     expect(judged(late, base, content).type).toBe('verified');
   });

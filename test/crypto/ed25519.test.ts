@@ -6,7 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes, toHex } from '../../src/base/bytes.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519, NativeEd25519 } from '../../src/crypto/ed25519.ts';
-import { verifyCofactored, portableEd25519, withEncodingChecks } from '../../src/crypto/ed25519.ts';
+import {
+  verifyCofactored,
+  portableEd25519,
+  withStrictEd25519Checks,
+} from '../../src/crypto/ed25519.ts';
 import { loadSodium, nativeDigest, nodeCryptoEd25519 } from '../../src/platform/native-crypto.ts';
 import { hex, itemAt, testSecretKey } from '../fixtures-crypto.ts';
 import { ED25519_VECTORS } from './ed25519-vectors.ts';
@@ -16,7 +20,7 @@ const natives: readonly NativeEd25519[] =
   sodium === null ? [nodeCryptoEd25519()] : [sodium, nodeCryptoEd25519()];
 const backends: readonly (readonly [string, Ed25519])[] = [
   ['portable', portableEd25519],
-  ...natives.map((native) => [native.name, withEncodingChecks(native)] as const),
+  ...natives.map((native) => [native.name, withStrictEd25519Checks(native)] as const),
 ];
 const L = 2n ** 252n + 27742317777372353535851937790883648493n;
 

@@ -15,7 +15,7 @@ import type {
 import type {
   PeerMessageBody,
   PeerMessage,
-  ProofBody,
+  TermProofBody,
   TermProof,
 } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
@@ -269,7 +269,7 @@ const fetch = (from: number): PeerMessage =>
   of({ kind: 'fetch-entries', body: { from: from as LogIndex, head: position } });
 const forward = (...requests: readonly ClientRequest[]): PeerMessage =>
   of({ kind: 'forward', body: { requests } });
-const proof = (term: TermProof, newest: ProofBody['commit'] = null): PeerMessage =>
+const proof = (term: TermProof, newest: TermProofBody['commit'] = null): PeerMessage =>
   of({ kind: 'proof', body: { term, commit: newest } });
 const entries = {
   entries: chain,

@@ -18,7 +18,7 @@ import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { signingBytes } from '../../src/consensus/model/signing.ts';
-import { nodeEd25519 } from '../../src/platform/native-crypto.ts';
+import { bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { smallOrderSigner } from '../../scripts/attack/rogue/small-order-signer.ts';
 import { SignatureCache } from '../../src/crypto/signatures.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
@@ -48,7 +48,7 @@ function counting(): { readonly ed25519: Ed25519; count: number } {
 }
 
 describe('L3: a signature with a point of small order added to R', () => {
-  const cluster = makeTestCluster(4, { ed25519: nodeEd25519() });
+  const cluster = makeTestCluster(4, { ed25519: bestNativeEd25519() });
   const pen = smallOrderSigner(testSecretKey(0));
   /** The statement of n00 with such a signature. */
   const oddly = <S extends NodeStatement>({ signer, statement }: Signed<S>): Signed<S> => {

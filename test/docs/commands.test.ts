@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { buildProgram } from '../../src/cli/program.ts';
+import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 
@@ -12,7 +12,7 @@ const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { encoding: 'utf8' })
   .map((file) => `docs/${file}`)
   .concat('README.md');
 
-const program = await buildProgram(fakeEnvironment({}).world, '0');
+const program = await buildCliParser(fakeEnvironment({}).world, '0');
 
 /** The errors in a command line, up to its flags or the end of the code. */
 function mistakes(line: string): readonly string[] {

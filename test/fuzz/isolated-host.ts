@@ -18,7 +18,7 @@ import { openExecutor } from '../../src/machine/executor.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
-import { composeRaft, composeTangaroa } from '../../src/server/protocols.ts';
+import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { decodeNodeToClientMessage, encodeClientMessage } from '../../src/wire/client.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { fakeEd25519 } from '../fixtures-crypto.ts';
@@ -124,8 +124,8 @@ export class IsolatedHost {
     const member = { self: SELF, keys: { present, pairOf: () => present }, genesis };
     const { makeReplica } =
       this.protocol === 'raft'
-        ? composeRaft(member, (honest) => honest, new Random(7))
-        : composeTangaroa(member, fakeEd25519);
+        ? raftReplicaFactory(member, (honest) => honest, new Random(7))
+        : tangaroaReplicaFactory(member, fakeEd25519);
     const log: Log = () => undefined;
     this.#host = makeReplica(
       { ...recovered, applied: recovered.committed.index },

@@ -9,7 +9,7 @@ import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { PROTOCOL_PROFILES } from '../../src/tools/simulator/protocol-profiles.ts';
 import { FaultInjector } from '../../src/tools/simulator/faults.ts';
 import { nodeIdOfAddress } from '../../src/tools/simulator/network.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
 import type { SimPlan } from '../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from '../tools/simulator/node-runtime.ts';
@@ -44,7 +44,7 @@ const FRAMES_MAX = 12_000;
 
 /** Four nodes, two clients, and one client that breaks the rules. Most targets use this cluster. */
 export function planOf(protocol: ProtocolName, attacks: readonly string[] | null): SimPlan {
-  const plan = drawSimPlan(SEED, {
+  const plan = randomSimPlan(SEED, {
     ...NO_PLAN_OVERRIDES,
     protocol,
     nodes: 4,

@@ -8,10 +8,7 @@ import type {
 } from '../../src/key-value/command.ts';
 import { type OperationResult, type KeyValueResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import type {
-  KeyValueOrHostQuery,
-  KeyValueOrHostResult,
-} from '../../src/tools/simulator/queries.ts';
+import type { SimQuery, SimQueryResult } from '../../src/tools/simulator/queries.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,
@@ -153,18 +150,18 @@ export const results: fc.Arbitrary<KeyValueResult> = fc.oneof(
   }),
 );
 
-export const queries: fc.Arbitrary<KeyValueOrHostQuery> = fc.oneof(
+export const queries: fc.Arbitrary<SimQuery> = fc.oneof(
   commands(anyKeys, values).filter(
     ({ type }) => type === 'get' || type === 'scan',
-  ) as fc.Arbitrary<KeyValueOrHostQuery>,
-  fc.constantFrom<KeyValueOrHostQuery>({ type: 'session' }, { type: 'state' }),
+  ) as fc.Arbitrary<SimQuery>,
+  fc.constantFrom<SimQuery>({ type: 'session' }, { type: 'state' }),
 );
 const numbers = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
 const hash = 'ab'.repeat(32);
-export const answers: fc.Arbitrary<KeyValueOrHostResult> = fc.oneof(
+export const answers: fc.Arbitrary<SimQueryResult> = fc.oneof(
   results.filter(({ type }) =>
     ['get', 'scan', 'error'].includes(type),
-  ) as fc.Arbitrary<KeyValueOrHostResult>,
+  ) as fc.Arbitrary<SimQueryResult>,
   fc.record({ type: fc.constant('session' as const), acknowledged: numbers, executed: numbers }),
-  fc.constant<KeyValueOrHostResult>({ type: 'state', index: 7, hash, digest: hash }),
+  fc.constant<SimQueryResult>({ type: 'state', index: 7, hash, digest: hash }),
 );

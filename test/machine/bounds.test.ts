@@ -2,17 +2,25 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
-import { RequestBudget, EntryBudget, SMALL_RESULT_BYTES } from '../../src/machine/budget.ts';
+import {
+  RequestBudget,
+  EntryExecutionBudget,
+  SMALL_RESULT_BYTES,
+} from '../../src/machine/budget.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import { SCAN_OPEN_READS } from '../../src/machine/context.ts';
+import { SCAN_OPEN_COST_IN_READS } from '../../src/machine/context.ts';
 import { ClientSessions } from '../../src/machine/client-sessions.ts';
 import { ClientSession } from '../../src/machine/session.ts';
 import { SessionCache } from '../../src/machine/session-cache.ts';
 import { WriteOverlay } from '../../src/machine/overlay.ts';
-import { sessionKey, SESSION_SLOT_LAYOUT, sessionSlotKey } from '../../src/machine/layout.ts';
+import {
+  sessionDbKey,
+  SESSION_REQUEST_LAYOUT,
+  sessionSlotDbKey,
+} from '../../src/machine/layout.ts';
 import { COUNTER_MIN } from '../../src/key-value/value.ts';
 import {
   applyNext,
@@ -101,7 +109,7 @@ describe('an entry', () => {
     const outcomes = await applyNext(machine, ...crowd(40, ...scans));
     const verdicts = outcomes.flatMap((outcome) => resultsOf(outcome).map(resultKind));
     expect(verdicts.filter((text) => text === 'scan').length).toBeLessThanOrEqual(
-      limits.entryReadsMax / SCAN_OPEN_READS,
+      limits.entryReadsMax / SCAN_OPEN_COST_IN_READS,
     );
     expect(verdicts.at(-1)).toBe('busy');
     expect(await runCommands(machine, get('a'))).toHaveLength(1);
@@ -133,13 +141,13 @@ test('every small result fits into the space that is reserved for it', () => {
     ...RESULT_CODES.map((code) => encodeResult({ type: 'error', code, operation: 127 })),
   ];
   for (const bytes of small) expect(bytes.length).toBeLessThanOrEqual(SMALL_RESULT_BYTES);
-  const budget = new RequestBudget(new EntryBudget(), limits.commandsPerRequestMax);
+  const budget = new RequestBudget(new EntryExecutionBudget(), limits.commandsPerRequestMax);
   expect(budget.refuses(19 + limits.valueBytesMax)).toBeNull();
   expect(budget.room()).toBeGreaterThan(4_104 + 19 + limits.keyBytesMax + limits.valueBytesMax);
 });
 
 test('a command may use all the space except that for the commands after it', () => {
-  const budget = new RequestBudget(new EntryBudget(), 3);
+  const budget = new RequestBudget(new EntryExecutionBudget(), 3);
   const whole = limits.resultBytesMax;
   expect(budget.room()).toBe(whole - 2 * SMALL_RESULT_BYTES);
   budget.end(100);
@@ -149,14 +157,14 @@ test('a command may use all the space except that for the commands after it', ()
 });
 
 test('a slot that a later request has taken has no results of the earlier one', () => {
-  const own = new ClientSession(sessionKey(clientOf(1)), { floor: 0n, highest: 0n });
+  const own = new ClientSession(sessionDbKey(clientOf(1)), { floor: 0n, highest: 0n });
   const sessions = new ClientSessions(clientOf(1), own);
   const writes = new WriteOverlay(memoryDatabase(), 2, new ByteWriter());
   const early = { first: 1n, last: 1n, digest: clientOf(7), index: 1 };
   const late = { first: 257n, last: 257n, digest: clientOf(8), index: 2 };
   const result = Uint8Array.of(1);
-  const slot = SESSION_SLOT_LAYOUT.encode(writes.arena, { request: late, results: [result] });
-  writes.put(sessionSlotKey(own.key, 257n), slot);
+  const slot = SESSION_REQUEST_LAYOUT.encode(writes.arena, { request: late, results: [result] });
+  writes.put(sessionSlotDbKey(own.key, 257n), slot);
   expect(sessions.resultsOf(undefined, late, writes)).toEqual([result]);
   expect(sessions.resultsOf(undefined, early, writes)).toBeNull();
 });

@@ -9,7 +9,7 @@ import type { ValueWithTtl } from '../../src/key-value/value.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
 import { EXPIRY_INDEX_RANGE } from '../../src/machine/layout.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
-import { decodeHostResult, encodeHostQuery } from '../../src/machine/host-query.ts';
+import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../src/machine/host-query.ts';
 import { encodeQuery } from '../../src/tools/simulator/queries.ts';
 import {
   ALICE,
@@ -190,10 +190,10 @@ describe('X3: a read without the log', () => {
   /** The answer that a client compares with those of other nodes. */
   async function polled(): Promise<KeyValueResult> {
     const { result } = await machine.query(
-      encodeHostQuery({ type: 'all', queries: [query] }),
+      encodeBuiltInQuery({ type: 'all', queries: [query] }),
       client,
     );
-    const decoded = decodeHostResult(result);
+    const decoded = decodeBuiltInQueryResult(result);
     const [one] = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];
     const read = decodeResult(one ?? new Uint8Array());
     if (!read.ok) throw new Error(read.reason);

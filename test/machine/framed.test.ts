@@ -4,13 +4,13 @@ import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import { Rejected, type Context, type Machine } from '../../src/machine/api.ts';
 import { toRawMachine, type MachineErrorReporter } from '../../src/machine/framed.ts';
-import { decodeFramedResult, encodeFramedCommand } from '../../src/machine/frame.ts';
+import { decodeCustomMachineResult, encodeCustomMachineCommand } from '../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../src/machine/machine.ts';
 import { FaultyDatabase } from './faulty-database.ts';
 import { ALICE, applyNext, BOB, entryAt, memoryDatabase, open, request } from './support.ts';
 
 const shown = (bytes: Uint8Array | undefined): string => {
-  const decoded = decodeFramedResult(bytes ?? new Uint8Array());
+  const decoded = decodeCustomMachineResult(bytes ?? new Uint8Array());
   if (!decoded.ok) return decoded.reason;
   const result = decoded.value;
   if (result.type === 'answer') return `${fromUtf8(result.bytes)}`;
@@ -43,7 +43,7 @@ class Rig {
   }
 
   async run(commands: readonly string[], role = 'writer', type = 'command' as 'command' | 'query') {
-    const raw = commands.map((command) => encodeFramedCommand(type, utf8(command)));
+    const raw = commands.map((command) => encodeCustomMachineCommand(type, utf8(command)));
     const first = this.#next + 1n;
     this.#next += BigInt(commands.length);
     const sent = request({ first, acknowledged: first - 1n, raw, role });
@@ -52,7 +52,7 @@ class Rig {
   }
 
   async ask(query: string, role = 'reader'): Promise<string> {
-    const encoded = encodeFramedCommand('query', utf8(query));
+    const encoded = encodeCustomMachineCommand('query', utf8(query));
     return shown((await this.machine.query(encoded, { id: BOB, role })).result);
   }
 }

@@ -15,7 +15,7 @@ import type {
   RequestOutcome,
   ReplicatedMachine,
 } from '../../src/machine/machine.ts';
-import { encodeQuery, type KeyValueOrHostQuery } from '../../src/tools/simulator/queries.ts';
+import { encodeQuery, type SimQuery } from '../../src/tools/simulator/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
 import { entryAt, memoryDatabase, open, request, sha256 } from './support.ts';
 
@@ -109,7 +109,7 @@ function requestOf(chance: Chance, taste: Taste, next: Map<string, bigint>): Mac
   return request({ client, first, acknowledged, raw: garbage });
 }
 
-function queries(chance: Chance, taste: Taste): readonly KeyValueOrHostQuery[] {
+function queries(chance: Chance, taste: Taste): readonly SimQuery[] {
   return [
     { type: 'state' },
     { type: 'session' },

@@ -6,14 +6,14 @@ import { limits } from '../../src/base/limits.ts';
 import type { Machine } from '../../src/machine/api.ts';
 import { readErrorCode } from '../../src/machine/error-result.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
-import { encodeFramedCommand } from '../../src/machine/frame.ts';
+import { encodeCustomMachineCommand } from '../../src/machine/frame.ts';
 import { toRawMachine } from '../../src/machine/framed.ts';
 import { QueryTimeout, type QueryTimeLimit } from '../../src/machine/query-limit.ts';
-import { StateReader } from '../../src/machine/state-reader.ts';
+import { CrossThreadStateReader } from '../../src/machine/state-reader.ts';
 import { ALICE, applyNext, memoryDatabase, request, sha256 } from './support.ts';
 
 const NEVER = new Promise<never>(() => undefined);
-const QUERY = encodeFramedCommand('query', utf8(''));
+const QUERY = encodeCustomMachineCommand('query', utf8(''));
 const READER = { id: ALICE, role: 'reader' };
 
 const stuckInScan: NonNullable<Machine['query']> = async (_, state) => {
@@ -41,7 +41,10 @@ async function setUp(query: NonNullable<Machine['query']> = stuckInScan) {
   const own: Machine = { name: 'test', apply: (_, { state }) => state.put('a', '1'), query };
   const raw = toRawMachine(own, () => undefined, limit);
   const machine = await openExecutor({ database, digest: sha256, machine: raw, queryLimit: limit });
-  await applyNext(machine, request({ first: 1n, raw: [encodeFramedCommand('command', utf8(''))] }));
+  await applyNext(
+    machine,
+    request({ first: 1n, raw: [encodeCustomMachineCommand('command', utf8(''))] }),
+  );
   const [attached, detached] = [
     vi.spyOn(database, 'attachResource'),
     vi.spyOn(database, 'detachResource'),
@@ -111,7 +114,7 @@ test('A6: a slow disk does not change the result of an ordered query', async () 
 
 test('A6: the reader of the etcd thread has the same limit', async () => {
   const { database, limit, advance, resources } = await setUp();
-  const answer = new StateReader(database, READER, limit).ask(() => NEVER, 1);
+  const answer = new CrossThreadStateReader(database, READER, limit).ask(() => NEVER, 1);
   await Promise.all([
     expect(answer).rejects.toBeInstanceOf(QueryTimeout),
     advance(limits.queryMsMax),

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed, SEAL_NONCE_BYTES } from '../../src/base/sealed-value.ts';
-import { checkSealed } from '../../src/client/refusals.ts';
+import { requireSealedValues } from '../../src/client/refusals.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
 import { entryAt, memoryDatabase, open, request, resultsOf, resultKind } from './support.ts';
 
@@ -51,7 +51,7 @@ test.each(COMMANDS)(
     const asked = request({ first: 1n, acknowledged: 0n, commands: [command] });
     const [outcome] = await machine.apply({ ...entryAt(1, [asked]), sealed: ['acme/'] });
     expect(resultsOf(outcome).map(resultKind)).toEqual([done ?? 'not-sealed']);
-    const check = (): void => checkSealed(command, ['acme/']);
+    const check = (): void => requireSealedValues(command, ['acme/']);
     if (done === null)
       expect(check).toThrow(
         /not-sealed: acme\/[abn] would be (?:plain|a counter).*Nothing was applied/u,

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import type { DatabaseSnapshot, MachineDatabase } from '../../src/machine/database.ts';
-import { APPLIED_KEY } from '../../src/machine/layout.ts';
+import { APPLIED_POSITION_KEY } from '../../src/machine/layout.ts';
 import type { RawQueryContext } from '../../src/machine/raw.ts';
-import { StateMissing, StateReader } from '../../src/machine/state-reader.ts';
+import { StateMissing, CrossThreadStateReader } from '../../src/machine/state-reader.ts';
 import {
   ALICE,
   applyNext,
@@ -71,7 +71,10 @@ test.each(Object.keys(ASKED))(
     const states = await twoStates();
     const seen = new Set<string>();
     for (let reads = 0; reads < 24; reads++) {
-      const reader = new StateReader(written(states, reads), { id: ALICE, role: 'reader' });
+      const reader = new CrossThreadStateReader(written(states, reads), {
+        id: ALICE,
+        role: 'reader',
+      });
       // The second query uses the position that the first one has read.
       for (let queries = 0; queries < 2; queries++) {
         const [first, second, ...others] = (await reader.ask(ASKED[name]!, 1)) as string[];
@@ -86,7 +89,7 @@ test.each(Object.keys(ASKED))(
 
 test('queries of one state get the same snapshot token, and those of the next state another one', async () => {
   const [state] = await twoStates();
-  const reader = new StateReader(state, { id: ALICE, role: 'reader' });
+  const reader = new CrossThreadStateReader(state, { id: ALICE, role: 'reader' });
   const ask = (index: number): unknown => reader.ask((_, moment) => moment, index);
   const first = ask(1);
   expect(ask(1)).toBe(first);
@@ -99,10 +102,10 @@ test('queries of one state get the same snapshot token, and those of the next st
 
 test('K6: a state without a position, or with a lower one, is not read', async () => {
   const [state] = await twoStates();
-  const reader = new StateReader(state, { id: ALICE, role: 'reader' });
+  const reader = new CrossThreadStateReader(state, { id: ALICE, role: 'reader' });
   const ask = (index: number): unknown => reader.ask(ASKED['keys']!, index);
   expect(ask(1)).toEqual(['value 0', 'value 0']);
   expect(() => ask(2)).toThrow(StateMissing);
-  await state.del(APPLIED_KEY);
+  await state.del(APPLIED_POSITION_KEY);
   await expect(ask(0)).rejects.toThrow(StateMissing);
 });

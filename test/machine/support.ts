@@ -22,8 +22,8 @@ import { decodeResult, type KeyValueResult } from '../../src/key-value/result.ts
 import {
   decodeQueryResult,
   encodeQuery,
-  type KeyValueOrHostQuery,
-  type KeyValueOrHostResult,
+  type SimQuery,
+  type SimQueryResult,
 } from '../../src/tools/simulator/queries.ts';
 
 export function sha256(bytes: Uint8Array): string {
@@ -132,9 +132,9 @@ export async function applyRequest(
 
 export async function queryMachine(
   machine: ReplicatedMachine,
-  query: KeyValueOrHostQuery,
+  query: SimQuery,
   { id = ALICE, role = 'reader' } = {},
-): Promise<KeyValueOrHostResult> {
+): Promise<SimQueryResult> {
   const decoded = decodeQueryResult((await machine.query(encodeQuery(query), { id, role })).result);
   if (!decoded.ok) throw new Error(decoded.reason);
   return decoded.value;

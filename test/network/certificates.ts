@@ -6,7 +6,7 @@ import { systemClock } from '../../src/platform/clock.ts';
 import { createRootAuthority } from '../../src/network/certificates/authority.ts';
 import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../src/network/certificates/x509.ts';
-import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
+import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { ReloadingCredentials } from '../../src/network/tls/reloading-credentials.ts';
 import type { Log } from '../../src/replica/ports.ts';
 
@@ -55,8 +55,11 @@ export class TestCertificates implements AsyncDisposable {
   /** The TLS settings of the node `name`, with its own certificate unless `holder` is given. */
   async of(
     name: string,
-    options: Partial<NodeTls> & { readonly holder?: CertificateAndKey; readonly log?: Log } = {},
-  ): Promise<NodeTls> {
+    options: Partial<NodeTlsSettings> & {
+      readonly holder?: CertificateAndKey;
+      readonly log?: Log;
+    } = {},
+  ): Promise<NodeTlsSettings> {
     const { holder = await this.holder(`node/${name}`), log = silent, ...others } = options;
     await this.save(name, holder);
     const [ca, cert] = [join(this.directory, 'ca.pem'), this.fileOf(name)];

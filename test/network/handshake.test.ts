@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import fc from 'fast-check';
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
-import { LINK_NONCE_BYTES, REJECT_CODES } from '../../src/consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES, HANDSHAKE_REJECT_CODES } from '../../src/consensus/model/handshake.ts';
 import type { ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
 import { CLIENT, CLUSTER, epochsAfter, keyOf, sha256 } from './harness.ts';
@@ -137,7 +137,7 @@ const anyFrame: fc.Arbitrary<HandshakeFrame> = fc.oneof(
   fc.record({ kind: fc.constant('turn' as const) }),
   fc.record({
     kind: fc.constant('reject' as const),
-    code: fc.constantFrom(...REJECT_CODES),
+    code: fc.constantFrom(...HANDSHAKE_REJECT_CODES),
     reason: fc.string(),
   }),
 );

@@ -2,10 +2,13 @@
 import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { HandshakeAcceptor } from '../../src/crypto/acceptor.ts';
-import type { AcceptorOptions, AcceptorStep } from '../../src/crypto/acceptor.ts';
+import type { HandshakeAcceptorOptions, HandshakeAcceptorStep } from '../../src/crypto/acceptor.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator } from '../../src/crypto/initiator.ts';
-import type { InitiatorOptions, InitiatorStep } from '../../src/crypto/initiator.ts';
+import type {
+  HandshakeInitiatorOptions,
+  HandshakeInitiatorStep,
+} from '../../src/crypto/initiator.ts';
 import { CLIENT, CLUSTER, handshakeDeps, sha256 } from './harness.ts';
 
 interface End {
@@ -19,7 +22,7 @@ export function makeInitiator({
   key,
   epochs,
   ...options
-}: Partial<InitiatorOptions> & End = {}): HandshakeInitiator {
+}: Partial<HandshakeInitiatorOptions> & End = {}): HandshakeInitiator {
   const role = options.id === CLIENT ? 'client' : 'peer';
   const names = { clusterId: CLUSTER, role, id: 'alpha', acceptor: 'beta' as NodeId } as const;
   const whole = { ...names, nonce: sha256('initiator'), ...options };
@@ -32,7 +35,7 @@ export function makeAcceptor({
   key,
   epochs,
   ...options
-}: Partial<AcceptorOptions> & End = {}): HandshakeAcceptor {
+}: Partial<HandshakeAcceptorOptions> & End = {}): HandshakeAcceptor {
   const whole = {
     clusterId: CLUSTER,
     self: 'beta' as NodeId,
@@ -45,8 +48,8 @@ export function makeAcceptor({
 /** Runs a handshake, and returns the frames of both ends and the outcome for each. */
 export function runHandshake(initiator: HandshakeInitiator, other: HandshakeAcceptor) {
   const said: string[] = [];
-  let ours: InitiatorStep = { type: 'answer', frames: [initiator.hello] };
-  let theirs: AcceptorStep = { type: 'challenge', frames: [] };
+  let ours: HandshakeInitiatorStep = { type: 'answer', frames: [initiator.hello] };
+  let theirs: HandshakeAcceptorStep = { type: 'challenge', frames: [] };
   while (ours.type === 'answer' && ours.frames.length > 0) {
     const heard: HandshakeFrame[] = [];
     for (const frame of ours.frames) {

@@ -15,7 +15,7 @@ import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator } from '../../src/crypto/initiator.ts';
 import type { HandshakeDeps } from '../../src/crypto/handshake.ts';
-import type { InitiatorOptions } from '../../src/crypto/initiator.ts';
+import type { HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
 import type { Clock, Log } from '../../src/replica/ports.ts';
 import type { Address } from '../../src/network/address.ts';
 import { formatAddress } from '../../src/network/address.ts';
@@ -24,9 +24,9 @@ import { NodeLinks } from '../../src/network/peer-links.ts';
 import {
   secureRandomBytes,
   nativeDigest as digest,
-  nodeEd25519,
+  bestNativeEd25519,
 } from '../../src/platform/native-crypto.ts';
-import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
+import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { epochsOf, proveNextEpoch } from '../epochs.ts';
 
@@ -40,7 +40,7 @@ export interface TestKeyPair {
   readonly sign: (message: Uint8Array) => Uint8Array;
 }
 
-export const ed25519: Ed25519 = nodeEd25519();
+export const ed25519: Ed25519 = bestNativeEd25519();
 const secretOf = (name: string): Uint8Array => new Uint8Array(Buffer.from(sha256(name), 'hex'));
 
 /** The key derived from `name`. */
@@ -133,8 +133,8 @@ export class NetworkFixture implements AsyncDisposable {
     listen: Address = LOOPBACK,
     clock: Clock = systemClock,
     epochs: EpochHistory = epochsAfter(),
-    tls: NodeTls | null = null,
-    lateTls: () => Promise<NodeTls | null> = () => Promise.resolve(null),
+    tls: NodeTlsSettings | null = null,
+    lateTls: () => Promise<NodeTlsSettings | null> = () => Promise.resolve(null),
   ): Promise<NetworkTestNode> {
     const id = name as NodeId;
     const log: string[] = [];
@@ -214,7 +214,7 @@ export class NetworkFixture implements AsyncDisposable {
   /** Opens a link to `node` with a complete handshake, by default as its client. */
   async join(
     node: DialableNode,
-    as: Partial<InitiatorOptions> = {},
+    as: Partial<HandshakeInitiatorOptions> = {},
     autoPong = true,
   ): Promise<TestWebSocket> {
     const end = await this.open(node, autoPong);
@@ -241,11 +241,11 @@ export const isUp = (node: NetworkTestNode, peer: string): boolean =>
 /** The initiator, as CLIENT or as a voter with the key of its name. */
 export function initiator(
   node: DialableNode,
-  options: Partial<InitiatorOptions> = {},
+  options: Partial<HandshakeInitiatorOptions> = {},
   key?: string,
   epochs?: EpochHistory,
 ): HandshakeInitiator {
-  const defaults: InitiatorOptions = {
+  const defaults: HandshakeInitiatorOptions = {
     clusterId: CLUSTER,
     role: 'client',
     id: CLIENT,

@@ -13,7 +13,7 @@ import {
   CLOSED_BEFORE_TLS_MESSAGE,
   secureContext,
 } from '../../src/network/tls/channel.ts';
-import type { NodeTls } from '../../src/network/tls/demultiplexer.ts';
+import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { TestCertificates } from './certificates.ts';
 import type { TestWebSocket, NetworkTestNode } from './harness.ts';
 import {
@@ -37,7 +37,7 @@ afterEach(async () => {
   await certificates[Symbol.asyncDispose]();
 });
 
-const node = (name: string, tls: NodeTls | null): Promise<NetworkTestNode> =>
+const node = (name: string, tls: NodeTlsSettings | null): Promise<NetworkTestNode> =>
   stage.node(name, LOOPBACK, undefined, undefined, tls);
 const isLinked = (to: string, from: NetworkTestNode): boolean => isUp(from, to);
 const logged = (from: NetworkTestNode, code: string): readonly string[] =>
@@ -59,8 +59,8 @@ describe('L1: peers over TLS', () => {
 
   it('L1: a node uses a certificate that arrives after its start', async () => {
     const beta = await node('beta', await certificates.of('beta'));
-    let own: NodeTls | null = null;
-    const late = (): Promise<NodeTls | null> => Promise.resolve(own);
+    let own: NodeTlsSettings | null = null;
+    const late = (): Promise<NodeTlsSettings | null> => Promise.resolve(own);
     const clock = new SteppedClock();
     const alpha = await stage.node('alpha', LOOPBACK, clock, undefined, null, late);
     await until(() => logged(alpha, 'dial-failed').join().includes('this node speaks TLS only'));
@@ -98,7 +98,7 @@ describe('L1: peers over TLS', () => {
     const current = { ...shown.credentials.current, pem, context: secureContext(pem) };
     const credentials = { current, onChange: () => undefined, check: () => Promise.resolve() };
     const alpha = await node('alpha', good);
-    const beta = await node('beta', { ...shown, credentials } as unknown as NodeTls);
+    const beta = await node('beta', { ...shown, credentials } as unknown as NodeTlsSettings);
     // Alpha dials, and beta does so, too, when it has waited.
     await until(() => logged(alpha, 'dial-failed').some((line) => line.includes(why)));
     await until(() => logged(alpha, 'handshake-rejected').some((line) => line.includes(why)));

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { makeLog } from '../../src/platform/log.ts';
+import { createJsonLog } from '../../src/platform/log.ts';
 
 const { O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 let directory: string;
@@ -44,7 +44,7 @@ async function linesUntil(code: string, fd: number): Promise<readonly Line[]> {
 test('a reader that stalls loses lines and gets their count, but never blocks the node', async () => {
   const reader = openSync(pipe, O_RDONLY | O_NONBLOCK);
   const writer = openSync(pipe, O_WRONLY | O_NONBLOCK);
-  const log = makeLog({ level: 'info' }, writer);
+  const log = createJsonLog({ level: 'info' }, writer);
   const written = 1_500;
   const long = { long: 'x'.repeat(1_000) };
   for (let i = 0; i < written; i++) log('info', 'listening', `line ${i}`, long);

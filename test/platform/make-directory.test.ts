@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createDirectoryAtomically, temporaryName } from '../../src/platform/make-directory.ts';
+import { createDirectoryAtomically, temporaryFileName } from '../../src/platform/make-directory.ts';
 
 test('remains of a killed command do no harm, even if it had the same process id', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-test-'));
   try {
-    mkdirSync(join(directory, temporaryName('new')));
-    writeFileSync(join(directory, temporaryName('new'), 'old.key'), '');
+    mkdirSync(join(directory, temporaryFileName('new')));
+    writeFileSync(join(directory, temporaryFileName('new'), 'old.key'), '');
     await createDirectoryAtomically(directory, 'last', async (workshop) =>
       writeFileSync(join(workshop, 'last'), ''),
     );

@@ -11,7 +11,7 @@ import { expect, test } from 'vitest';
 import { REPORTS } from '../../bench/reports/index.ts';
 import { selectAttacks } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { buildProgram } from '../../src/cli/program.ts';
+import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { AdminPortFixture } from '../monitoring/port/admin-port-fixture.ts';
@@ -44,7 +44,7 @@ function commandsOf(command: Command, above = ''): readonly (readonly [string, C
 }
 
 test('commands and their flags', async () => {
-  const commands = new Map(commandsOf(await buildProgram(fakeEnvironment({}).world, '0')));
+  const commands = new Map(commandsOf(await buildCliParser(fakeEnvironment({}).world, '0')));
   const gone = Object.entries(released.commands).flatMap(([name, flags]) => {
     const command = commands.get(name);
     if (command === undefined) return [name];

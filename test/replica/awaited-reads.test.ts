@@ -2,7 +2,7 @@
 import { describe, expect } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
-import { encodeAwaitedQuery } from '../../src/wire/awaited-query.ts';
+import { encodeAwaitIndexQuery } from '../../src/wire/awaited-query.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import { chainOf } from '../fixtures-crypto.ts';
 import { sendRead, nonceOf, readOf } from './client-frames.ts';
@@ -11,7 +11,7 @@ import { alice, cluster, type HostFixture, test } from './harness.ts';
 const [second, third] = chainOf(cluster, 2);
 
 const awaiting = (since: number, query = utf8('get')): Uint8Array =>
-  encodeAwaitedQuery({ since, query });
+  encodeAwaitIndexQuery({ since, query });
 
 /** The node's messages about its state, without its replies to requests. */
 const said = (rig: HostFixture): readonly NodeToClientMessage[] =>

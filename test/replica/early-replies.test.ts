@@ -3,7 +3,7 @@ import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
-import { nodesByOwnClient } from '../../src/replica/reply-kinds.ts';
+import { mapClientsToOwnerNodes } from '../../src/replica/reply-kinds.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import {
   EARLY_REPLIES_QUERY,
@@ -175,7 +175,9 @@ describe('N3: the voters that wait for the commit of an entry', () => {
   test('are none if all requests of the entry were answered early', async ({
     asker: { replyKinds },
   }) => {
-    expect(replyKinds.awaitedBy([second], nodesByOwnClient(configuration))).toEqual(new Set());
+    expect(replyKinds.awaitedBy([second], mapClientsToOwnerNodes(configuration))).toEqual(
+      new Set(),
+    );
   });
 
   test('are all for the first entry of a term, and for programs that get ordinary replies', async ({
@@ -193,7 +195,7 @@ describe('N3: the voters that wait for the commit of an entry', () => {
     const clients = configuration.clients.map((each) =>
       each.id === alice.id ? { ...each, name } : each,
     );
-    const nodes = nodesByOwnClient({ ...configuration, clients });
+    const nodes = mapClientsToOwnerNodes({ ...configuration, clients });
     expect(replyKinds.awaitedBy([second], nodes)).toEqual(new Set([name]));
   });
 

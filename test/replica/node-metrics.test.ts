@@ -1,6 +1,6 @@
 /** Tests what a node remembers about refusals and slow leaders, for `tangaroa why`. */
 import { expect, test } from 'vitest';
-import { EPOCH_PROBE } from '../../src/client/admin/epoch-probe.ts';
+import { EPOCH_PROBE_COMMAND } from '../../src/client/admin/epoch-probe.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { encodeCommand } from '../../src/key-value/command.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
@@ -44,7 +44,7 @@ test("a node does not count the answers to the client library's own queries as r
   const measures = new NodeMetrics();
   const refused = encodeError('invalid-command');
   recordRefusedResults(measures, client, [SNAPSHOT_COMMAND], [refused], 1_000);
-  recordRefusedResults(measures, client, [encodeCommand(EPOCH_PROBE)], [refused], 1_000);
+  recordRefusedResults(measures, client, [encodeCommand(EPOCH_PROBE_COMMAND)], [refused], 1_000);
   expect(summarizeMetrics(measures, 2_000).refused).toEqual([]);
   recordRefusedResults(measures, client, [SNAPSHOT_COMMAND, put], [refused, refused], 1_000);
   expect(summarizeMetrics(measures, 2_000).refused).toMatchObject([{ count: 1 }]);

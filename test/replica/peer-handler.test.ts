@@ -9,7 +9,7 @@ import type { Verified } from '../../src/consensus/model/verified.ts';
 import { PeerRateLimiter } from '../../src/replica/peer-accounts.ts';
 import { PeerHandler } from '../../src/replica/peer-handler.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
-import { zeroCounters } from '../../src/replica/node-metrics.ts';
+import { createReportCounters } from '../../src/replica/node-metrics.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
 
 /** A message. `beside` is the number of signatures in it that are cached. */
@@ -29,7 +29,7 @@ class Room {
   leads: number | null = null;
   wants: (said: Said, from: NodeId) => boolean = () => true;
   onMessage: (from: NodeId, said: Said) => void = () => {};
-  readonly counters = zeroCounters();
+  readonly counters = createReportCounters();
   readonly accounts = new PeerRateLimiter();
   readonly desk: PeerHandler<Said>;
   readonly #said: Said[] = [];

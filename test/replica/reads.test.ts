@@ -1,9 +1,9 @@
 import { describe, expect } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
-import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceIdFieldsOf } from '../../src/consensus/model/evidence.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
-import type { HostStatus } from '../../src/replica/status.ts';
+import type { LocalNodeStatus } from '../../src/replica/status.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import {
@@ -93,14 +93,14 @@ describe('C5: reads', () => {
   test('V1: the status names evidence, and the node serves it by its id', async ({ rig }) => {
     const body = makeEvidence(fourth, cluster.signer(fourth));
     const { context, clusterId } = cluster;
-    const id = evidenceId(clusterId, evidenceSubjectOf(body), context.digest);
+    const id = evidenceId(clusterId, evidenceIdFieldsOf(body), context.digest);
     rig.core.evidence = [body];
     const answer = async (query: Uint8Array): Promise<Uint8Array> => {
       rig.links.toClients.length = 0;
       await sendRead(query, rig);
       return (singleReply(rig) as Extract<NodeToClientMessage, { kind: 'read-reply' }>).result;
     };
-    const { core } = JSON.parse(fromUtf8(await answer(Uint8Array.of(0xff)))!) as HostStatus;
+    const { core } = JSON.parse(fromUtf8(await answer(Uint8Array.of(0xff)))!) as LocalNodeStatus;
     expect(core.evidence).toEqual([
       { id, culprit: fourth, epoch: 0, term: 7, kind: 'append-entries', index: 412 },
     ]);
@@ -117,7 +117,7 @@ describe('C5: reads', () => {
     const body = makeEvidence(fourth, cluster.signer(fourth), { above: 1_000 });
     const { context, clusterId } = cluster;
     const query = encodeEvidenceQuery(
-      evidenceId(clusterId, evidenceSubjectOf(body), context.digest),
+      evidenceId(clusterId, evidenceIdFieldsOf(body), context.digest),
     );
     rig.core.evidence = [body];
     const count = 50;

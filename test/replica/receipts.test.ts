@@ -5,9 +5,13 @@ import type { Hash } from '../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
-import type { SessionLookup } from '../../src/machine/machine.ts';
+import type { SessionLookupResult } from '../../src/machine/machine.ts';
 import { encodeReplyModeQuery, sessionNonce } from '../../src/wire/early-reply.ts';
-import { encodeExecution, encodeReceiptQuery, RECEIPT_OPCODE } from '../../src/wire/receipt.ts';
+import {
+  encodeRequestExecution,
+  encodeReceiptQuery,
+  RECEIPT_OPCODE,
+} from '../../src/wire/receipt.ts';
 import { batchOf, chainOf, entryOn, requestOf } from '../fixtures-crypto.ts';
 import { sendRead, singleReply } from './client-frames.ts';
 import { bob, cluster, HostFixture } from './harness.ts';
@@ -15,15 +19,18 @@ import { bob, cluster, HostFixture } from './harness.ts';
 const REQUEST = requestOf(cluster, { first: 5n });
 const RESULTS = [utf8('was')];
 const [, SECOND, THIRD] = chainOf(cluster, 3);
-const UNKNOWN = encodeExecution(null);
+const UNKNOWN = encodeRequestExecution(null);
 
-const known = (index: number, results: readonly Uint8Array[] | null = RESULTS): SessionLookup => {
+const known = (
+  index: number,
+  results: readonly Uint8Array[] | null = RESULTS,
+): SessionLookupResult => {
   return { type: 'known', index, results: () => results };
 };
 
 /** The answer to alice of a node that has executed two entries. */
 async function answer(
-  lookup: SessionLookup,
+  lookup: SessionLookupResult,
   query: Uint8Array,
   adapt?: (rig: HostFixture) => void,
   nonce?: string,
@@ -43,7 +50,7 @@ const about = ({ statement }: ClientRequest): Uint8Array => encodeReceiptQuery(s
 test('R1: the answer names the entry that executed the request, and the results', async () => {
   const { header } = SECOND!;
   const said = await answer(known(header.index), about(REQUEST));
-  expect(said).toEqual(encodeExecution({ header, results: RESULTS }));
+  expect(said).toEqual(encodeRequestExecution({ header, results: RESULTS }));
 });
 
 test('R1: a node does not confirm a request that it does not know, or that was void', async () => {
@@ -57,7 +64,7 @@ test('R1: a node reads an entry from before its restart from the log, and confir
   const keep = (rig: HostFixture): void => void (rig.store.entries = [genesis]);
   const { header } = genesis;
   expect(await answer(known(header.index), about(REQUEST), keep)).toEqual(
-    encodeExecution({ header, results: RESULTS }),
+    encodeRequestExecution({ header, results: RESULTS }),
   );
   expect(await answer(known(header.index), about(REQUEST))).toEqual(UNKNOWN);
 });
@@ -118,7 +125,9 @@ describe('R2: a process that wants receipts', () => {
     if (message.kind !== 'read-reply') throw new Error(message.kind);
     expect(cluster.makeVerifier().reply(message).type).toBe('verified');
     const { header } = entry;
-    expect(message.result).toEqual(encodeExecution({ header, results: rig.machine.results }));
+    expect(message.result).toEqual(
+      encodeRequestExecution({ header, results: rig.machine.results }),
+    );
     const { nonce, queryDigest } = message.signed.statement;
     expect(nonce.startsWith(SESSION)).toBe(true);
     expect(queryDigest).toBe(portableDigest(encodeReceiptQuery(request.statement)));

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
-import { DIRECT_REQUESTS_MAX, DirectRequestTracker } from '../../src/replica/reply-policy.ts';
+import { TRACKED_REQUESTS_MAX, DirectRequestTracker } from '../../src/replica/reply-policy.ts';
 
 it('C3: a node of plain Raft answers only clients that asked it, once, and remembers only the newest requests', () => {
   const replyPolicy = new DirectRequestTracker();
-  for (let at = 0; at <= DIRECT_REQUESTS_MAX; at++)
+  for (let at = 0; at <= TRACKED_REQUESTS_MAX; at++)
     replyPolicy.onRequest({ digest: `${at}` } as ClientRequest);
-  const heard = ['0', '1', '1', `${DIRECT_REQUESTS_MAX}`, 'another'].map((digest) =>
+  const heard = ['0', '1', '1', `${TRACKED_REQUESTS_MAX}`, 'another'].map((digest) =>
     replyPolicy.repliesTo(digest),
   );
   expect(heard).toEqual([false, true, false, true, false]);

@@ -11,7 +11,7 @@ import type { RequestOutcome } from '../../src/machine/machine.ts';
 import type { ClientResponder } from '../../src/replica/client-responder.ts';
 import { ReplyModeRegistry } from '../../src/replica/reply-kinds.ts';
 import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
-import { SharedReplies } from '../../src/replica/shared-replies.ts';
+import { SharedReplySender } from '../../src/replica/shared-replies.ts';
 import {
   decodeNodeToClientMessage,
   encodeClientMessage,
@@ -146,7 +146,7 @@ test('C10: a shared reply proves its own result alone', async ({ rig }) => {
 test('C10: plain Raft signs nothing, so its nodes share no signature', () => {
   const replyKinds = new ReplyModeRegistry();
   const answers = { shared: vi.fn<ClientResponder['shared']>() };
-  const shared = new SharedReplies({
+  const shared = new SharedReplySender({
     replyKinds,
     answers,
     replyPolicy: new DirectRequestTracker(),

@@ -7,8 +7,8 @@ import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { ReadRequest } from '../../src/consensus/model/message.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { QueuedRead } from '../../src/replica/read-queue.ts';
-import { WatchedReads } from '../../src/replica/watched-reads.ts';
-import type { WatchedReadsDeps } from '../../src/replica/watched-reads.ts';
+import { WatchSubscriptions } from '../../src/replica/watched-reads.ts';
+import type { WatchSubscriptionsDeps } from '../../src/replica/watched-reads.ts';
 import {
   decodeWatchNotification,
   encodeWatchQuery,
@@ -25,7 +25,7 @@ class Voter {
   hasRoom = true;
   /** When the first value of an answer expires. */
   expiresMs = Infinity;
-  readonly watched: WatchedReads;
+  readonly watched: WatchSubscriptions;
 
   constructor() {
     this.machine.query = (query) => {
@@ -49,8 +49,8 @@ class Voter {
         },
       },
       enqueueRead: (_: unknown, { run, refuse }: QueuedRead) => (this.hasRoom ? run() : refuse()),
-    } as unknown as WatchedReadsDeps;
-    this.watched = new WatchedReads(deps);
+    } as unknown as WatchSubscriptionsDeps;
+    this.watched = new WatchSubscriptions(deps);
     this.machine.onItem((key) => this.watched.wrote(key));
   }
 

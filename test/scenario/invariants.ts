@@ -1,6 +1,6 @@
 /** The invariants, which must hold whatever the traitors do. The simulator's checkers throw an `InvariantViolation`. */
 import type { Effect } from '../../src/consensus/core.ts';
-import { candidateOrder } from '../../src/consensus/model/configuration.ts';
+import { leaderRotation } from '../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
@@ -36,7 +36,7 @@ export class ScenarioInvariants {
     this.#convictions = new ConvictionChecker(isHonest);
     this.#specification = new SpecificationChecker({
       isHonest,
-      votersOf: (epoch) => candidateOrder(epochs.configurationOf(epoch)),
+      votersOf: (epoch) => leaderRotation(epochs.configurationOf(epoch)),
       genesisOf: (epoch) => epochs.beginningOf(epoch),
     });
   }

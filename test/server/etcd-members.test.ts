@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { Endpoint } from '../../src/etcd/api/ports.ts';
-import { clientUrlsOf, EtcdMemberDirectory } from '../../src/server/etcd/members.ts';
+import { etcdClientUrlsOf, EtcdMemberDirectory } from '../../src/server/etcd/members.ts';
 
 const plain: Endpoint = { host: '127.0.0.1', port: 2379, isSecure: false };
 const secure: Endpoint = { host: '10.0.0.1', port: 2379, isSecure: true };
@@ -34,7 +34,7 @@ test.each([
   [plain, HERE, ['127.0.0.1', 'http://127.0.0.1:1', '127.0.0.1:99999', ''], []],
   [plain, HERE, [], []],
 ])('for a client that reached %o, the URLs of %o at %j are %j', (reached, node, etcd, urls) => {
-  expect(clientUrlsOf({ ...node, etcd }, reached)).toEqual(urls);
+  expect(etcdClientUrlsOf({ ...node, etcd }, reached)).toEqual(urls);
 });
 
 test('each node reports only its own addresses, and the last ones of a stopped node are kept', async () => {

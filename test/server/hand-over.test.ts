@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { HostStatus } from '../../src/replica/status.ts';
+import type { LocalNodeStatus } from '../../src/replica/status.ts';
 import { handOverLeadership } from '../../src/server/node.ts';
 
 /** n5 leads term 7, and has links to these nodes. Returns how often it polled for the end of the term. */
 async function looksWith(linked: readonly string[], voters: readonly string[]): Promise<number> {
   let looks = 0;
-  const status = (): HostStatus => {
+  const status = (): LocalNodeStatus => {
     const term = ++looks > 5 ? 8 : 7;
     const links = linked.map((peer) => ({ peer, connected: true }));
     return { state: 'running', core: { id: 'n5', role: 'leader', term }, links } as never;

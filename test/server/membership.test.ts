@@ -7,7 +7,7 @@ import { EpochHistory } from '../../src/crypto/epochs.ts';
 import {
   describeChangeAuthors,
   completeKeyRotation,
-  whyRemoved,
+  whyNodeRemoved,
 } from '../../src/server/membership.ts';
 import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../changes.ts';
 import { entryOn, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
@@ -37,7 +37,7 @@ const without: Partial<Configuration> = {
 };
 
 const why = (epochs: EpochHistory, settled: number | null): string | null =>
-  whyRemoved({ ...own, epochs, settled: () => settled as Epoch | null });
+  whyNodeRemoved({ ...own, epochs, settled: () => settled as Epoch | null });
 
 test('a removed node names the administrator who removed it, and the epoch', () => {
   expect(why(follow({}, without, {}, without), 4)).toBe(`${self} was removed in epoch 4 by carol`);
@@ -64,7 +64,9 @@ test('a further epoch proves the same, even if the node itself is far behind', (
 test('a node with the same name and another key is not a member', () => {
   const keys = new SimNodeKeys(9, null);
   const epochs = follow({});
-  expect(whyRemoved({ self: self!, keys, epochs, settled: () => 1 as Epoch })).toMatch(/removed/u);
+  expect(whyNodeRemoved({ self: self!, keys, epochs, settled: () => 1 as Epoch })).toMatch(
+    /removed/u,
+  );
 });
 
 test("a node's next key replaces the present one in the epoch that lists it", async () => {

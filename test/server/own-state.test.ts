@@ -1,10 +1,10 @@
 /** K6: tests what programs read from their own node while it installs a state from its peers. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { encodeCommand } from '../../src/etcd/machine/command.ts';
+import { encodeEtcdCommand } from '../../src/etcd/machine/command.ts';
 import { etcdMachine } from '../../src/etcd/machine/machine.ts';
-import { decodeAnswer, encodeQuery } from '../../src/etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramedCommand } from '../../src/machine/frame.ts';
+import { decodeEtcdAnswer, encodeEtcdQuery } from '../../src/etcd/machine/query.ts';
+import { decodeCustomMachineResult, encodeCustomMachineCommand } from '../../src/machine/frame.ts';
 import { queryLocalMachine } from '../../src/server/node.ts';
 import { put, range, txn } from '../etcd/machine/support.ts';
 import { applyNext, memoryDatabase, open, request } from '../machine/support.ts';
@@ -12,9 +12,9 @@ import { applyNext, memoryDatabase, open, request } from '../machine/support.ts'
 type Parts = Parameters<typeof queryLocalMachine>[0];
 
 const RANGE = { at: null, limit: 9, withValues: true, isCounting: true, resume: null };
-const QUESTION = encodeFramedCommand(
+const QUESTION = encodeCustomMachineCommand(
   'query',
-  encodeQuery({ type: 'range', keys: range('a', null), ...RANGE }),
+  encodeEtcdQuery({ type: 'range', keys: range('a', null), ...RANGE }),
 );
 
 function partsOf(machine: unknown, isCatchingUp: boolean): Parts {
@@ -25,8 +25,11 @@ test('a query is answered from the complete former state, or refused', async () 
   const database = memoryDatabase();
   const machine = await open(database, etcdMachine(3));
   const write = (first: bigint, name: string): Promise<unknown> => {
-    const command = encodeCommand(txn([put(name, 'v')]));
-    return applyNext(machine, request({ first, raw: [encodeFramedCommand('command', command)] }));
+    const command = encodeEtcdCommand(txn([put(name, 'v')]));
+    return applyNext(
+      machine,
+      request({ first, raw: [encodeCustomMachineCommand('command', command)] }),
+    );
   };
   await write(1n, 'a');
   const applying = write(2n, 'b');
@@ -38,9 +41,10 @@ test('a query is answered from the complete former state, or refused', async () 
     code: 'unreachable',
     retryable: true,
   });
-  const result = decodeFramedResult((await asked).result);
+  const result = decodeCustomMachineResult((await asked).result);
   await cleared;
-  const answer = result.ok && result.value.type === 'answer' && decodeAnswer(result.value.bytes);
+  const answer =
+    result.ok && result.value.type === 'answer' && decodeEtcdAnswer(result.value.bytes);
   expect(answer).toMatchObject({
     ok: true,
     value: { revision: 3, count: 2, writes: [{ key: utf8('a') }, { key: utf8('b') }] },

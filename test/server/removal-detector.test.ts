@@ -4,7 +4,7 @@ import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import type { PeerMessageBody } from '../../src/consensus/model/message.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
-import { whyRemoved } from '../../src/server/membership.ts';
+import { whyNodeRemoved } from '../../src/server/membership.ts';
 import { RemovalDetector } from '../../src/server/removal-detector.ts';
 import type { RemovalDetectorDeps } from '../../src/server/removal-detector.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
@@ -72,7 +72,7 @@ function watch(
     context,
     ed25519,
     signer: cluster.signer(self),
-    whyRemoved: (isSettled) => whyRemoved({ self, keys, epochs: newest, settled: isSettled }),
+    whyRemoved: (isSettled) => whyNodeRemoved({ self, keys, epochs: newest, settled: isSettled }),
   });
   let reason: string | null = null;
   removal.start((told) => {

@@ -5,8 +5,12 @@ import { formatSealed } from '../../src/base/sealed-value.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { encryptValue } from '../../src/crypto/box.ts';
-import { decodeQuery, etcdAnswerWriter, type EtcdDataQuery } from '../../src/etcd/machine/query.ts';
-import { encodeCommand } from '../../src/etcd/machine/command.ts';
+import {
+  decodeEtcdQuery,
+  etcdAnswerWriter,
+  type EtcdDataQuery,
+} from '../../src/etcd/machine/query.ts';
+import { encodeEtcdCommand } from '../../src/etcd/machine/command.ts';
 import { sealValues } from '../../src/server/seal-values.ts';
 import { FakeCluster, clusterWithSession } from '../client/fake-cluster.ts';
 import { MemoryNode } from '../etcd/api/memory-node.ts';
@@ -59,8 +63,8 @@ test('a value that somebody changes meanwhile stays as it was written', async ()
 
 test('seals the values of the etcd service, which keep their leases', async () => {
   const node = await MemoryNode.open();
-  const order = (command: Parameters<typeof encodeCommand>[0]) =>
-    node.client.propose(encodeCommand(command));
+  const order = (command: Parameters<typeof encodeEtcdCommand>[0]) =>
+    node.client.propose(encodeEtcdCommand(command));
   await order({ type: 'grant', lease: 7n, ttl: 60 });
   for (let at = 0; at < 300; at++) {
     const put = { type: 'put', key: utf8(`a${at}`), value: utf8('x'), lease: 7n } as const;
@@ -70,7 +74,7 @@ test('seals the values of the etcd service, which keep their leases', async () =
     propose: node.client.propose,
     known: { sealed: [] },
     read: async (query: Uint8Array) => {
-      const decoded = decodeQuery(query, 3);
+      const decoded = decodeEtcdQuery(query, 3);
       if (!decoded.ok) throw new Error(decoded.reason);
       const answer = await node.ask(decoded.value as EtcdDataQuery);
       return { result: ByteWriter.toBytes(etcdAnswerWriter(answer)) };

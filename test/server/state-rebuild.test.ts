@@ -4,7 +4,7 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { itemKey } from '../../src/machine/layout.ts';
+import { toItemDbKey } from '../../src/machine/layout.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { NodeOptions } from '../../src/server/node-options.ts';
@@ -37,7 +37,7 @@ async function read(key: string): Promise<string | null> {
 /** Opens the state as an earlier release does, and leaves a record in it that no entry has written. */
 async function openAsEarlierRelease(): Promise<void> {
   await using state = classicLevel(inNode('state'));
-  await state.put(itemKey(utf8('deleted')), utf8('is back'));
+  await state.put(toItemDbKey(utf8('deleted')), utf8('is back'));
   await state.compactRange(Uint8Array.of(0), Uint8Array.of(0xff));
 }
 

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
   SafeLevelDb,
-  WRITE_BUFFER_BYTES,
+  LEVELDB_WRITE_BUFFER_BYTES,
   type RawLevelDb,
 } from '../../src/storage/guarded-level.ts';
 import { filesOf, openLevel } from './levels.ts';
@@ -63,7 +63,7 @@ test('LevelDB accepts the size of the write buffer, and flushes nothing below it
     /ClipToRange\(&result\.write_buffer_size,\s+64<<10,\s+1<<(\d+)\)/u.exec(
       sourceOf('deps/leveldb/leveldb-1.20/db/db_impl.cc'),
     ) ?? [];
-  expect(2 ** Number(bits)).toBe(WRITE_BUFFER_BYTES);
+  expect(2 ** Number(bits)).toBe(LEVELDB_WRITE_BUFFER_BYTES);
   const level = await openLevel();
   const journals = filesOf(level, '.log');
   // More than LevelDB's default of 4 MiB.

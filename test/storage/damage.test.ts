@@ -10,10 +10,10 @@ import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
 import {
   ACCEPTED_RECORD,
-  commitKey,
+  commitCertKey,
   encodeWriteCount,
   entryKey,
-  META_RECORD,
+  LOG_METADATA_RECORD,
   PREPARED_RECORD,
   PROMISE_CHECKSUMS_RECORD,
   TERM_RECORD,
@@ -42,14 +42,14 @@ const PROMISED = 11;
 
 /** All records of a log, and the names that errors must give for damage to them. */
 const records: readonly (readonly [string, Uint8Array])[] = [
-  ['the first record', META_RECORD.key],
+  ['the first record', LOG_METADATA_RECORD.key],
   ['the number of writes', WRITE_COUNT_RECORD.key],
   ['the digests of the promises', PROMISE_CHECKSUMS_RECORD.key],
   ['the term record', TERM_RECORD.key],
   ['the accepted position', ACCEPTED_RECORD.key],
   ['the highest certificate', PREPARED_RECORD.key],
-  ['commit certificate 4', commitKey(4 as LogIndex)],
-  ['commit certificate 7', commitKey(7 as LogIndex)],
+  ['commit certificate 4', commitCertKey(4 as LogIndex)],
+  ['commit certificate 7', commitCertKey(7 as LogIndex)],
   ...entries
     .slice(0, PROMISED)
     .map((entry) => [`entry ${entry.header.index}`, entryKey(positionOf(entry))] as const),
@@ -155,7 +155,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
   });
 
   test('D6: a damaged log works without certificates that cannot be read', async () => {
-    const newest = commitKey(COMMITTED as LogIndex);
+    const newest = commitCertKey(COMMITTED as LogIndex);
     await database.put(newest, new Uint8Array(40));
     const mark = { writes: 1, advance: () => undefined };
     const { recovered } = await openWhole(database, { ...LOG_OPTIONS, mark, damage: 'a file' });

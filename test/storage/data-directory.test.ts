@@ -5,7 +5,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import {
   createDataDirectory,
   openDataDirectory,
-  openNodeIdentity,
+  openKeysAndGenesis,
 } from '../../src/storage/data-directory.ts';
 import { clearDamageMarker, writeDamageMarker } from '../../src/storage/databases.ts';
 import { toDatabaseError, DiskError, toDiskError } from '../../src/storage/disk-error.ts';
@@ -111,9 +111,9 @@ describe('the data directory', () => {
   });
 
   test('a damaged epochs.json counts as missing, and the log names it', async () => {
-    expect((await openNodeIdentity(path)).epochsDamage).toBeNull();
+    expect((await openKeysAndGenesis(path)).epochsDamage).toBeNull();
     await writeFile(join(path, 'epochs.json'), '["00');
-    expect((await openNodeIdentity(path)).epochsDamage).toContain('epochs.json');
+    expect((await openKeysAndGenesis(path)).epochsDamage).toContain('epochs.json');
     await (await openDataDirectory(path)).close();
   });
 
@@ -127,7 +127,7 @@ describe('the data directory', () => {
     await (await openDataDirectory(path)).close();
     await writeFile(join(path, 'node.old.key'), 'tangaroa-key');
     await writeFile(join(path, 'removed'), 'n00 was removed in epoch 1 by admin\n');
-    await expect(openNodeIdentity(path)).rejects.toThrow('its key is erased');
+    await expect(openKeysAndGenesis(path)).rejects.toThrow('its key is erased');
     expect((await readdir(path)).filter((name) => name.endsWith('.key'))).toEqual([]);
   });
 

@@ -6,7 +6,7 @@ import { ClassicLevel } from 'classic-level';
 import { MemoryLevel } from 'memory-level';
 import { afterEach, beforeEach } from 'vitest';
 import type {
-  AcceptedRecord,
+  AcceptedPositionRecord,
   RecoveredState,
   StoreRecord,
   TermRecord,
@@ -145,9 +145,9 @@ export function termRecord(term: number): { readonly type: 'term'; readonly reco
 
 export function acceptedRecord(entry: Entry): {
   readonly type: 'accepted';
-  readonly record: AcceptedRecord;
+  readonly record: AcceptedPositionRecord;
 } {
-  const record: AcceptedRecord = {
+  const record: AcceptedPositionRecord = {
     epoch: 0 as Epoch,
     term: 1 as Term,
     position: positionOf(entry),

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { onTestFinished } from 'vitest';
-import { WRITE_BUFFER_BYTES, type RawLevelDb } from '../../src/storage/guarded-level.ts';
+import { LEVELDB_WRITE_BUFFER_BYTES, type RawLevelDb } from '../../src/storage/guarded-level.ts';
 
-export async function openLevel(writeBufferSize = WRITE_BUFFER_BYTES): Promise<RawLevelDb> {
+export async function openLevel(writeBufferSize = LEVELDB_WRITE_BUFFER_BYTES): Promise<RawLevelDb> {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-level-'));
   const level: RawLevelDb = new ClassicLevel(directory, {
     keyEncoding: 'view',

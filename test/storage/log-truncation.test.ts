@@ -11,7 +11,7 @@ import {
   LOG_BASE_RECORD,
   entryKey,
   entryKeyRange,
-  META_RECORD,
+  LOG_METADATA_RECORD,
 } from '../../src/storage/log-records.ts';
 import { epochsOf, proveNextEpoch } from '../epochs.ts';
 import { certificateOf, entryOn, itemAt } from '../fixtures-crypto.ts';
@@ -197,7 +197,7 @@ test('K6: the epochs that a snapshot skips are written together with the beginni
   expect((await open(database)).epochs.configuration.epoch).toBe(1);
 });
 
-const formatOf = async (database: Database) => (await database.get(META_RECORD.key))?.[0];
+const formatOf = async (database: Database) => (await database.get(LOG_METADATA_RECORD.key))?.[0];
 
 test('D1, K3: the log has format 4 from its first checkpoint entry on, and no earlier', async () => {
   const database = await cutLog();

@@ -17,9 +17,9 @@ import { isSealed } from '../../src/base/sealed-value.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { KeyFileError } from '../../src/storage/key-files.ts';
 import {
-  createSealingFile,
+  createSealingKeyFile,
   openSealer,
-  readSealingFiles,
+  readSealingKeyFiles,
 } from '../../src/storage/sealing-files.ts';
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
 import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
@@ -36,9 +36,9 @@ const sealingId = (location = directory) => openSealer(location).keyFor(key)?.id
 afterEach(() => void vi.useRealTimers());
 
 test('each key has a private file with its id in the name, which rotation leaves alone', async () => {
-  const first = await createSealingFile(directory, 'acme/');
+  const first = await createSealingKeyFile(directory, 'acme/');
   const before = await readFile(first.path, 'utf8');
-  const second = await createSealingFile(directory, 'acme/');
+  const second = await createSealingKeyFile(directory, 'acme/');
   for (const { path, keys } of [first, second]) {
     expect(path).toContain(`_${keys[0]?.id}.key`);
     expect((await stat(path)).mode & 0o777).toBe(0o600);
@@ -49,10 +49,10 @@ test('each key has a private file with its id in the name, which rotation leaves
 
 test('a key that is active at once supersedes one that is not active yet, under any names', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
-  const first = await createSealingFile(directory, 'acme/');
-  const waiting = await createSealingFile(directory, 'acme/', Date.now() + HOUR_MS);
+  const first = await createSealingKeyFile(directory, 'acme/');
+  const waiting = await createSealingKeyFile(directory, 'acme/', Date.now() + HOUR_MS);
   expect(sealingId()).toBe(first.keys[0]?.id);
-  const urgent = await createSealingFile(directory, 'acme/');
+  const urgent = await createSealingKeyFile(directory, 'acme/');
   await rename(waiting.path, join(directory, 'sealing', 'z.key'));
   for (const ms of [0, HOUR_MS, HOUR_MS]) {
     vi.advanceTimersByTime(ms);
@@ -66,26 +66,26 @@ test('a file of release 0.3.0 with several keys keeps its order, and can be rota
   const text = formatSealingFile({ prefix: 'acme/', keys }, portableDigest);
   await writeFile(join(directory, 'sealing', 'acme.key'), text, { mode: 0o600 });
   expect(sealingId()).toBe(sealingKey('two').id);
-  const made = await createSealingFile(directory, 'acme/');
+  const made = await createSealingKeyFile(directory, 'acme/');
   expect(sealingId()).toBe(made.keys[0]?.id);
   // That release seals with the last file.
-  expect(readSealingFiles(directory).at(-1)?.path).toBe(made.path);
+  expect(readSealingKeyFiles(directory).at(-1)?.path).toBe(made.path);
   const old = sealerOf(sealingKeys('acme/', 'one')).seal(key, utf8('x'));
   expect(openSealer(directory).open(key, old)).toEqual(utf8('x'));
 });
 
 test('a new key is stored beside the target of a linked one', async () => {
-  const { path } = await createSealingFile(directory, 'acme/');
+  const { path } = await createSealingKeyFile(directory, 'acme/');
   const volume = join(directory, 'volume', 'sealing');
   await mkdir(volume, { recursive: true });
   await rename(path, join(volume, 'acme.key'));
   await symlink(join(volume, 'acme.key'), path);
-  const { keys } = await createSealingFile(directory, 'acme/');
+  const { keys } = await createSealingKeyFile(directory, 'acme/');
   expect([sealingId(), sealingId(join(directory, 'volume'))]).toEqual([keys[0]?.id, keys[0]?.id]);
 });
 
 test('a folder, its genesis document and its nodes find the same keys, and no hidden files', async () => {
-  const { keys } = await createSealingFile(directory, 'acme/');
+  const { keys } = await createSealingKeyFile(directory, 'acme/');
   await writeFile(join(directory, 'sealing', '._acme.key'), 'Mac OS X');
   await mkdir(join(directory, 'n1'));
   for (const file of ['genesis.json', 'n1/genesis.json'])
@@ -101,9 +101,9 @@ test.for<readonly [string, (path: string) => Promise<unknown>, boolean]>([
   ['whose target does not exist', (path) => rm(path).then(() => symlink('gone', path)), false],
 ])('a running process refuses to seal while a file %s', async ([reason, spoil, isPrefixKnown]) => {
   vi.useFakeTimers({ toFake: ['performance'] });
-  await createSealingFile(directory, 'acme/');
+  await createSealingKeyFile(directory, 'acme/');
   const sealer = openSealer(directory);
-  const { path } = await createSealingFile(directory, 'acme/');
+  const { path } = await createSealingKeyFile(directory, 'acme/');
   await spoil(path);
   vi.advanceTimersByTime(1_001);
   expect(() => sealer.seal(key, utf8('x'))).toThrow(reason);
@@ -123,9 +123,9 @@ test('a folder that is a broken link, or a file, is not mistaken for an empty on
 
 test('prefixes with similar names get files of their own', async () => {
   for (const prefix of ['a/', 'a-', '', '../a', '/', 'x'.repeat(300)])
-    await createSealingFile(directory, prefix);
+    await createSealingKeyFile(directory, prefix);
   expect(
-    readSealingFiles(directory)
+    readSealingKeyFiles(directory)
       .map(({ prefix }) => prefix)
       .toSorted(),
   ).toEqual(['a/', 'a-', '', '../a', '/', 'x'.repeat(300)].toSorted());
@@ -137,7 +137,7 @@ test('a running process finds new keys, unseals values despite a damaged copy, a
   try {
     const sealer = openSealer(directory);
     expect(sealer.covers(key)).toBe(false);
-    const { path } = await createSealingFile(directory, 'acme/');
+    const { path } = await createSealingKeyFile(directory, 'acme/');
     vi.advanceTimersByTime(1_001);
     const sealed = sealer.seal(key, utf8('x'));
     expect(isSealed(sealed)).toBe(true);
@@ -154,14 +154,14 @@ test('a running process finds new keys, unseals values despite a damaged copy, a
 });
 
 test('a copy of a file under another name changes nothing', async () => {
-  const { path } = await createSealingFile(directory, 'acme/');
+  const { path } = await createSealingKeyFile(directory, 'acme/');
   const sealed = openSealer(directory).seal(key, utf8('x'));
   await copyFile(path, join(directory, 'sealing', 'acme (1).key'));
   expect(openSealer(directory).open(key, sealed)).toEqual(utf8('x'));
 });
 
 test('refuses a file that others may read, or that is damaged, and names it', async () => {
-  const { path } = await createSealingFile(directory, 'acme/');
+  const { path } = await createSealingKeyFile(directory, 'acme/');
   await chmod(path, 0o644);
   expect(() => openSealer(directory)).toThrow(KeyFileError);
   expect(() => openSealer(directory)).toThrow(`run: chmod 600 ${path}`);

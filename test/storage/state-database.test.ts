@@ -5,14 +5,14 @@ import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { equalBytes } from '../../src/base/bytes.ts';
-import { itemRange } from '../../src/machine/layout.ts';
+import { itemDbRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
-import { compactingDatabase } from '../../src/storage/state-database.ts';
+import { withAutoCompaction } from '../../src/storage/state-database.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
 
-const ALL = itemRange(new Uint8Array(), null);
+const ALL = itemDbRange(new Uint8Array(), null);
 const ROWS = 2_000;
 const SCAN = encodeQuery({ type: 'scan', start: new Uint8Array(), end: null, limit: 10 });
 
@@ -59,7 +59,7 @@ function slowed(ms: { readonly round: number; readonly probe: number }): Machine
       };
     },
   };
-  return compactingDatabase(database, () => nowMs);
+  return withAutoCompaction(database, () => nowMs);
 }
 
 /** Scans, in two rounds, a state machine in which all items but the last were deleted. */

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { evidenceId, evidenceSubjectOf } from '../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceIdFieldsOf } from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -24,7 +24,7 @@ const signer = signerOf(
 const make = (plan?: EvidencePlan): EvidenceBody => makeEvidence(CULPRIT, signer, plan);
 const lineOf = (body: EvidenceBody): string => formatEvidenceLine(CLUSTER, body, portableDigest);
 const idOf = (body: EvidenceBody): string =>
-  evidenceId(CLUSTER, evidenceSubjectOf(body), portableDigest);
+  evidenceId(CLUSTER, evidenceIdFieldsOf(body), portableDigest);
 
 const PLANS: readonly EvidencePlan[] = [
   {},

@@ -5,7 +5,7 @@ import { limits } from '../../src/base/limits.ts';
 import {
   evidenceId,
   isSameEvidence,
-  evidenceSubjectOf,
+  evidenceIdFieldsOf,
 } from '../../src/consensus/model/evidence.ts';
 import type { ClusterId, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
@@ -33,7 +33,7 @@ const signer = signerOf(
 );
 const make = (plan?: EvidencePlan): EvidenceBody => makeEvidence(CULPRIT, signer, plan);
 const idOf = (body: EvidenceBody): string =>
-  evidenceId(CLUSTER, evidenceSubjectOf(body), portableDigest);
+  evidenceId(CLUSTER, evidenceIdFieldsOf(body), portableDigest);
 
 describe('the id', () => {
   test('does not depend on the finder or on additional headers', () => {
@@ -56,7 +56,7 @@ describe('the id', () => {
     for (const other of others) expect(isSameEvidence(body, other)).toBe(false);
     const elsewhere = evidenceId(
       'c2'.repeat(32) as ClusterId,
-      evidenceSubjectOf(body),
+      evidenceIdFieldsOf(body),
       portableDigest,
     );
     const ids = [body, ...others].map(idOf);

@@ -5,7 +5,7 @@ import { fromHex, utf8 } from '../../src/base/bytes.ts';
 import type { Hash } from '../../src/consensus/model/ids.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
 import {
-  hashLeaf,
+  hashMerkleLeaf,
   inclusionProof,
   rootFromInclusionProof,
   merkleRootOf,
@@ -16,7 +16,7 @@ import {
 const LEAVES = [
   ...['', '00', '10', '2021', '3031', '40414243'],
   ...['5051525354555657', '606162636465666768696a6b6c6d6e6f'],
-].map((hex) => hashLeaf(fromHex(hex) ?? new Uint8Array(), digest));
+].map((hex) => hashMerkleLeaf(fromHex(hex) ?? new Uint8Array(), digest));
 
 test.each([
   [1, '6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d'],
@@ -32,7 +32,7 @@ describe('a path from a leaf to the root', () => {
     .integer({ min: 1, max: 40 })
     .chain((count) => fc.record({ count: fc.constant(count), place: fc.nat(count - 1) }));
   const leavesOf = (count: number): readonly Hash[] =>
-    Array.from({ length: count }, (_, at) => hashLeaf(utf8(`leaf ${at}`), digest));
+    Array.from({ length: count }, (_, at) => hashMerkleLeaf(utf8(`leaf ${at}`), digest));
 
   test('C10: proves its leaf at its index in a tree of this size, and no other', () => {
     fc.assert(
@@ -61,7 +61,7 @@ describe('a path from a leaf to the root', () => {
     const [left, right] = tree[1] as [Hash, Hash];
     // The bytes under the hash of the left inner node, offered as the content of a leaf.
     const inside = fromHex(`${leaves[0]}${leaves[1]}`) as Uint8Array;
-    const asLeaf = hashLeaf(inside, digest);
+    const asLeaf = hashMerkleLeaf(inside, digest);
     expect(asLeaf).not.toBe(left);
     const way = { place: 0, count: 2, path: [right] };
     expect(rootFromInclusionProof(left, way, digest)).toBe(merkleRootOf(tree));

@@ -5,8 +5,8 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { NODE_OPCODES } from '../../src/base/node-codes.ts';
 import type { EvidenceId } from '../../src/consensus/model/evidence.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
-import { encodeHostQuery } from '../../src/machine/host-query.ts';
-import { encodeAwaitedQuery } from '../../src/wire/awaited-query.ts';
+import { encodeBuiltInQuery } from '../../src/machine/host-query.ts';
+import { encodeAwaitIndexQuery } from '../../src/wire/awaited-query.ts';
 import { encodeReplyModeQuery } from '../../src/wire/early-reply.ts';
 import { encodeEvidenceQuery } from '../../src/wire/evidence.ts';
 import { NEXT_KEY_QUERY } from '../../src/wire/next-key.ts';
@@ -32,7 +32,7 @@ const STORAGE = [
 const OTHERS = [
   { bytes: encodeReplyModeQuery('receipt'), query: { type: 'reply-mode', mode: 'receipt' } },
   { bytes: encodeWatchQuery(watch), query: { type: 'watch', watch } },
-  { bytes: encodeAwaitedQuery(awaited), query: { type: 'awaited', awaited } },
+  { bytes: encodeAwaitIndexQuery(awaited), query: { type: 'awaited', awaited } },
   { bytes: Uint8Array.of(NODE_OPCODES.status), query: { type: 'status' } },
   { bytes: encodeEvidenceQuery(id), query: { type: 'evidence', id } },
 ];
@@ -43,7 +43,7 @@ test.for([...STORAGE, ...OTHERS])('decodes $query.type', ({ bytes, query }) => {
 
 describe('the state machine gets', () => {
   test('its own queries, host queries, unknown codes and an empty query', () => {
-    const queries = [utf8('get'), encodeHostQuery({ type: 'state' }), Uint8Array.of(0xf7)];
+    const queries = [utf8('get'), encodeBuiltInQuery({ type: 'state' }), Uint8Array.of(0xf7)];
     for (const bytes of [...queries, new Uint8Array()])
       expect(decodeReadQuery(bytes)).toEqual(MACHINE);
   });

@@ -7,17 +7,17 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import {
-  FRAME_FLAG,
-  FrameReader,
-  FrameWriter,
-  FRAME_PAYLOAD_BYTES_MAX,
+  HTTP2_FRAME_FLAG,
+  Http2FrameReader,
+  Http2FrameWriter,
+  HTTP2_PAYLOAD_BYTES_MAX,
   HTTP2_PREFACE,
   HTTP2_SETTING,
-  FRAME_TYPE,
+  HTTP2_FRAME_TYPE,
   UINT31_MAX,
 } from '../../../src/etcd/http2/frames.ts';
 import type { Http2Frame } from '../../../src/etcd/http2/frames.ts';
-import { INITIAL_WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
+import { HTTP2_INITIAL_WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
 import { parseHttp2Settings } from '../../../src/etcd/http2/settings.ts';
 import { encodeGrpcHeaders, isGrpcStatusOk } from './grpc-headers.ts';
 
@@ -39,7 +39,7 @@ const REFILL_BYTES = 2 ** 24;
 /** Encodes an uncompressed, length-prefixed gRPC message. */
 function encodeMessage(parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  if (PREFIX_BYTES + length > FRAME_PAYLOAD_BYTES_MAX)
+  if (PREFIX_BYTES + length > HTTP2_PAYLOAD_BYTES_MAX)
     throw new RangeError(`a call of ${length} bytes does not fit a frame`);
   const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...parts]);
   message.writeUInt32BE(length, 1);
@@ -49,15 +49,15 @@ function encodeMessage(parts: readonly Uint8Array[]): Buffer {
 export class GrpcChannel {
   #socket: Socket;
   #authority: string;
-  #reader = new FrameReader({ expectsPreface: false });
-  #writer = new FrameWriter();
+  #reader = new Http2FrameReader({ expectsPreface: false });
+  #writer = new Http2FrameWriter();
   #calls = new Map<number, Call>();
   /** Calls that wait for flow-control credit or for a free stream. */
   #waiting: { path: string; body: Buffer; call: Call }[] = [];
   #headers = new Map<string, ReturnType<typeof encodeGrpcHeaders>>();
   #nextStream = 1;
   #streamsMax = UINT31_MAX;
-  #window = INITIAL_WINDOW_BYTES;
+  #window = HTTP2_INITIAL_WINDOW_BYTES;
   #used = 0;
   #ended: Error | null = null;
   #resolveReady: () => void = () => undefined;
@@ -77,7 +77,11 @@ export class GrpcChannel {
     socket.on('close', () => this.#end(new Error(`${authority} closed the connection`)));
     socket.write(HTTP2_PREFACE);
     this.#write().settings(SETTINGS);
-    this.#write().numbers(FRAME_TYPE.windowUpdate, 0, UINT31_MAX - INITIAL_WINDOW_BYTES);
+    this.#write().numbers(
+      HTTP2_FRAME_TYPE.windowUpdate,
+      0,
+      UINT31_MAX - HTTP2_INITIAL_WINDOW_BYTES,
+    );
   }
 
   get hasEnded(): boolean {
@@ -107,7 +111,7 @@ export class GrpcChannel {
       this.#nextStream += 2;
       this.#calls.set(stream, call);
       this.#write().headers(stream, this.#headersOf(path, stream), 0);
-      this.#writeFrame(FRAME_TYPE.data, FRAME_FLAG.endStream, stream, body);
+      this.#writeFrame(HTTP2_FRAME_TYPE.data, HTTP2_FRAME_FLAG.endStream, stream, body);
     }
   }
 
@@ -118,7 +122,7 @@ export class GrpcChannel {
   }
 
   /** Returns the writer for a further frame. All frames of one turn of the event loop go out in one write. */
-  #write(): FrameWriter {
+  #write(): Http2FrameWriter {
     if (this.#writer.length === 0) setImmediate(() => this.#socket.write(this.#writer.take()));
     return this.#writer;
   }
@@ -136,37 +140,37 @@ export class GrpcChannel {
       return;
     }
     if (this.#used < REFILL_BYTES) return;
-    this.#write().numbers(FRAME_TYPE.windowUpdate, 0, this.#used);
+    this.#write().numbers(HTTP2_FRAME_TYPE.windowUpdate, 0, this.#used);
     this.#used = 0;
   }
 
   #handle({ type, flags, stream, payload }: Http2Frame): void {
     const call = this.#calls.get(stream);
     switch (type) {
-      case FRAME_TYPE.data:
+      case HTTP2_FRAME_TYPE.data:
         this.#used += payload.length;
         call?.chunks.push(payload);
         return;
-      case FRAME_TYPE.headers:
-        if (call !== undefined && (flags & FRAME_FLAG.endStream) !== 0)
+      case HTTP2_FRAME_TYPE.headers:
+        if (call !== undefined && (flags & HTTP2_FRAME_FLAG.endStream) !== 0)
           this.#finish(stream, call, payload);
         return;
-      case FRAME_TYPE.reset:
+      case HTTP2_FRAME_TYPE.reset:
         call?.reject(
           new Error(`${this.#authority} reset the stream of a call (${payload.toString('hex')})`),
         );
         this.#calls.delete(stream);
         return this.#sendWaiting();
-      case FRAME_TYPE.settings:
+      case HTTP2_FRAME_TYPE.settings:
         return this.#onSettings(flags, payload);
-      case FRAME_TYPE.ping:
-        if ((flags & FRAME_FLAG.ack) === 0)
-          this.#writeFrame(FRAME_TYPE.ping, FRAME_FLAG.ack, 0, payload);
+      case HTTP2_FRAME_TYPE.ping:
+        if ((flags & HTTP2_FRAME_FLAG.ack) === 0)
+          this.#writeFrame(HTTP2_FRAME_TYPE.ping, HTTP2_FRAME_FLAG.ack, 0, payload);
         return;
-      case FRAME_TYPE.windowUpdate:
+      case HTTP2_FRAME_TYPE.windowUpdate:
         if (stream === 0) this.#window += payload.readUInt32BE(0) & UINT31_MAX;
         return this.#sendWaiting();
-      case FRAME_TYPE.goAway:
+      case HTTP2_FRAME_TYPE.goAway:
         return this.#end(new Error(`${this.#authority} ends the connection`));
       default:
     }
@@ -182,10 +186,10 @@ export class GrpcChannel {
   }
 
   #onSettings(flags: number, payload: Buffer): void {
-    if ((flags & FRAME_FLAG.ack) !== 0) return;
+    if ((flags & HTTP2_FRAME_FLAG.ack) !== 0) return;
     this.#streamsMax =
       parseHttp2Settings(payload).get(HTTP2_SETTING.streamsMax) ?? this.#streamsMax;
-    this.#write().begin(FRAME_TYPE.settings, FRAME_FLAG.ack, 0, 0);
+    this.#write().begin(HTTP2_FRAME_TYPE.settings, HTTP2_FRAME_FLAG.ack, 0, 0);
     this.#resolveReady();
   }
 

@@ -2,14 +2,14 @@
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import { falseCommitAttack } from '../../../src/tools/simulator/adversary/attacks/leader-claims.ts';
-import { equivocateWithStyle } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
+import { makeEquivocationAttack } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
 import type { EquivocationStyle } from '../../../src/tools/simulator/adversary/attacks/leader-equivocation.ts';
 import { invalidEntryAttack } from '../../../src/tools/simulator/adversary/attacks/leader-mangle.ts';
 import {
   censorAttack,
-  ignoreMaxVotersAttack,
-  stallAttack,
-  starveAttack,
+  excludeVotersAttack,
+  delayRequestsAttack,
+  orderNothingAttack,
 } from '../../../src/tools/simulator/adversary/attacks/leader-neglect.ts';
 import { resignAtOnceAttack } from '../../../src/tools/simulator/adversary/attacks/leader-resign.ts';
 import {
@@ -51,7 +51,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'voters accept one chain per term, and quorums share an honest voter (N2, section 6). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, assignment: 'drawn' }), 'echo'],
+    tangaroa: [makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'drawn' }), 'echo'],
     raft: [dictators.raftEquivocateAttack],
   },
   {
@@ -61,7 +61,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'that voter accepts it, gets the certificates of the others, and moves to their chain (N2). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [equivocateWithStyle({ ...TWO_CHAINS, assignment: 'alone' })],
+    tangaroa: [makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'alone' })],
     raft: [dictators.raftDeceiveOneFollowerAttack],
   },
   {
@@ -143,7 +143,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'a voter that is left out gets the Responses of the others, and fetches the entries from them (N2, N4, F2)',
     by: 'leader',
-    tangaroa: [ignoreMaxVotersAttack],
+    tangaroa: [excludeVotersAttack],
     raft: [rulers.raftIgnoreFollowerAttack],
   },
   {
@@ -162,16 +162,16 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'clients show their requests to all voters, which time them and replace the slow leader (S5, C11)',
     by: 'leader',
-    tangaroa: [stallAttack(() => STALL_PER_MILLE)],
-    raft: [rulers.raftStallAttack(STALL_PER_MILLE)],
+    tangaroa: [delayRequestsAttack(() => STALL_PER_MILLE)],
+    raft: [rulers.raftDelayRequestsAttack(STALL_PER_MILLE)],
   },
   {
     name: 'idle',
     tries: 'the leader orders nothing at all, and sends heartbeats all the time',
     holds: 'heartbeats do not reset the timers of waiting requests (S1 stalled)',
     by: 'leader',
-    tangaroa: [starveAttack(() => 'heartbeats')],
-    raft: [rulers.raftStallAttack(0)],
+    tangaroa: [orderNothingAttack(() => 'heartbeats')],
+    raft: [rulers.raftDelayRequestsAttack(0)],
   },
   {
     name: 'quit',

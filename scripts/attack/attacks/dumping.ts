@@ -15,7 +15,7 @@ import type { TangaroaClient } from '../../../src/client/client.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { startNode } from '../../../src/server/node.ts';
 import { createDataDirectory } from '../../../src/storage/data-directory.ts';
-import { createSealingFile, openSealer } from '../../../src/storage/sealing-files.ts';
+import { createSealingKeyFile, openSealer } from '../../../src/storage/sealing-files.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { runAtRate } from '../rogue/pace.ts';
 import { InterceptingProxy } from '../rogue/intercepting-proxy.ts';
@@ -87,7 +87,7 @@ export async function searchLeakedData(outside: OutsiderContext): Promise<void> 
     string,
   ];
   await createDataDirectory(data, { genesis, name, secretKey });
-  await createSealingFile(owner, 'acme/');
+  await createSealingKeyFile(owner, 'acme/');
   await mkdir(backup);
   const findings = new Findings();
   const node = await startNode(

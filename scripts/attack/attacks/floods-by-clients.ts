@@ -6,7 +6,7 @@ import { limits } from '../../../src/base/limits.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
-import { encodeHostQuery } from '../../../src/machine/host-query.ts';
+import { encodeBuiltInQuery } from '../../../src/machine/host-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { parseStatusReport } from '../../../src/wire/report.ts';
 import type { OutsiderAttack, OutsiderContext } from '../attack.ts';
@@ -93,8 +93,8 @@ function tombstoneCommands(): () => readonly KeyValueCommand[] {
 
 const QUERIES: readonly Uint8Array[] = [
   encodeCommand(WIDE_SCAN),
-  encodeHostQuery({ type: 'state' }),
-  encodeHostQuery({ type: 'session' }),
+  encodeBuiltInQuery({ type: 'state' }),
+  encodeBuiltInQuery({ type: 'session' }),
   // The queries for the status and for evidence.
   Uint8Array.of(0xff),
   Uint8Array.of(0xfe, ...new Uint8Array(32)),

@@ -3,7 +3,7 @@
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
-import { sendAsCommitted } from '../../../src/tools/simulator/raft/adversary/attacks/fraudulent-election.ts';
+import { sendEntriesAsCommitted } from '../../../src/tools/simulator/raft/adversary/attacks/fraudulent-election.ts';
 import type {
   RaftAttackKind,
   RaftTraitor,
@@ -35,7 +35,7 @@ export const impersonateRaftLeader: RaftAttackKind['make'] = underLeader((me, le
   const previous = me.overheard.entryIdAt(me.overheard.commitSentTo(me.id));
   if (previous === null) return;
   me.log(`writes an entry ${previous.index + 1} to ${victim} in the place of ${leader.node}`);
-  sendAsCommitted(me, victim, leader.term, previous, [
+  sendEntriesAsCommitted(me, victim, leader.term, previous, [
     me.entry(previous, leader.term, [me.anyRequest()]),
   ]);
 });

@@ -9,9 +9,9 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { READ_NONCE_BYTES, STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { makeClientSigner } from '../../../src/crypto/sign.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
-import { encodeHostQuery } from '../../../src/machine/host-query.ts';
+import { encodeBuiltInQuery } from '../../../src/machine/host-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
-import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
 import { createWireContext } from '../../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
@@ -52,7 +52,7 @@ function inAnothersName({ genesis, clientKey }: OutsiderContext): readonly Forbi
   if (other === undefined) throw new Error('no other client writes');
   const client = other.id;
   const owner = { self: client, secretKey: clientKey, clusterId };
-  const sign = makeClientSigner(owner, { ed25519: nodeEd25519() });
+  const sign = makeClientSigner(owner, { ed25519: bestNativeEd25519() });
   // The audit would find this record, which no client of the load ever writes.
   const key = utf8(loadRecordKey(other.name, 999_999_999));
   const commands = [encodeCommand({ type: 'put', key, value: utf8('nobody wrote this') })];
@@ -65,7 +65,7 @@ function inAnothersName({ genesis, clientKey }: OutsiderContext): readonly Forbi
     commands,
     createWireContext(genesis, nativeDigest),
   );
-  const query = encodeHostQuery({ type: 'session' });
+  const query = encodeBuiltInQuery({ type: 'session' });
   const nonce = toHex(new Uint8Array(randomBytes(READ_NONCE_BYTES)));
   const read = { kind: 'read', client, nonce, queryDigest: nativeDigest(query) } as const;
   return [

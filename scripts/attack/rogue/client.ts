@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { limits } from '../../../src/base/limits.ts';
 import { toHex } from '../../../src/base/bytes.ts';
-import { makeIdentity } from '../../../src/client/identity.ts';
+import { makeClientIdentity } from '../../../src/client/identity.ts';
 import type { ClientIdentity } from '../../../src/client/identity.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
-import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { decodeNodeToClientMessage } from '../../../src/wire/client.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { binaryFrame } from './frames.ts';
@@ -30,9 +30,9 @@ export class RogueClient implements AsyncDisposable {
   /** `pen` signs requests and reads. The handshake always uses the stolen key. */
   constructor(outside: OutsiderContext, pen: SignFunction = signFunctionFor(outside.clientKey)) {
     const { genesis, clientKey } = outside;
-    const deps = { digest: nativeDigest, ed25519: { ...nodeEd25519(), sign: pen } };
+    const deps = { digest: nativeDigest, ed25519: { ...bestNativeEd25519(), sign: pen } };
     this.#outside = outside;
-    this.identity = makeIdentity({ genesis, secretKey: clientKey }, deps);
+    this.identity = makeClientIdentity({ genesis, secretKey: clientKey }, deps);
     const { id } = this.identity.client;
     this.links = new AuthenticatedLinks(
       outside,

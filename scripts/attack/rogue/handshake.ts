@@ -9,12 +9,12 @@ import type {
   ChallengeFrame,
   HandshakeFrame,
   HelloFrame,
-  RejectCode,
+  HandshakeRejectCode,
 } from '../../../src/consensus/model/handshake.ts';
 import type { HandshakeStatement, LinkRole } from '../../../src/consensus/model/statement.ts';
 import type { ClientId, ClusterId, Epoch, Signature } from '../../../src/consensus/model/ids.ts';
 import { STATEMENT_CODE, signingBytes } from '../../../src/consensus/model/signing.ts';
-import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { deriveClientId } from '../../../src/wire/configuration.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import { decodeHandshake, encodeHandshake } from '../../../src/wire/handshake.ts';
@@ -42,7 +42,7 @@ export function claimIdentity(
 
 export type HandshakeOutcome =
   | { readonly type: 'welcomed' }
-  | { readonly type: 'rejected'; readonly code: RejectCode; readonly reason: string }
+  | { readonly type: 'rejected'; readonly code: HandshakeRejectCode; readonly reason: string }
   /** Closed without a Reject. */
   | { readonly type: 'closed'; readonly code: number; readonly reason: string }
   | { readonly type: 'unanswered' }
@@ -53,7 +53,7 @@ const ANSWER_MS = 6_000;
 /** The lab's clusters are never changed. */
 export const FIRST_EPOCH = 0 as Epoch;
 
-const ed25519 = nodeEd25519();
+const ed25519 = bestNativeEd25519();
 
 export function signFunctionFor(secretKey: Uint8Array): SignFunction {
   return (message) => ed25519.sign(message, secretKey);

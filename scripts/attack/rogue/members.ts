@@ -4,11 +4,11 @@ import { errorText } from '../../../src/base/text.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../src/crypto/sign.ts';
-import { nativeDigest, nodeEd25519 } from '../../../src/platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import type { Links } from '../../../src/replica/ports.ts';
 import { startNode } from '../../../src/server/node.ts';
 import type { NodeDeps } from '../../../src/server/node.ts';
-import { composeRaft, composeTangaroa } from '../../../src/server/protocols.ts';
+import { raftReplicaFactory, tangaroaReplicaFactory } from '../../../src/server/protocols.ts';
 import type { ReplicaFactory } from '../../../src/server/protocols.ts';
 import { TraitorCoordinator } from '../../../src/tools/simulator/adversary/coordination.ts';
 import { getAttackByName } from '../../../src/tools/simulator/adversary/catalogue.ts';
@@ -139,7 +139,7 @@ function tangaroaMembers(
   const { clusterId } = genesis;
   const signers = captured.map(({ id, secretKey }) => {
     const options = { self: id, secretKey, clusterId, digest: nativeDigest };
-    return [id, makeSigner(options, { ed25519: nodeEd25519(), encodeBody })] as const;
+    return [id, makeSigner(options, { ed25519: bestNativeEd25519(), encodeBody })] as const;
   });
   const coordinator = new TraitorCoordinator({
     genesis,
@@ -156,7 +156,7 @@ function tangaroaMembers(
     });
     const compose: Member['compose'] = (data, ed25519) =>
       tapped(
-        composeTangaroa(
+        tangaroaReplicaFactory(
           data,
           ed25519,
           (honest) => ({ ...honest, core: traitor.wrapCore(honest.core) }),
@@ -193,7 +193,7 @@ function raftMembers(
     });
     const compose: Member['compose'] = (data) =>
       tapped(
-        composeRaft(data, (honest) => ({ ...honest, core: traitor.wrapCore(honest.core) })),
+        raftReplicaFactory(data, (honest) => ({ ...honest, core: traitor.wrapCore(honest.core) })),
         {
           heard: (from, frame) => {
             const message = tryDecodeRaftMessage(frame, context);

@@ -19,8 +19,8 @@ import {
   writePem,
   writeRootAuthority,
 } from '../../network/certificates/files.ts';
-import { readPendingCertificate } from '../../network/certificates/requests.ts';
-import type { PendingCertificate } from '../../network/certificates/requests.ts';
+import { validateCertRequest } from '../../network/certificates/requests.ts';
+import type { ValidatedCertRequest } from '../../network/certificates/requests.ts';
 import { generateTlsKeyPair } from '../../network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../network/certificates/x509.ts';
 import { clientKeyPrefixOf, stripTrailingDot } from '../../network/tls/owner.ts';
@@ -97,13 +97,13 @@ export function readJoinCertificateRequest(
   directory: string,
   { join: kind, name, address, publicKey, certificateRequest }: JoinRequest,
   file: string,
-): Promise<PendingCertificate> {
+): Promise<ValidatedCertRequest> {
   if (certificateRequest === undefined)
     throw new CliError('input', `${file} asks for no certificate: an earlier version printed it`, {
       hint: 'print it again where it was made: tangaroa join',
     });
   const hosts = kind === 'node' ? [parseUserAddress(address).host] : [];
-  return readPendingCertificate(directory, certificateRequest, file, {
+  return validateCertRequest(directory, certificateRequest, file, {
     kind,
     name,
     hosts,

@@ -7,7 +7,7 @@
 import { mkdirSync, realpathSync, rmSync, statSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IN_USE_DIRECTORY } from '../../backup/special-files.ts';
+import { BACKUP_LOCK_DIRECTORY } from '../../backup/special-files.ts';
 import { CliError, isSystemError, interruptedError, wrapSystemError } from '../cli-error.ts';
 import type { CliRuntime } from '../runtime.ts';
 import { displayPath } from './files.ts';
@@ -92,7 +92,7 @@ export async function lockDirectory(
 ): Promise<DirectoryLock> {
   const shown = displayPath(directory, cwd);
   try {
-    const lock = path.join(realpathSync(directory), IN_USE_DIRECTORY);
+    const lock = path.join(realpathSync(directory), BACKUP_LOCK_DIRECTORY);
     const endMs = performance.now() + waitMs;
     while (!tryLock(lock)) {
       if (stop.aborted) throw interruptedError(stop, 'not-applied');

@@ -3,14 +3,14 @@ import { limits } from '../../base/limits.ts';
 import type { EvidenceReport, HeldEvidence } from '../../client/admin/evidence.ts';
 import { EvidenceChecker } from '../../client/admin/evidence-proof.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
-import { nativeDigest, nodeEd25519 } from '../../platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { CliError } from '../cli-error.ts';
 import { readLines } from '../input/lines.ts';
 import type { InputLine } from '../input/lines.ts';
 import { openInput } from '../input/source.ts';
 import type { CliRuntime } from '../runtime.ts';
 import type { ClusterFiles } from './files.ts';
-import { fingerprint } from './members.ts';
+import { shortHex } from './members.ts';
 import type { CliSession } from './session.ts';
 import { recheckLaggingNodes, statusFromReports } from './status.ts';
 import type { ClusterStatus } from './status.ts';
@@ -18,12 +18,12 @@ import type { ClusterStatus } from './status.ts';
 const IDS_SHOWN = 8;
 const ID = /^[0-9a-f]{1,64}$/u;
 
-export interface EvidenceView extends Omit<EvidenceReport, 'nodes'> {
+export interface ClusterEvidence extends Omit<EvidenceReport, 'nodes'> {
   readonly cluster: ClusterStatus;
 }
 
 /** Queries every node for its evidence, and waits up to `--timeout`. */
-export async function fetchEvidence(session: CliSession): Promise<EvidenceView> {
+export async function fetchEvidence(session: CliSession): Promise<ClusterEvidence> {
   const report = await session.client.evidence(session.call);
   return {
     ...report,
@@ -31,8 +31,8 @@ export async function fetchEvidence(session: CliSession): Promise<EvidenceView> 
   };
 }
 
-export async function warnIfNodesMissing(
-  { cluster }: EvidenceView,
+export async function warnIfNodesUnreachable(
+  { cluster }: ClusterEvidence,
   { err }: CliRuntime,
 ): Promise<void> {
   const { reports, nodes } = cluster;
@@ -43,7 +43,7 @@ export async function warnIfNodesMissing(
 }
 
 /** @throws CliError `not-found` if the cluster runs plain Raft, which has no evidence */
-export function requireEvidenceSupport({ signs }: EvidenceView): void {
+export function requireEvidenceSupport({ signs }: ClusterEvidence): void {
   const reason = 'the protocol is plain Raft: its nodes sign nothing, so there is no evidence';
   if (!signs) throw new CliError('not-found', reason, { code: 'no-evidence' });
 }
@@ -59,7 +59,7 @@ export async function fetchProvenEvidence(session: CliSession): Promise<readonly
       retryable: true,
     });
   requireEvidenceSupport(view);
-  await warnIfNodesMissing(view, session);
+  await warnIfNodesUnreachable(view, session);
   return view.proven;
 }
 
@@ -68,7 +68,7 @@ export async function fetchProvenEvidence(session: CliSession): Promise<readonly
  *
  * @throws CliError `usage` if the id is invalid or ambiguous, `not-found` if nothing matches
  */
-export function pickEvidence(
+export function findEvidenceById(
   all: readonly HeldEvidence[],
   id: string | undefined,
   where: string,
@@ -90,7 +90,7 @@ export function pickEvidence(
     throw new CliError('not-found', `${where} holds ${what}`, { code: 'no-evidence' });
   }
   if (found.length === 1) return first;
-  const ids = found.slice(0, IDS_SHOWN).map((evidence) => fingerprint(evidence.id));
+  const ids = found.slice(0, IDS_SHOWN).map((evidence) => shortHex(evidence.id));
   const more = found.length > IDS_SHOWN ? ` and ${found.length - IDS_SHOWN} more` : '';
   const what =
     id === undefined
@@ -117,7 +117,7 @@ export async function* verifyEvidenceFile(
   runtime: CliRuntime,
 ): AsyncGenerator<Pick<InputLine, 'number'> & { readonly verdict: EvidenceVerdict }> {
   const { name, chunks } = await openInput(file, runtime);
-  const deps = { digest: nativeDigest, ed25519: nodeEd25519() };
+  const deps = { digest: nativeDigest, ed25519: bestNativeEd25519() };
   const checker = new EvidenceChecker(genesis, deps, () => epochs);
   const bad = (what: string): CliError =>
     new CliError('input', `${name} ${what}`, { code: 'bad-evidence' });

@@ -4,20 +4,20 @@ import path from 'node:path';
 import { utf8 } from '../../base/bytes.ts';
 import { mayAccess, singleKeyRange, permittedPrefixes } from '../../base/role.ts';
 import { shellQuote } from '../../base/text.ts';
-import { certifyEtcdClient } from '../../network/certificates/self-signed.ts';
+import { ensureEtcdClientCert } from '../../network/certificates/self-signed.ts';
 import { isLoopback, parseUserAddress } from '../../network/user-address.ts';
 import {
   DirectoryNotEmptyError,
   createDirectoryAtomically,
 } from '../../platform/make-directory.ts';
-import { planCluster, writeCluster } from '../../storage/cluster-files.ts';
-import type { NewCluster } from '../../storage/cluster-files.ts';
+import { generateCluster, writeClusterFiles } from '../../storage/cluster-files.ts';
+import type { GeneratedCluster } from '../../storage/cluster-files.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
 import { ETCD_PORT } from '../flags.ts';
-import { toKnownError } from '../known-error.ts';
-import { prefixWarnings } from '../output/configuration.ts';
+import { toCliErrorIfKnown } from '../known-error.ts';
+import { keyPrefixWarnings } from '../output/configuration.ts';
 import { joinLines } from '../output/text.ts';
 import type { CliRuntime } from '../runtime.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
@@ -36,17 +36,17 @@ export async function createClusterFiles(
   { cwd, err }: CliRuntime,
   directory: string,
   plan: ClusterPlan,
-  extend?: (staging: string, cluster: NewCluster) => Promise<void>,
+  extend?: (staging: string, cluster: GeneratedCluster) => Promise<void>,
   finish?: () => Promise<void>,
 ): Promise<Genesis> {
-  const planned = planCluster(plan, Date.now());
+  const planned = generateCluster(plan, Date.now());
   if (!planned.ok)
     throw new CliError('usage', `these options do not make a valid cluster: ${planned.reason}`);
   const { cluster } = planned;
   const shown = displayPath(directory, cwd);
   try {
     await createDirectoryAtomically(directory, GENESIS_FILE, async (staging) => {
-      await writeCluster(staging, cluster);
+      await writeClusterFiles(staging, cluster);
       await extend?.(staging, cluster);
       if (plan.trustDomain !== undefined) {
         // Loaded on demand, because most clusters have no certificates.
@@ -56,7 +56,7 @@ export async function createClusterFiles(
       }
       if (plan.encrypted === true && plan.service === 'etcd')
         for (const { member, secretKey } of cluster.clients)
-          await certifyEtcdClient(staging, member.name, secretKey);
+          await ensureEtcdClientCert(staging, member.name, secretKey);
       await finish?.();
     });
   } catch (error) {
@@ -69,14 +69,14 @@ export async function createClusterFiles(
         cause: error,
       });
     }
-    const known = toKnownError(error, `make a cluster in ${shown}`);
+    const known = toCliErrorIfKnown(error, `make a cluster in ${shown}`);
     const isDirectoryError = known instanceof CliError && known.exit === 'environment';
     if (!isDirectoryError || known.hint !== undefined) throw known;
     throw known.withDetails({
       hint: 'name another directory, or check its permissions and free space',
     });
   }
-  await err.write(joinLines(prefixWarnings(null, cluster.genesis.configuration)));
+  await err.write(joinLines(keyPrefixWarnings(null, cluster.genesis.configuration)));
   return cluster.genesis;
 }
 
@@ -99,7 +99,7 @@ export function findExampleWriter(
 }
 
 /** The commands that start the new nodes and write a first value, ready to paste. */
-export function startInstructions(
+export function clusterStartInstructions(
   directory: string,
   cwd: string,
   { service, clients, voters }: GenesisDocument,

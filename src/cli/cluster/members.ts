@@ -9,10 +9,10 @@ import { configurationIn } from '../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { withFlagNames } from '../printed-commands.ts';
+import { replaceOptionsWithFlags } from '../printed-commands.ts';
 import type { CliSession } from './session.ts';
 
-export interface MemberView {
+export interface MemberDetails {
   readonly standing: MemberStatus;
   /** The epoch since which the node has been listed without interruption. */
   readonly joined: Epoch;
@@ -42,16 +42,16 @@ export function knownConfigurations({ client, cluster }: CliSession): Configurat
 const FINGERPRINT_CHARACTERS = 16;
 
 /** The first hexadecimal digits of a public key or an id, which are enough to tell it from others. */
-export function fingerprint(key: PublicKey | string): string {
+export function shortHex(key: PublicKey | string): string {
   return (typeof key === 'string' ? key : toHex(key)).slice(0, FINGERPRINT_CHARACTERS);
 }
 
 /** Derives the details of the node `id`, which must be a member of the newest configuration. */
-export function memberView(
+export function memberDetailsOf(
   protocol: ProtocolName,
   history: ConfigurationList,
   id: NodeId,
-): MemberView {
+): MemberDetails {
   const present = history.at(-1);
   const member = present === undefined ? null : memberOf(present, id);
   assert(present !== undefined && member !== null, `${id} is a member`);
@@ -66,6 +66,6 @@ export function memberView(
     publicKey: toHex(member.publicKey),
     nextKey: member.nextKey === null ? null : toHex(member.nextKey),
     removable: removed.ok,
-    whyNotRemovable: removed.ok ? null : withFlagNames(removed.reason),
+    whyNotRemovable: removed.ok ? null : replaceOptionsWithFlags(removed.reason),
   };
 }

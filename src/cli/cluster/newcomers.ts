@@ -7,7 +7,7 @@ import path from 'node:path';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import { shellQuote, formatList } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import { issuePendingCertificate } from '../../network/certificates/requests.ts';
+import { answerCertRequest } from '../../network/certificates/requests.ts';
 import { pemBlocks } from '../../network/tls/pem.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
 import { readFileIfExists } from '../../storage/disk-error.ts';
@@ -23,7 +23,7 @@ import {
 } from '../../network/certificates/files.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
 import { makeCertificates, readJoinCertificateRequest } from './certificates.ts';
-import type { FollowUpInstructions } from './changes.ts';
+import type { FollowUpCallback } from './changes.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
 import type { JoinRequest } from './join-request.ts';
 import { trustDomainOf } from './plan.ts';
@@ -35,7 +35,7 @@ type Newcomer = Pick<JoinRequest, 'join' | 'name'>;
  * G5: returns the value for `tangaroa join --from`: a voter's address and the fingerprint of the newest known epoch. A
  * reachable voter is preferred.
  */
-export function joinFromArgument({ client, cluster }: CliSession): string {
+export function formatFromFlagValue({ client, cluster }: CliSession): string {
   const { members, voters } = client.known;
   const voting = members.filter(({ id }) => voters.includes(id));
   const up = voting.find(({ id }) => client.missing.every(({ node }) => node !== id));
@@ -55,7 +55,7 @@ export function copyFilesInstruction(
   const { cluster, cwd, client } = session;
   if (client.known.encrypted && answer === undefined)
     return isInForce
-      ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${shellQuote(joinFromArgument(session))}`
+      ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${shellQuote(formatFromFlagValue(session))}`
       : `${name} fetches the cluster's files with the line that this prints: tangaroa change show`;
   const known = [GENESIS_FILE, EPOCHS_FILE].map((file) => path.join(cluster.directory, file));
   const files = answer === undefined ? known : [...known, answer];
@@ -70,11 +70,11 @@ export function copyFilesInstruction(
  * directory, the certificate request is validated now, and the callback issues the certificate. @throws TlsError,
  * CliError
  */
-export async function joinInstructions(
+export async function prepareJoinFollowUp(
   request: JoinRequest,
   file: string,
   session: CliSession,
-): Promise<FollowUpInstructions> {
+): Promise<FollowUpCallback> {
   const { directory } = session.cluster;
   const needsCertificate = request.certificateRequest !== undefined;
   const without = (isInForce: boolean): readonly string[] =>
@@ -85,7 +85,7 @@ export async function joinInstructions(
     if (!isInForce) return without(false);
     const target = certificateAnswerPath(directory, request.name);
     // Keeps the file's earlier certificates, because a node and its client have the same name, and so share this file.
-    await writePem(target, await issuePendingCertificate(order), await earlierAnswer(target));
+    await writePem(target, await answerCertRequest(order), await earlierAnswer(target));
     return [copyFilesInstruction(request, session, target)];
   };
 }
@@ -100,10 +100,10 @@ async function earlierAnswer(file: string): Promise<string> {
  * certificate, the client needs no certificate.
  * @throws TlsError
  */
-export async function certificateInstructions(
+export async function prepareClientCertificate(
   client: Pick<JoinRequest, 'name' | 'publicKey'>,
   { cluster: { directory, genesis }, cwd }: CliSession,
-): Promise<FollowUpInstructions> {
+): Promise<FollowUpCallback> {
   if (!existsSync(path.join(directory, ROOT_CERTIFICATE_FILE))) return () => [];
   const { name } = client;
   const shown = shellQuote(displayPath(directory, cwd));
@@ -146,7 +146,10 @@ export async function instructionsAfterChange(
     if (key === null || !equalBytes(deriveKeyPair(key.secretKey).publicKey, publicKey))
       steps.push(...newMemberInstructions({ join: 'client', name }, session));
     else {
-      const certify = await certificateInstructions({ name, publicKey: toHex(publicKey) }, session);
+      const certify = await prepareClientCertificate(
+        { name, publicKey: toHex(publicKey) },
+        session,
+      );
       steps.push(`the key of ${name}: ${displayPath(file, session.cwd)}`, ...(await certify(true)));
     }
   }

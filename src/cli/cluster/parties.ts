@@ -5,7 +5,7 @@
  */
 import { fromHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { hasDuty } from '../../base/role.ts';
+import { roleHasDuty } from '../../base/role.ts';
 import { formatAge, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { configurationKeyProblem } from '../../crypto/key.ts';
@@ -16,11 +16,16 @@ import { NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { CliError } from '../cli-error.ts';
 import type { CliContext, CliFlags } from '../command.ts';
 import { openInput } from '../input/source.ts';
-import { changedFields } from '../output/changed-fields.ts';
-import { prefixWarnings } from '../output/configuration.ts';
-import { keyCreationTimeOf, parseJoinRequest, readJsonTexts } from './join-request.ts';
+import { diffConfigurations } from '../output/changed-fields.ts';
+import { keyPrefixWarnings } from '../output/configuration.ts';
+import { keyCreationTimeOf, parseJoinRequest, readJsonDocuments } from './join-request.ts';
 import type { JoinRequest } from './join-request.ts';
-import { addressWarnings, HOST_DEFAULT, parseClientArguments, PORT_DEFAULT } from './plan.ts';
+import {
+  addressWarnings,
+  DEFAULT_NODE_HOST,
+  parseClientArguments,
+  DEFAULT_NODE_PORT,
+} from './plan.ts';
 
 /**
  * The size limit of a party's file. It is large, because each attempt to restore appends a line with a whole genesis
@@ -28,7 +33,7 @@ import { addressWarnings, HOST_DEFAULT, parseClientArguments, PORT_DEFAULT } fro
  */
 const BYTES_MAX: number = 16 * limits.genesisBytesMax;
 
-export interface PartyFiles {
+export interface PartySubmissions {
   /** The join requests without duplicates, each with the name of its file. */
   readonly requests: readonly (JoinRequest & { readonly file: string })[];
   /**
@@ -42,16 +47,16 @@ export interface PartyFiles {
 export async function readPartyFiles(
   cli: CliContext,
   files: readonly string[],
-): Promise<PartyFiles> {
-  const requests = new Map<string, PartyFiles['requests'][number]>();
-  const consents: PartyFiles['consents'][number][] = [];
+): Promise<PartySubmissions> {
+  const requests = new Map<string, PartySubmissions['requests'][number]>();
+  const consents: PartySubmissions['consents'][number][] = [];
   const fail = (message: string): CliError =>
     new CliError('input', message, {
       code: 'bad-request',
       hint: 'have its party print it again with tangaroa join, and send it to all others',
     });
   for (const file of files) {
-    const texts = await readJsonTexts(await openInput(file, cli), BYTES_MAX);
+    const texts = await readJsonDocuments(await openInput(file, cli), BYTES_MAX);
     if (texts.length === 0) throw fail(`${file} is empty`);
     for (const [line, text] of texts) {
       const location = `${file}, line ${line}`;
@@ -90,7 +95,7 @@ export interface GenesisSettings extends Omit<
 /** @throws CliError */
 export function genesisFromRequests(
   flags: CliFlags,
-  { requests }: PartyFiles,
+  { requests }: PartySubmissions,
   { known = [], seed = '', ...settings }: GenesisSettings,
 ): Genesis {
   refuseNodeFlags(flags);
@@ -136,7 +141,8 @@ export function genesisFromRequests(
 
 function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
   const hasHostOrPort =
-    (host ?? HOST_DEFAULT) !== HOST_DEFAULT || (port ?? PORT_DEFAULT) !== PORT_DEFAULT;
+    (host ?? DEFAULT_NODE_HOST) !== DEFAULT_NODE_HOST ||
+    (port ?? DEFAULT_NODE_PORT) !== DEFAULT_NODE_PORT;
   if (address !== undefined || nodes !== undefined || hasHostOrPort)
     throw new CliError(
       'usage',
@@ -155,7 +161,7 @@ function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
  */
 function clientsOf(
   flags: CliFlags,
-  requests: PartyFiles['requests'],
+  requests: PartySubmissions['requests'],
   known: readonly GenesisClient[],
 ): readonly GenesisClient[] {
   const roles = parseClientArguments(flags.client ?? []);
@@ -181,7 +187,7 @@ function clientsOf(
 }
 
 export function genesisWarnings(
-  { requests }: PartyFiles,
+  { requests }: PartySubmissions,
   { document, configuration }: Genesis,
 ): readonly string[] {
   const nodes = requests.filter(({ join }) => join === 'node');
@@ -191,12 +197,12 @@ export function genesisWarnings(
       ? [`${file} has several nodes, ${formatList(names)}: one party may hold all their keys`]
       : [];
   });
-  const hasSigner = configuration.clients.some(({ role }) => hasDuty(role, 'signer'));
+  const hasSigner = configuration.clients.some(({ role }) => roleHasDuty(role, 'signer'));
   const fixed = hasSigner ? [] : ['no client is a signer or admin, so nothing can ever be changed'];
   const warnings = [...shared, ...fixed, ...addressWarnings(document.voters)];
   return [
     ...warnings.map((warning) => `warning: ${warning}`),
-    ...prefixWarnings(null, configuration),
+    ...keyPrefixWarnings(null, configuration),
   ];
 }
 
@@ -205,7 +211,7 @@ export function genesisDifferences(own: Genesis, other: Genesis): readonly strin
     const { name, protocol, service = 'key-value', edition = 1, createdMs } = document;
     return { ...configuration, name, protocol, service, edition, createdMs };
   };
-  return changedFields(viewOf(own), viewOf(other)).map(
+  return diffConfigurations(viewOf(own), viewOf(other)).map(
     ({ field, before, after }) =>
       `${field} is ${before ?? 'missing'} here, and ${after ?? 'missing'} there`,
   );

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { equalBytes } from '../../base/bytes.ts';
-import { keyAfterChange } from '../../consensus/model/change.ts';
+import { nextVotingKey } from '../../consensus/model/change.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
@@ -28,15 +28,15 @@ import { formatGenesis } from '../../wire/genesis.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { KeyKind } from '../../wire/key-file.ts';
 import { CliError, withErrorContext } from '../cli-error.ts';
-import { changedFields } from '../output/changed-fields.ts';
+import { diffConfigurations } from '../output/changed-fields.ts';
 import { configurationJson, describeConfigChanges } from '../output/configuration.ts';
 import type { JsonObject } from '../output/encode.ts';
 import type { TextStyler } from '../output/style.ts';
-import { leftColumn, formatItemTable } from '../output/table.ts';
-import type { ItemColumn } from '../output/table.ts';
+import { leftAlignedColumn, formatItemTable } from '../output/table.ts';
+import type { ColumnWithFormatter } from '../output/table.ts';
 import { pluralize, joinLines } from '../output/text.ts';
 import { GENESIS_FILE, loadGenesis } from './files.ts';
-import { fingerprint } from './members.ts';
+import { shortHex } from './members.ts';
 
 interface KeyOwner {
   readonly kind: KeyKind;
@@ -88,7 +88,7 @@ function listedIn({
     ...members.map((member) => ({
       kind: 'node' as const,
       name: member.id,
-      publicKey: keyAfterChange(member),
+      publicKey: nextVotingKey(member),
       what: member.address,
     })),
     ...clients.map(({ name, publicKey, role }) => ({
@@ -137,7 +137,7 @@ export function checkOwnKeysListed(home: PartyDirectory, { configuration }: Gene
  *
  * @throws CliError, DiskError
  */
-export async function savePublicFiles(
+export async function saveGenesisAndEpochs(
   { directory, shown }: PartyDirectory,
   genesis: Genesis,
   epochs: readonly EpochProof[],
@@ -185,12 +185,12 @@ export function describeCluster(
 ): { readonly fields: JsonObject; readonly text: string } {
   const { clusterId, document } = genesis;
   const configuration = configurationIn((epochs.at(-1) ?? genesis).entry);
-  const columns: readonly ItemColumn<ReturnType<typeof listedIn>[number]>[] = [
-    [leftColumn('kind'), ({ kind }) => kind],
-    [leftColumn('name'), ({ name }) => name],
-    [leftColumn('address or role'), ({ what }) => what],
-    [leftColumn('key'), ({ publicKey }) => fingerprint(publicKey)],
-    [leftColumn('secret'), (row) => (keys.some((key) => isSame(key, row)) ? 'here' : '-')],
+  const columns: readonly ColumnWithFormatter<ReturnType<typeof listedIn>[number]>[] = [
+    [leftAlignedColumn('kind'), ({ kind }) => kind],
+    [leftAlignedColumn('name'), ({ name }) => name],
+    [leftAlignedColumn('address or role'), ({ what }) => what],
+    [leftAlignedColumn('key'), ({ publicKey }) => shortHex(publicKey)],
+    [leftAlignedColumn('secret'), (row) => (keys.some((key) => isSame(key, row)) ? 'here' : '-')],
   ];
   const { name, protocol, service = 'key-value' } = document;
   const { administrators, epoch } = configuration;
@@ -202,7 +202,7 @@ export function describeCluster(
     parameters: DEFAULT_PARAMETERS,
   };
   const settings =
-    changedFields(usual, configuration).length === 0
+    diffConfigurations(usual, configuration).length === 0
       ? []
       : describeConfigChanges(usual, configuration);
   const whole = clusterFingerprint(genesis, epochs);

@@ -4,7 +4,7 @@
  */
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
-import { isRole, PLAIN_ROLES, roleProblem } from '../../base/role.ts';
+import { isRole, BASIC_CLIENT_ROLES, roleProblem } from '../../base/role.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
@@ -26,17 +26,17 @@ import {
   durationFlag,
   SpaceLimitFlag,
   DEFAULT_NODE_COUNT,
-  NODES_FLAG,
+  NODE_COUNT_FLAG,
   TRUST_DOMAIN_FLAG,
 } from '../flags.ts';
-import { collectValues, integerParser } from '../input/values.ts';
+import { collectFlagValues, integerParser } from '../input/values.ts';
 import { LOGS_DIRECTORY } from './files.ts';
 
 const COUNT = integerParser(1, limits.votersMax);
 const CAPACITY_MAX = 1024 * 1024 * 1024;
-export const HOST_DEFAULT = '127.0.0.1';
+export const DEFAULT_NODE_HOST = '127.0.0.1';
 
-export const PORT_DEFAULT = 7101;
+export const DEFAULT_NODE_PORT = 7101;
 
 /** Converts a cluster's name to a SPIFFE trust domain, for the names in its certificates. */
 export function trustDomainOf(name: string): string {
@@ -52,7 +52,7 @@ export interface ClusterPlan extends NewClusterPlan {
 export function defaultClients(administrators = 1): readonly PlannedClient[] {
   const others = Array.from({ length: administrators - 1 }, (_, at) => `admin${at + 2}`);
   return [
-    ...PLAIN_ROLES.toReversed().map((role) => ({ name: role, role })),
+    ...BASIC_CLIENT_ROLES.toReversed().map((role) => ({ name: role, role })),
     ...others.map((name) => ({ name, role: 'admin' }) as const),
   ];
 }
@@ -64,7 +64,7 @@ function nodeName(number: number, count: number): NodeId {
   return `node${String(number).padStart(String(count).length, '0')}` as NodeId;
 }
 
-export function planNodesOnHost(host: string, ports: readonly number[]): readonly PlannedNode[] {
+export function planNodesAtPorts(host: string, ports: readonly number[]): readonly PlannedNode[] {
   return ports.map((port, at) => ({
     id: nodeName(at + 1, ports.length),
     address: formatAddress({ host, port }),
@@ -216,18 +216,20 @@ export function clusterParameterFlags(): readonly Option[] {
 export function newClusterFlags(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
-    known ? new Option('-n, --nodes <count>', 'how many nodes').argParser(COUNT) : NODES_FLAG,
-    new Option('--host <host>', 'host of all nodes that have no --address').default(HOST_DEFAULT),
+    known ? new Option('-n, --nodes <count>', 'how many nodes').argParser(COUNT) : NODE_COUNT_FLAG,
+    new Option('--host <host>', 'host of all nodes that have no --address').default(
+      DEFAULT_NODE_HOST,
+    ),
     new Option('--port <port>', 'port of the first node; the others follow')
       .argParser(integerParser(1, 65_535))
-      .default(PORT_DEFAULT),
+      .default(DEFAULT_NODE_PORT),
     new Option('-a, --address <[id=]host:port>', 'where a node is reached; repeat it').argParser(
-      collectValues,
+      collectFlagValues,
     ),
     new Option(
       '--client <name:role>',
       'a client: reader, admin, signer, writer:acme/ …; repeat it',
-    ).argParser(collectValues),
+    ).argParser(collectFlagValues),
     new SpaceLimitFlag(),
     new Option('--administrators <count>', 'how many administrators must sign a change')
       .argParser(integerParser(1, 255))
@@ -252,10 +254,10 @@ export function nodesFromFlags(
     if (known !== null && nodes === undefined && host === undefined && port === undefined)
       return known;
     const ports = consecutivePorts(
-      port ?? PORT_DEFAULT,
+      port ?? DEFAULT_NODE_PORT,
       nodes ?? known?.length ?? DEFAULT_NODE_COUNT,
     );
-    return planNodesOnHost(parseHostArgument(host ?? HOST_DEFAULT), ports);
+    return planNodesAtPorts(parseHostArgument(host ?? DEFAULT_NODE_HOST), ports);
   }
   if (nodes === undefined || nodes === address.length) return parseNodeArguments(address);
   const message = `--nodes ${nodes}, but --address names ${address.length}: leave --nodes out`;

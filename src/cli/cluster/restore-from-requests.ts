@@ -6,12 +6,12 @@
 import path from 'node:path';
 import { createRestoredLog, writeRestoredState } from '../../backup/restored-cluster.ts';
 import {
-  certifyFoundingEntry,
-  signFoundingEntry,
-  buildFoundingEntry,
-  verifyFoundingSignatures,
+  certifyRestoreProposal,
+  signRestoreProposal,
+  buildRestoredClusterEntry,
+  verifyRestoreSignatures,
 } from '../../backup/founding.ts';
-import type { FoundingSignatures } from '../../backup/founding.ts';
+import type { RestoreSignatures } from '../../backup/founding.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
@@ -42,18 +42,18 @@ import {
   checkOwnKeysListed,
   describeCluster,
   hasNodeRunIn,
-  savePublicFiles,
+  saveGenesisAndEpochs,
   openPartyDirectory,
 } from './party-directory.ts';
 import type { PartyDirectory } from './party-directory.ts';
-import { fingerprint } from './members.ts';
+import { shortHex } from './members.ts';
 import {
   genesisDifferences,
   genesisFromRequests,
   readPartyFiles,
   genesisWarnings,
 } from './parties.ts';
-import type { PartyFiles } from './parties.ts';
+import type { PartySubmissions } from './parties.ts';
 import { parametersFromFlags } from './plan.ts';
 
 /**
@@ -64,10 +64,10 @@ import { parametersFromFlags } from './plan.ts';
 const TIME_MARGIN_MS: number = 30 * DAY_MS;
 
 /**
- * A line that a party has appended to its file. The signatures cover only the `FoundingSignatures`; the other fields explain why
+ * A line that a party has appended to its file. The signatures cover only the `RestoreSignatures`; the other fields explain why
  * two parties disagree.
  */
-interface SignatureLine extends FoundingSignatures {
+interface SignatureLine extends RestoreSignatures {
   /** Describes the last entry of the party's source. */
   readonly after: string;
   readonly genesis: Genesis;
@@ -77,7 +77,7 @@ interface SignatureLine extends FoundingSignatures {
  * Restores the cluster into the party's directory `target`. Client keys are copied from `old`, the directory of the old
  * cluster.
  */
-export async function restoreFromRequests(
+export async function restoreFromJoinRequests(
   cli: CliContext,
   source: RestoreSource,
   { target, old }: { readonly target: string; readonly old: string },
@@ -107,7 +107,7 @@ export async function restoreFromRequests(
     });
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
-  const entry = buildFoundingEntry(genesis, origin.last, genesis.document.createdMs, reason);
+  const entry = buildRestoredClusterEntry(genesis, origin.last, genesis.document.createdMs, reason);
   const founding = await writeRestoredState(target, { genesis, entry }, origin, {
     laterMs: TIME_MARGIN_MS,
     onProgress: (bytes) => void line.draw(() => `${formatBytes(bytes)} of the state`),
@@ -116,11 +116,11 @@ export async function restoreFromRequests(
 
   const { name, secretKey } = await readKeyFile(path.join(target, NODE_KEY_FILE), 'node');
   const own = {
-    ...signFoundingEntry(founding, name as NodeId, secretKey),
+    ...signRestoreProposal(founding, name as NodeId, secretKey),
     after: endOf(origin),
     genesis,
   };
-  const equal = theirs.filter((each) => verifyFoundingSignatures(founding, each));
+  const equal = theirs.filter((each) => verifyRestoreSignatures(founding, each));
   if (equal.every(({ signer }) => signer !== own.signer)) await cli.out.write(formatSigned(own));
   const consents = new Map([...equal, own].map((each) => [each.signer, each]));
   // The parties that signed something else. A party that has repeated the command has several lines, and only its last
@@ -128,7 +128,7 @@ export async function restoreFromRequests(
   const others = new Map(
     theirs.filter(({ signer }) => !consents.has(signer)).map((each) => [each.signer, each]),
   );
-  const certified = certifyFoundingEntry(founding, [...consents.values()]);
+  const certified = certifyRestoreProposal(founding, [...consents.values()]);
   const missing = quorumSize(genesis.document.voters.length) - consents.size;
   await err.write(describeCluster(home, genesis, [certified.proof], err.style).text);
   await err.write(
@@ -146,7 +146,7 @@ export async function restoreFromRequests(
   await source.recovery?.retire();
   if (await isDirectoryOfCluster(source, old))
     await copyClientSecrets(old, target, genesis.document.clients);
-  await savePublicFiles(home, genesis, []);
+  await saveGenesisAndEpochs(home, genesis, []);
   await createRestoredLog(target, certified, origin);
   await err.write(`that is a quorum. ${start}`);
 }
@@ -159,7 +159,11 @@ function refuseWithoutNode({ shown, keys }: PartyDirectory): void {
     });
 }
 
-function genesisFor({ flags }: CliContext, parties: PartyFiles, origin: RestoreInput): Genesis {
+function genesisFor(
+  { flags }: CliContext,
+  parties: PartySubmissions,
+  origin: RestoreInput,
+): Genesis {
   const { configuration, genesis, last } = origin;
   const { protocol, service, name } = genesis.document;
   return genesisFromRequests(flags, parties, {
@@ -179,7 +183,7 @@ function genesisFor({ flags }: CliContext, parties: PartyFiles, origin: RestoreI
 
 function endOf({ last: { header, hash }, genesis }: RestoreInput): string {
   const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
-  return `entry ${header.index} (${fingerprint(hash)}) of the cluster ${fingerprint(genesis.clusterId)}, of ${time}`;
+  return `entry ${header.index} (${shortHex(hash)}) of the cluster ${shortHex(genesis.clusterId)}, of ${time}`;
 }
 
 function disagreement(own: SignatureLine, other: SignatureLine): string {

@@ -3,7 +3,7 @@
  * enough: they only match its own genesis document, and anybody can create a cluster.
  */
 import { existsSync } from 'node:fs';
-import { clusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
+import { formatClusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { CliContext } from '../command.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
@@ -32,6 +32,6 @@ export async function checkSourceCluster(
   if (usual?.clusterId === found.clusterId) return [];
   const which = usual === null ? 'the cluster' : `another cluster than ${of}:`;
   return [
-    `warning: it is of ${which} ${clusterName(found)}. Nothing shows that this is yours: name your genesis.json with --cluster`,
+    `warning: it is of ${which} ${formatClusterName(found)}. Nothing shows that this is yours: name your genesis.json with --cluster`,
   ];
 }

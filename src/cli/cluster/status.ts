@@ -20,15 +20,15 @@ import type { ClockDifference } from '../../replica/clocks.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { StatusReport } from '../../wire/report.ts';
-import { explainTlsInReports } from './tls-diagnosis.ts';
-import { knownConfigurations, memberView } from './members.ts';
-import type { ConfigurationList, MemberView } from './members.ts';
+import { addTlsDiagnosisToReports } from './tls-diagnosis.ts';
+import { knownConfigurations, memberDetailsOf } from './members.ts';
+import type { ConfigurationList, MemberDetails } from './members.ts';
 import type { CliSession } from './session.ts';
 
 export interface NodeStatusRow {
   readonly id: NodeId;
   readonly address: string;
-  readonly member: MemberView;
+  readonly member: MemberDetails;
   /** Null if the node did not answer. */
   readonly report: StatusReport | null;
   readonly reason: string | null;
@@ -79,7 +79,7 @@ export function buildClusterStatus(
     return {
       id,
       address,
-      member: memberView(protocol, history, id),
+      member: memberDetailsOf(protocol, history, id),
       report,
       reason: message === undefined ? null : sanitize(missing[0]?.reason ?? message),
       lag: report === null ? 0 : Math.max(0, committed - report.applied.index),
@@ -120,7 +120,7 @@ async function queryNodes(session: CliSession, timeoutMs?: number): Promise<Clus
   const startMs = performance.now();
   const reports = await client.statusAll({ ...call, timeoutMs, waitForAll: false });
   const tookMs = performance.now() - startMs;
-  const answers = await explainTlsInReports(reports, session.cluster);
+  const answers = await addTlsDiagnosisToReports(reports, session.cluster);
   return statusFromReports(session, answers, tookMs);
 }
 

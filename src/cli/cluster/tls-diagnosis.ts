@@ -45,7 +45,7 @@ async function diagnose(cluster: ClusterFiles): Promise<string> {
   return (await answersWithoutTls(cluster)) ? NO_CERTIFICATES_REASON : RATE_LIMITED_REASON;
 }
 
-export async function explainTlsInReports(
+export async function addTlsDiagnosisToReports(
   reports: readonly NodeReport[],
   cluster: ClusterFiles,
 ): Promise<readonly NodeReport[]> {
@@ -72,7 +72,10 @@ function withReason(error: TangaroaError, reason: string): TangaroaError {
   });
 }
 
-export async function explainTlsInError(error: CliError, cluster: ClusterFiles): Promise<CliError> {
+export async function addTlsDiagnosisToError(
+  error: CliError,
+  cluster: ClusterFiles,
+): Promise<CliError> {
   if (!error.message.includes(CLOSED_BEFORE_TLS_MESSAGE)) return error;
   const reason = await diagnose(cluster);
   const hint = reason === NO_CERTIFICATES_REASON ? TLS_MIGRATION_HINT : error.hint;

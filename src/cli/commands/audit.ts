@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { auditBackup } from '../../backup/audit-log.ts';
 import { auditNode } from '../../backup/audit-node.ts';
-import type { NodeAudit } from '../../backup/audit-node.ts';
+import type { NodeAuditResult } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
-import { clusterName } from '../../backup/proven-snapshot.ts';
-import { UNSIGNED_MACHINE_WARNING } from '../../backup/special-files.ts';
+import { formatClusterName } from '../../backup/proven-snapshot.ts';
+import { UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { formatBytes, formatList, groupDigits, sanitizeRemoteText } from '../../base/text.ts';
-import { temporaryName } from '../../platform/make-directory.ts';
-import { createHostedMachine } from '../../server/hosted-machine.ts';
-import { customMachineName } from '../../storage/data-directory.ts';
+import { temporaryFileName } from '../../platform/make-directory.ts';
+import { createNodeStateMachine } from '../../server/hosted-machine.ts';
+import { customStateMachineName } from '../../storage/data-directory.ts';
 import { displayPath } from '../cluster/files.ts';
 import { checkSourceCluster } from '../cluster/source-cluster.ts';
 import type { CliContext, CliCommand } from '../command.ts';
@@ -42,15 +42,15 @@ function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Bac
   const fields = { index: `${header.index}`, time, bytes, parts: parts.length, signers };
   const held = `holds: the state after entry ${header.index}, of ${time}, ${formatBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
-  const own = customMachineName(genesis.document.service, machine);
+  const own = customStateMachineName(genesis.document.service, machine);
   const made =
     own === undefined
       ? []
-      : [`made by the machine "${sanitizeRemoteText(own)}". ${UNSIGNED_MACHINE_WARNING}`];
+      : [`made by the machine "${sanitizeRemoteText(own)}". ${UNSIGNED_MACHINE_FILE_WARNING}`];
   return [fields, [held, signed, ...made]];
 }
 
-function describeNode(result: NodeAudit): AuditOutput {
+function describeNode(result: NodeAuditResult): AuditOutput {
   const { node, from, to, certified, requests, certificates, epoch, snapshot, state } = result;
   const checked = `${pluralize(requests, 'request')} of clients and ${pluralize(certificates, 'certificate')}`;
   const signers = (snapshot?.checkpoints ?? []).map(({ signer }) => signer);
@@ -75,10 +75,10 @@ function describeNode(result: NodeAudit): AuditOutput {
   return [fields, [held, reach, ...(signed === null ? [] : [signed]), describeState(state)]];
 }
 
-function describeState(state: NodeAudit['state']): string {
+function describeState(state: NodeAuditResult['state']): string {
   if (state === null) return 'the node has no state to compare: its next start makes it';
   if (typeof state === 'string')
-    return `the node's own state was not compared, because only a program with the machine "${sanitizeRemoteText(state)}" can execute the log. ${UNSIGNED_MACHINE_WARNING}`;
+    return `the node's own state was not compared, because only a program with the machine "${sanitizeRemoteText(state)}" can execute the log. ${UNSIGNED_MACHINE_FILE_WARNING}`;
   return `the node's own state, after entry ${state}, is what the log makes`;
 }
 
@@ -87,7 +87,7 @@ function describeState(state: NodeAudit['state']): string {
  * then be hard-linked instead of copied.
  */
 function scratchDirectoryFor(directory: string): string {
-  const name = `${path.basename(directory)}.${temporaryName('copies')}`;
+  const name = `${path.basename(directory)}.${temporaryFileName('copies')}`;
   try {
     accessSync(path.dirname(directory), constants.W_OK);
     return path.join(path.dirname(directory), name);
@@ -105,7 +105,7 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
     ? await auditNode(target, {
         scratch: scratchDirectoryFor(target),
         machineOf: (genesis) =>
-          createHostedMachine(undefined, genesis.document, { log: () => undefined }),
+          createNodeStateMachine(undefined, genesis.document, { log: () => undefined }),
         onProgress: (action, index, last) =>
           void line.draw(() => `${action} ${groupDigits(index)} of ${groupDigits(last)} entries`),
       })
@@ -115,7 +115,7 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
   const warnings = await checkSourceCluster(cli, target, genesis);
   const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
   const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
-  const text = joinLines([...texts, `of the cluster ${clusterName(genesis)}`]);
+  const text = joinLines([...texts, `of the cluster ${formatClusterName(genesis)}`]);
   await printResult(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
 }
 

@@ -2,18 +2,18 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { formatBytes } from '../../base/text.ts';
-import { refuseSpecialFiles } from '../../backup/special-files.ts';
+import { requireRegularFiles } from '../../backup/special-files.ts';
 import { takeBackup } from '../../backup/take-backup.ts';
 import type { TakeBackupOptions } from '../../backup/take-backup.ts';
 import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
 import { lockDirectory } from '../cluster/directory-lock.ts';
-import { clientCommand } from '../cluster/session.ts';
+import { clientHandler } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
-import { readSealingStatus, sealingNotes } from '../output/sealing.ts';
+import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { printResult } from '../output/text.ts';
 
 const EXAMPLES = `
@@ -42,7 +42,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const parent = displayPath(path.dirname(target), cwd);
     throw failed.withDetails({ hint: `mount the disk of ${parent}, or make that directory` });
   });
-  await refuseSpecialFiles(target);
+  await requireRegularFiles(target);
   const { check, release } = await lockDirectory(session, target, flags.timeout);
   session.onExit(release);
   await using line = new ProgressLine(session.err);
@@ -67,7 +67,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
     const text = `the state after entry ${index}, of ${time}: ${formatBytes(bytes)}, of which ${formatBytes(newBytes)} are new\n`;
     const sealing = readSealingStatus(cluster, client.known);
-    await printResult(session, fields, text, sealingNotes(sealing));
+    await printResult(session, fields, text, sealingStatusNotes(sealing));
   } finally {
     release();
   }
@@ -81,5 +81,5 @@ export function addCommands(program: CliCommand): void {
     .argument('<dir>', 'a new directory, or that of an earlier backup')
     .flags(...clientFlags())
     .addHelpText('after', EXAMPLES)
-    .run(clientCommand('backup', backup, true));
+    .run(clientHandler('backup', backup, true));
 }

@@ -8,8 +8,8 @@ import { parseUserAddress } from '../../network/user-address.ts';
 import { installCertificate } from '../../network/certificates/answers.ts';
 import { nodeTlsFiles, renewNodeCertificates } from '../../network/certificates/files.ts';
 import {
-  issuePendingCertificate,
-  readPendingCertificate,
+  answerCertRequest,
+  validateCertRequest,
   requestCertificate,
 } from '../../network/certificates/requests.ts';
 import { decodeText } from '../../platform/text-file.ts';
@@ -21,13 +21,13 @@ import {
   readJoinCertificateRequest,
   refuseImpersonation,
 } from '../cluster/certificates.ts';
-import { findCluster, displayPath } from '../cluster/files.ts';
+import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import { readJoinRequest } from '../cluster/join-request.ts';
 import { listConfigurations } from '../cluster/members.ts';
 import { parseHostArgument, trustDomainOf } from '../cluster/plan.ts';
 import { CLUSTER_FLAG, JSON_FLAG, TRUST_DOMAIN_FLAG } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { collectValues } from '../input/values.ts';
+import { collectFlagValues } from '../input/values.ts';
 import { toNodeCommandError } from '../known-error.ts';
 import { joinLines, printResult } from '../output/text.ts';
 
@@ -47,7 +47,7 @@ To replace the certificates of a node that has already run:
 `;
 
 async function create(cli: CliContext): Promise<void> {
-  const { directory, configuration, genesis } = await findCluster(cli.flags.cluster, cli.cwd);
+  const { directory, configuration, genesis } = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const { members } = configuration;
   const clients = configuration.clients.map((each) => ({
     ...each,
@@ -80,7 +80,7 @@ async function request(cli: CliContext<RequestFlags>, directory: string): Promis
 }
 
 async function hostsOf(name: string, directory: string, cwd: string): Promise<readonly string[]> {
-  const { configuration } = await findCluster(directory, cwd);
+  const { configuration } = await loadClusterFiles(directory, cwd);
   const address = memberOf(configuration, name)?.address;
   if (address !== undefined) return [parseUserAddress(address).host];
   throw new CliError('usage', `${name} is not listed yet, so its address is not known`, {
@@ -89,7 +89,7 @@ async function hostsOf(name: string, directory: string, cwd: string): Promise<re
 }
 
 async function issue(cli: CliContext, file: string): Promise<void> {
-  const { directory, genesis, epochs, configuration } = await findCluster(
+  const { directory, genesis, epochs, configuration } = await loadClusterFiles(
     cli.flags.cluster,
     cli.cwd,
   );
@@ -102,10 +102,10 @@ async function issue(cli: CliContext, file: string): Promise<void> {
           await readJoinRequest(file, null, cli, listConfigurations(genesis, epochs)),
           file,
         )
-      : await readPendingCertificate(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
+      : await validateCertRequest(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
   const { name, hosts } = order.candidate;
   refuseImpersonation(order.candidate, configuration, file);
-  await cli.out.write(await issuePendingCertificate(order));
+  await cli.out.write(await answerCertRequest(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
   await cli.err.write(`certified ${name}${where}\n`);
 }
@@ -144,7 +144,7 @@ export function addCommands(program: CliCommand): void {
     .option(
       '--host <host>',
       'host name or address of the node (default: its listed address); repeat it',
-      collectValues,
+      collectFlagValues,
     )
     .run((cli: CliContext<RequestFlags>, directory: string) =>
       request(cli, directory).catch((error: unknown) => {

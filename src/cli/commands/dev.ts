@@ -6,10 +6,10 @@ import { quorumSize } from '../../consensus/model/quorum.ts';
 import { describeStateDifferences } from '../../monitoring/health/cluster-view.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
-import { findCluster, LOGS_DIRECTORY, displayPath } from '../cluster/files.ts';
+import { loadClusterFiles, LOGS_DIRECTORY, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { findExampleWriter } from '../cluster/make.ts';
-import { PORT_DEFAULT } from '../cluster/plan.ts';
+import { DEFAULT_NODE_PORT } from '../cluster/plan.ts';
 import { withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus, areNodesInSync } from '../cluster/status.ts';
@@ -22,7 +22,7 @@ import {
   DEFAULT_CLUSTER_DIRECTORY,
   JSON_FLAG,
   LOG_LEVEL_FLAG,
-  NODES_FLAG,
+  NODE_COUNT_FLAG,
   durationFlag,
   protocolFlag,
   serviceFlag,
@@ -33,11 +33,11 @@ import type { InputSource } from '../input/source.ts';
 import { integerParser } from '../input/values.ts';
 import { joinLines, printResult } from '../output/text.ts';
 import { faultToleranceWarnings, statusJson, statusNotes, statusTable } from '../output/status.ts';
-import { formatTable, rightColumn } from '../output/table.ts';
+import { formatTable, rightAlignedColumn } from '../output/table.ts';
 import { messageWithHint } from '../report-error.ts';
 import { waitForAbort } from '../stop.ts';
 import { extendRuntime } from '../runtime.ts';
-import { importSource } from './import.ts';
+import { importWithProgress } from './import.ts';
 
 const POLL_MS = 100;
 const TIMEOUT_MS = 60_000;
@@ -155,7 +155,7 @@ async function importAndCompare(
   session: CliSession,
   source: InputSource,
 ): Promise<void> {
-  const summary = await importSource(running, session.client, source);
+  const summary = await importWithProgress(running, session.client, source);
   const view = await waitFor(
     running,
     session,
@@ -164,7 +164,11 @@ async function importAndCompare(
   );
   const { records, elapsedMs, recordsPerSecond } = summary;
   const { style } = running.out;
-  const columns = [rightColumn('records'), rightColumn('seconds'), rightColumn('records/s')];
+  const columns = [
+    rightAlignedColumn('records'),
+    rightAlignedColumn('seconds'),
+    rightAlignedColumn('records/s'),
+  ];
   const row = [groupDigits(records), (elapsedMs / 1_000).toFixed(1), groupDigits(recordsPerSecond)];
   const text = `${formatTable(columns, [row], style)}\n${statusTable(view, style)}`;
   await printResult(running, { ...summary, ...statusJson(view) }, text);
@@ -229,7 +233,7 @@ async function dev(cli: CliContext): Promise<void> {
   ): Promise<void> => {
     // The configuration may have changed since the start.
     const left = await describeQuorum(
-      await findCluster(cluster.directory, cwd).catch(() => cluster),
+      await loadClusterFiles(cluster.directory, cwd).catch(() => cluster),
     );
     const command = [program, 'start', shellQuote(directory), ...own].join(' ');
     // Suggests no restart for a node with damaged files, because it would fail again, and its error message already
@@ -262,10 +266,10 @@ export function addCommands(program: CliCommand): void {
     .command('dev')
     .summary('run a whole cluster on this machine')
     .description('Runs a cluster on this machine, with a process for each node, until Ctrl-C.')
-    .flags(NODES_FLAG)
+    .flags(NODE_COUNT_FLAG)
     .option(
       '-p, --port <port>',
-      `port of the first node, 0 for free ones (default: ${PORT_DEFAULT})`,
+      `port of the first node, 0 for free ones (default: ${DEFAULT_NODE_PORT})`,
       integerParser(0, 65_535),
     )
     .option('-d, --dir <dir>', 'where the data is', DEFAULT_CLUSTER_DIRECTORY)

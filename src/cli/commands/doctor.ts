@@ -10,9 +10,9 @@ import {
   checkNodeFiles,
   checkSuspension,
   isNodeRunning,
-  readExaminedNode,
+  readNodeForDiagnosis,
 } from '../doctor/files.ts';
-import type { ExaminedNode } from '../doctor/files.ts';
+import type { NodeUnderDiagnosis } from '../doctor/files.ts';
 import { warningFinding } from '../doctor/finding.ts';
 import type { DoctorFinding } from '../doctor/finding.ts';
 import { checkDisk, checkOpenFiles, unwritableDiskFinding } from '../doctor/machine.ts';
@@ -38,7 +38,7 @@ Examples:
 const COLORS = { ok: 'green', warning: 'yellow', fault: 'red' } as const;
 const VERDICT_WIDTH = 'warning'.length;
 
-async function examine(node: ExaminedNode, cli: CliContext): Promise<DoctorFinding[]> {
+async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<DoctorFinding[]> {
   const { directory, self, known } = node;
   const { heartbeatIntervalMs } = known.configuration.parameters;
   const options = nodeTlsFromFlags(cli);
@@ -89,7 +89,7 @@ function formatFinding(
 async function doctor(cli: CliContext, directory: string): Promise<void> {
   const shown = displayPath(directory, cli.cwd);
   try {
-    const node = await readExaminedNode(path.resolve(cli.cwd, directory));
+    const node = await readNodeForDiagnosis(path.resolve(cli.cwd, directory));
     const findings = await examine(node, cli);
     const width = Math.max(...findings.map(({ check }) => check.length));
     const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli.out.style)));

@@ -7,17 +7,17 @@ import {
   VERIFICATION_FAILURES,
   fetchEvidence,
   requireEvidenceSupport,
-  pickEvidence,
+  findEvidenceById,
   fetchProvenEvidence,
-  warnIfNodesMissing,
+  warnIfNodesUnreachable,
   verifyEvidenceFile,
 } from '../cluster/evidence.ts';
-import { findCluster, writeNewFile } from '../cluster/files.ts';
-import { fingerprint } from '../cluster/members.ts';
-import { clientCommand, withClient } from '../cluster/session.ts';
+import { loadClusterFiles, writeNewFile } from '../cluster/files.ts';
+import { shortHex } from '../cluster/members.ts';
+import { clientHandler, withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import type { ExitCodeName } from '../exit-codes.ts';
-import { CLUSTER_FLAG, JSON_FLAG, STATUS_FLAGS, durationFlag } from '../flags.ts';
+import { CLUSTER_FLAG, JSON_FLAG, STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { explainEvidence } from '../output/evidence-explain.ts';
 import {
@@ -97,7 +97,7 @@ Examples:
 async function list(session: CliSession): Promise<void> {
   const view = await fetchEvidence(session);
   await printResult(session, evidenceListJson(view), evidenceTables(view, session.out.style));
-  await warnIfNodesMissing(view, session);
+  await warnIfNodesUnreachable(view, session);
   if (view.cluster.reports.size === 0) throw new CliError('unavailable');
 }
 
@@ -118,7 +118,7 @@ function summary(evidence: HeldEvidence): string {
 
 /** Reads and verifies all evidence in a file. Throws if any line is invalid. */
 async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvidence[]> {
-  const cluster = await findCluster(cli.flags.cluster, cli.cwd);
+  const cluster = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];
   for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
     if (!verdict.ok)
@@ -137,7 +137,7 @@ async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvid
 
 async function show(cli: CliContext, id: string | undefined): Promise<void> {
   const showOne = (all: readonly HeldEvidence[], where: string): Promise<void> => {
-    const evidence = pickEvidence(all, id, where);
+    const evidence = findEvidenceById(all, id, where);
     const { style } = cli.out;
     const text = cli.flags.explain === true ? explainEvidence(evidence, style) : summary(evidence);
     return printResult(cli, evidenceJson(evidence), text);
@@ -153,7 +153,7 @@ async function exportEvidence(session: CliSession, ids: readonly string[]): Prom
   const { flags, out, err } = session;
   const { output } = flags;
   const proven = await fetchProvenEvidence(session);
-  const picked = new Set(ids.map((id) => pickEvidence(proven, id, 'the cluster')));
+  const picked = new Set(ids.map((id) => findEvidenceById(proven, id, 'the cluster')));
   const chosen = ids.length === 0 ? proven : [...picked];
   const text = joinLines(chosen.map(({ line }) => line));
   // An empty file does not verify, so none is written if there is no evidence.
@@ -174,12 +174,12 @@ function verdictText(verdict: EvidenceVerdict, style: TextStyler): string {
   if (!verdict.ok)
     return `${style('red', VERIFICATION_FAILURES[verdict.fault].text)}: ${verdict.reason}`;
   const { evidence } = verdict;
-  return `${style('green', 'holds')}: ${fingerprint(evidence.id)} ${describeEquivocation(evidence)}`;
+  return `${style('green', 'holds')}: ${shortHex(evidence.id)} ${describeEquivocation(evidence)}`;
 }
 
 async function verify(cli: CliContext, file: string): Promise<void> {
   const { out, err, flags } = cli;
-  const cluster = await findCluster(flags.cluster, cli.cwd);
+  const cluster = await loadClusterFiles(flags.cluster, cli.cwd);
   let exit: ExitCodeName = 'ok';
   let [all, holding, unreadable] = [0, 0, 0];
   for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
@@ -200,7 +200,7 @@ async function verify(cli: CliContext, file: string): Promise<void> {
       await err.write(`${more} more lines cannot be read: is this a file that export wrote?\n`);
     const { document, clusterId } = cluster.genesis;
     await err.write(
-      `lines that hold: ${holding} of ${all}, under the keys of ${document.name}, cluster ${fingerprint(clusterId)}…\n`,
+      `lines that hold: ${holding} of ${all}, under the keys of ${document.name}, cluster ${shortHex(clusterId)}…\n`,
     );
   }
   if (exit !== 'ok') throw new CliError(exit);
@@ -233,9 +233,9 @@ export function addCommands(program: CliCommand): void {
     .alias('ls')
     .summary('list all evidence that the nodes hold, and mere suspicions')
     .description('Asks every node. Lists proven evidence first, and claims without proof below it.')
-    .flags(...STATUS_FLAGS)
+    .flags(...STATUS_QUERY_FLAGS)
     .addHelpText('after', LIST)
-    .run(clientCommand('local', list));
+    .run(clientHandler('local', list));
 
   evidence
     .command('show')
@@ -244,7 +244,7 @@ export function addCommands(program: CliCommand): void {
     .argument('[id]', 'the id, or its beginning')
     .option('--explain', 'both statements side by side, what differs, and which rule forbids it')
     .option('-f, --file <file>', 'read the evidence from a file; - is standard input')
-    .flags(...STATUS_FLAGS)
+    .flags(...STATUS_QUERY_FLAGS)
     .addHelpText('after', SHOW)
     .run(show);
 
@@ -263,15 +263,15 @@ export function addCommands(program: CliCommand): void {
     .description('Verifies evidence, and writes it as lines that anybody can verify again.')
     .argument('[id...]', 'ids, or their beginnings (default: all)')
     .option('-o, --output <file>', 'write a file, which must not exist')
-    .flags(...STATUS_FLAGS)
+    .flags(...STATUS_QUERY_FLAGS)
     .addHelpText('after', EXPORT)
-    .run(clientCommand('local', exportEvidence));
+    .run(clientHandler('local', exportEvidence));
 
   evidence
     .command('watch')
     .summary('print evidence as it appears')
     .description('Asks repeatedly, and prints each piece of evidence once.')
-    .flags(durationFlag('--every', 'how often to ask', WATCH_MS), ...STATUS_FLAGS)
+    .flags(durationFlag('--every', 'how often to ask', WATCH_MS), ...STATUS_QUERY_FLAGS)
     .addHelpText('after', WATCH)
-    .run(clientCommand('local', watch));
+    .run(clientHandler('local', watch));
 }

@@ -2,7 +2,7 @@
 import { getSystemErrorMap } from 'node:util';
 import { BACKUP_ERRORS } from '../../backup/backup-error.ts';
 import { CLIENT_ERRORS } from '../../client/errors.ts';
-import { REJECT_REASONS } from '../../consensus/model/handshake.ts';
+import { HANDSHAKE_REJECT_REASONS } from '../../consensus/model/handshake.ts';
 import { REFUSAL_REASONS } from '../../consensus/model/message.ts';
 import { RESULT_ERRORS } from '../../machine/error-result.ts';
 import { DIAGNOSIS_CODES } from '../../monitoring/health/diagnosis.ts';
@@ -40,7 +40,7 @@ const CODES_BY_SOURCE: Readonly<Record<string, Readonly<Record<string, string>>>
   'what a node logs': LOG_CODES,
   'errors of the replicated machine, the same on all nodes': RESULT_ERRORS,
   'why a single node refuses a request; the cluster may still accept it': REFUSAL_REASONS,
-  'why a node closes a connection (L1)': REJECT_REASONS,
+  'why a node closes a connection (L1)': HANDSHAKE_REJECT_REASONS,
   'causes that `tangaroa why` names': DIAGNOSIS_CODES,
 };
 

@@ -11,7 +11,7 @@ import { RECORD_FORMAT_HELP } from '../input/record.ts';
 import { openInput } from '../input/source.ts';
 import type { InputSource } from '../input/source.ts';
 import { integerParser } from '../input/values.ts';
-import { toKnownError } from '../known-error.ts';
+import { toCliErrorIfKnown } from '../known-error.ts';
 import { pluralize, perSecondRate, printResult, formatSeconds } from '../output/text.ts';
 import { RecordProgressBar } from '../output/progress.ts';
 import type { CliRuntime } from '../runtime.ts';
@@ -36,7 +36,7 @@ Examples:
 `;
 
 function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unknown {
-  const known = toKnownError(failure?.error);
+  const known = toCliErrorIfKnown(failure?.error);
   if (failure === null || !(known instanceof CliError)) return known;
   const { line } = failure;
   if (line > 1) {
@@ -52,7 +52,7 @@ function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unk
  *
  * @throws CliError the reason why the import stopped, with the line from which to continue
  */
-export async function importSource(
+export async function importWithProgress(
   runtime: CliRuntime,
   client: TangaroaClient,
   source: InputSource,
@@ -84,7 +84,7 @@ export async function importSource(
 async function runImport(cli: CliContext, file: string): Promise<void> {
   const source = await openInput(file, cli);
   await withClient(cli, 'ordered', async ({ client }) => {
-    const summary = await importSource(cli, client, source, cli.flags.fromLine);
+    const summary = await importWithProgress(cli, client, source, cli.flags.fromLine);
     const { records, elapsedMs, recordsPerSecond } = summary;
     const speed = `${formatSeconds(elapsedMs)}: ${groupDigits(recordsPerSecond)} records/s`;
     await printResult(cli, summary, '', [`imported ${pluralize(records, 'record')} in ${speed}`]);

@@ -10,11 +10,15 @@ import { GENESIS_FILE, loadGenesis, displayPath } from '../cluster/files.ts';
 import {
   checkOwnKeysListed,
   describeCluster,
-  savePublicFiles,
+  saveGenesisAndEpochs,
   openPartyDirectory,
   unlistedKeys,
 } from '../cluster/party-directory.ts';
-import { ALL_KEYS_HERE_WARNING, createClusterFiles, startInstructions } from '../cluster/make.ts';
+import {
+  ALL_KEYS_HERE_WARNING,
+  createClusterFiles,
+  clusterStartInstructions,
+} from '../cluster/make.ts';
 import {
   genesisDifferences,
   genesisFromRequests,
@@ -108,7 +112,7 @@ async function init(
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
     ...faultToleranceWarnings(protocol, voters.length),
     ALL_KEYS_HERE_WARNING,
-    ...startInstructions(target, cwd, document),
+    ...clusterStartInstructions(target, cwd, document),
   ]);
 }
 
@@ -148,7 +152,7 @@ async function initFromRequests(
         hint: 'name the directory in which tangaroa join has made your keys',
       },
     );
-  await savePublicFiles(home, genesis, []);
+  await saveGenesisAndEpochs(home, genesis, []);
   const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
   await printResult(cli, { directory: home.shown, ...fields }, text, [
     ...genesisWarnings(parties, genesis),

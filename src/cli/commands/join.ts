@@ -1,14 +1,14 @@
 /** `tangaroa join`. */
 import { Option } from 'commander';
 import path from 'node:path';
-import { clusterName } from '../../backup/proven-snapshot.ts';
+import { formatClusterName } from '../../backup/proven-snapshot.ts';
 import { shellQuote } from '../../base/text.ts';
 import { configurationIn } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
 import { requestCertificate } from '../../network/certificates/requests.ts';
-import { certifyEtcdClient } from '../../network/certificates/self-signed.ts';
+import { ensureEtcdClientCert } from '../../network/certificates/self-signed.ts';
 import { fetchPublicFiles } from '../../network/public-files.ts';
 import { describeDialError } from '../../network/web-socket.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
@@ -19,7 +19,7 @@ import { displayPath } from '../cluster/files.ts';
 import {
   describeCluster,
   hasNodeRunIn,
-  savePublicFiles,
+  saveGenesisAndEpochs,
   openPartyDirectory,
   unlistedKeys,
 } from '../cluster/party-directory.ts';
@@ -28,7 +28,7 @@ import {
   formatKeyCreationTime,
   signJoinRequest,
 } from '../cluster/join-request.ts';
-import { fingerprint } from '../cluster/members.ts';
+import { shortHex } from '../cluster/members.ts';
 import {
   normalizeNodeAddress,
   parseClientArguments,
@@ -111,7 +111,7 @@ async function joinClient(runtime: CliRuntime, directory: string, client: string
     name,
     [],
   );
-  await certifyEtcdClient(target, name, key.secretKey);
+  await ensureEtcdClientCert(target, name, key.secretKey);
   await printRequest(runtime, key, '', certificateRequest, [
     '  tangaroa client add FILE',
     'or, if the cluster lists this client with another key:',
@@ -146,11 +146,13 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
   });
   if (typeof files === 'string') throw new CliError('refused', `${address} ${files}`, { hint });
   const { genesis, epochs } = files;
-  const former = await savePublicFiles(home, genesis, epochs);
+  const former = await saveGenesisAndEpochs(home, genesis, epochs);
   await runtime.out.write(describeCluster(home, genesis, epochs, runtime.out.style).text);
   const unlisted = unlistedKeys(home, configurationIn((epochs.at(-1) ?? genesis).entry));
   const notes = [
-    ...(former === null ? [] : [`these files replace those of the cluster ${clusterName(former)}`]),
+    ...(former === null
+      ? []
+      : [`these files replace those of the cluster ${formatClusterName(former)}`]),
     ...unlisted.map(
       ({ kind, name }) =>
         `warning: they do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
@@ -175,7 +177,7 @@ async function printRequest(
   const request = signJoinRequest({ join: kind, name, address, certificateRequest }, secretKey);
   await out.write(`${toJson(request)}\n`);
   const text = joinLines([
-    `the key of ${name} is ${fingerprint(request.publicKey)}…`,
+    `the key of ${name} is ${shortHex(request.publicKey)}…`,
     'to found or restore a cluster, send the line on standard output to all other parties',
     'to join one that runs, give the line to an administrator, who runs, with it in a file:',
     ...next,

@@ -10,11 +10,11 @@ import { nativeDigest, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { deriveClientId } from '../../wire/configuration.ts';
 import type { KeyFile } from '../../wire/key-file.ts';
 import { CliError } from '../cli-error.ts';
-import { findCluster, displayPath } from '../cluster/files.ts';
+import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { JSON_FLAG } from '../flags.ts';
 import type { CliContext, CliCommand, CliFlags } from '../command.ts';
-import { toKnownError } from '../known-error.ts';
+import { toCliErrorIfKnown } from '../known-error.ts';
 import { formatFields, printResult } from '../output/text.ts';
 
 const EXAMPLES = `
@@ -74,7 +74,7 @@ async function generate(cli: CliContext, file: string): Promise<void> {
   } catch (error) {
     if (error instanceof RangeError)
       throw new CliError('usage', `${error.message}: give one with --name`, { cause: error });
-    throw toKnownError(error, `write ${file}`);
+    throw toCliErrorIfKnown(error, `write ${file}`);
   }
   await printKey(cli, { file: displayPath(file, cli.cwd), ...fieldsOf(key) });
 }
@@ -93,7 +93,7 @@ async function check(cli: CliContext<Partial<CliFlags>>, file: string): Promise<
   const listed =
     cluster === undefined
       ? {}
-      : { listed: describeKeyOwner(key, await findCluster(cluster, cli.cwd)) };
+      : { listed: describeKeyOwner(key, await loadClusterFiles(cluster, cli.cwd)) };
   await printKey(cli, { file, ...fieldsOf(key), ...listed, ok: true });
 }
 

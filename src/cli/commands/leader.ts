@@ -1,5 +1,5 @@
 /** `tangaroa leader transfer`. */
-import { changeCommand } from '../cluster/changes.ts';
+import { configChangeHandler } from '../cluster/changes.ts';
 import { configChangeFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 
@@ -20,6 +20,8 @@ export function addCommands(program: CliCommand): void {
     .argument('[node]', 'which voter (default: the next one)')
     .flags(...configChangeFlags())
     .run(
-      changeCommand((_, id: string | undefined) => ({ edit: { type: 'lead', id: id ?? null } })),
+      configChangeHandler((_, id: string | undefined) => ({
+        edit: { type: 'lead', id: id ?? null },
+      })),
     );
 }

@@ -7,16 +7,16 @@ import { verifyReceipt } from '../../client/receipt-proof.ts';
 import type { ReceiptContent } from '../../client/receipt-proof.ts';
 import { bytesAsJsonField, valueAsJsonField, formatRevision } from '../../client/readable.ts';
 import type { KeyValueOperation } from '../../key-value/command.ts';
-import { nativeDigest, nodeEd25519 } from '../../platform/native-crypto.ts';
+import { nativeDigest, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { openSealer } from '../../storage/sealing-files.ts';
 import { CliError } from '../cli-error.ts';
 import { VERIFICATION_FAILURES } from '../cluster/evidence.ts';
-import { findCluster } from '../cluster/files.ts';
+import { loadClusterFiles } from '../cluster/files.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { CLUSTER_FLAG, JSON_FLAG, KEY_AS_FLAG } from '../flags.ts';
+import { CLUSTER_FLAG, JSON_FLAG, KEY_ENCODING_FLAG } from '../flags.ts';
 import { openInput, readInputText } from '../input/source.ts';
 import { parseKeyArgument, parseDuration, parseInt64 } from '../input/values.ts';
-import { itemJson, displayBytes, displayValue } from '../output/encode.ts';
+import { keyValueJson, displayBytes, displayValue } from '../output/encode.ts';
 import type { JsonObject, ByteEncoding } from '../output/encode.ts';
 import { pluralize, joinLines, printResult } from '../output/text.ts';
 
@@ -91,7 +91,7 @@ function describeContent(
     const from = start.length === 0 ? '' : ` from ${displayBytes(start, keyAs)}`;
     const to = end.length === 0 ? '' : ` to ${displayBytes(end, keyAs)}`;
     const text = `scan${from}${to}: ${pluralize(items.length, 'item')}${next === null ? '' : ', and more follow'}`;
-    return [{ type: 'scan', ...range, items: items.map(itemJson), ...rest }, text, rows];
+    return [{ type: 'scan', ...range, items: items.map(keyValueJson), ...rest }, text, rows];
   }
   if (command.type === 'transaction' && 'succeeded' in answer) {
     const { succeeded, results } = answer;
@@ -122,12 +122,12 @@ function describeContent(
 async function verify(cli: CliContext, file: string): Promise<void> {
   const { of, keyAs, minIndex, maxAge: maxAgeMs } = cli.flags;
   const key = of === undefined ? undefined : parseKeyArgument(of, keyAs);
-  const { directory, genesis, epochs } = await findCluster(cli.flags.cluster, cli.cwd);
+  const { directory, genesis, epochs } = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const source = await openInput(file, cli);
   const text = await readInputText(source, FILE_BYTES_MAX);
   const deps = {
     digest: nativeDigest,
-    ed25519: nodeEd25519(),
+    ed25519: bestNativeEd25519(),
     clock: { wallMs: (): number => Date.now() },
     sealer: openSealer(directory),
   };
@@ -171,7 +171,7 @@ export function addCommands(program: CliCommand): void {
       ),
       new Option('--max-age <duration>', 'it must not be older').argParser(parseDuration),
       CLUSTER_FLAG,
-      KEY_AS_FLAG,
+      KEY_ENCODING_FLAG,
       JSON_FLAG,
     )
     .addHelpText('after', EXAMPLES)

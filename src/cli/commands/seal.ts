@@ -3,34 +3,34 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { prefixWarning } from '../../base/prefix.ts';
-import { isValidPrefix, PREFIX_SYNTAX } from '../../base/space-limit.ts';
+import { keyPrefixWarning } from '../../base/prefix.ts';
+import { isValidPrefix, KEY_PREFIX_SYNTAX } from '../../base/space-limit.ts';
 import { groupDigits, shellQuote } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { NO_ANSWER_YET } from '../../client/connection/link.ts';
+import { NO_ANSWER_YET_REASON } from '../../client/connection/link.ts';
 import { bytesAsJsonField } from '../../client/readable.ts';
-import { SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
+import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
 import type {
   SealFailureReason,
-  SealSummary,
+  SealValuesSummary,
   SealValuesOptions,
 } from '../../server/seal-values.ts';
 import {
-  createSealingFile,
+  createSealingKeyFile,
   openSealer,
-  readSealingFiles,
-  type SealingFile,
+  readSealingKeyFiles,
+  type StoredSealingKeyFile,
 } from '../../storage/sealing-files.ts';
 import { sortSealingKeys } from '../../wire/sealing-file.ts';
 import { CliError } from '../cli-error.ts';
-import { findCluster, displayPath } from '../cluster/files.ts';
+import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { clientFlags, CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
-import { toKnownError } from '../known-error.ts';
-import { expandCommands } from '../printed-commands.ts';
+import { toCliErrorIfKnown } from '../known-error.ts';
+import { makeCommandsPasteable } from '../printed-commands.ts';
 import { displayBytes } from '../output/encode.ts';
 import { RecordProgressBar } from '../output/progress.ts';
 import { pluralize, printResult } from '../output/text.ts';
@@ -71,7 +71,7 @@ function prefixOf({ flags }: SealCli, given: string | undefined): string {
   const prefix = given ?? '';
   // The configuration accepts only prefixes of this form (Q4).
   if (!isValidPrefix(prefix))
-    throw new CliError('usage', `${prefix} is no prefix: ${PREFIX_SYNTAX}`);
+    throw new CliError('usage', `${prefix} is no prefix: ${KEY_PREFIX_SYNTAX}`);
   return prefix;
 }
 
@@ -84,20 +84,20 @@ function prefixArgument(prefix: string): string {
 }
 
 function refuse(error: unknown): never {
-  throw toKnownError(error, 'write the file of sealing keys');
+  throw toCliErrorIfKnown(error, 'write the file of sealing keys');
 }
 
 interface LocalSealingKeys {
   readonly cluster: ClusterFiles;
-  readonly files: readonly SealingFile[];
+  readonly files: readonly StoredSealingKeyFile[];
   /** The files for exactly this prefix. */
-  readonly known: readonly SealingFile[];
+  readonly known: readonly StoredSealingKeyFile[];
 }
 
 async function readLocalKeys(cli: SealCli, prefix: string): Promise<LocalSealingKeys> {
-  const cluster = await findCluster(cli.flags.cluster, cli.cwd);
+  const cluster = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   try {
-    const files = readSealingFiles(cluster.directory);
+    const files = readSealingKeyFiles(cluster.directory);
     return { cluster, files, known: files.filter((each) => each.prefix === prefix) };
   } catch (error) {
     return refuse(error);
@@ -107,8 +107,8 @@ async function readLocalKeys(cli: SealCli, prefix: string): Promise<LocalSealing
 /** Prints a new file of sealing keys. In the JSON output, `keys` lists all keys of the prefix, the new one last. */
 async function printMade(
   cli: SealCli,
-  file: SealingFile,
-  known: readonly SealingFile[],
+  file: StoredSealingKeyFile,
+  known: readonly StoredSealingKeyFile[],
   notes: readonly string[],
 ): Promise<void> {
   const shown = displayPath(file.path, cli.cwd);
@@ -127,13 +127,13 @@ function optionsOf({ cluster, call }: CliSession, prefix: string): SealValuesOpt
 }
 
 function noKey(cli: SealCli, prefix: string): CliError {
-  const first = expandCommands(`tangaroa seal new ${prefixArgument(prefix)}`, cli);
+  const first = makeCommandsPasteable(`tangaroa seal new ${prefixArgument(prefix)}`, cli);
   return new CliError(
     'environment',
     `there is no sealing key for values ${describePrefix(prefix)} here`,
     {
       code: 'key-missing',
-      hint: `${SEALING_KEY_ADVICE}; or make the first key: ${first}`,
+      hint: `${MISSING_SEALING_KEY_ADVICE}; or make the first key: ${first}`,
     },
   );
 }
@@ -149,7 +149,7 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
   const query = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
-      if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET)) return null;
+      if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET_REASON)) return null;
       await sleep(50, undefined, { signal: call.signal });
     }
     const { sealed } = await client.configuration(call);
@@ -179,7 +179,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
       `${displayPath(present.path, cli.cwd)} has the sealing key for values ${describePrefix(prefix)} already`,
       {
         code: 'key-exists',
-        hint: expandCommands(
+        hint: makeCommandsPasteable(
           `for a newer one: tangaroa seal rotate ${prefixArgument(prefix)}`,
           cli,
         ),
@@ -192,8 +192,8 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
       `the cluster seals values ${describePrefix(prefix)} already, and their sealing key is not here`,
       {
         code: 'key-missing',
-        hint: expandCommands(
-          `${SEALING_KEY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${prefixArgument(prefix)} --lost`,
+        hint: makeCommandsPasteable(
+          `${MISSING_SEALING_KEY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${prefixArgument(prefix)} --lost`,
           cli,
         ),
       },
@@ -201,15 +201,15 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
   const foreign = (remote?.keyIds ?? []).filter(
     (id) => !sortSealingKeys(files).some((key) => key.id === id),
   );
-  const warning = prefix === '' ? null : prefixWarning(prefix);
-  const file = await createSealingFile(cluster.directory, prefix).catch(refuse);
+  const warning = prefix === '' ? null : keyPrefixWarning(prefix);
+  const file = await createSealingKeyFile(cluster.directory, prefix).catch(refuse);
   await printMade(cli, file, known, [
     `values ${describePrefix(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
     'machines, and keep a copy offline: without it, the values are lost',
     `to seal those that are there already: tangaroa seal values ${prefixArgument(prefix)}`,
     ...foreign.map(
       (id) =>
-        `warning: values there have another sealing key, ${id}. To read them, ${SEALING_KEY_ADVICE}`,
+        `warning: values there have another sealing key, ${id}. To read them, ${MISSING_SEALING_KEY_ADVICE}`,
     ),
     ...(remote === null
       ? ['note: the cluster could not be asked whether the prefix has a key elsewhere']
@@ -224,7 +224,7 @@ async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
   if (known.length === 0) throw noKey(cli, prefix);
   const { now = false } = cli.flags;
   const fromMs = Date.now() + (now ? 0 : ACTIVATION_DELAY_MS);
-  const file = await createSealingFile(cluster.directory, prefix, fromMs).catch(refuse);
+  const file = await createSealingKeyFile(cluster.directory, prefix, fromMs).catch(refuse);
   await printMade(cli, file, known, [
     now
       ? 'the new key seals values from now on. Machines without this file cannot read them'
@@ -242,7 +242,10 @@ const OBSTACLES: Readonly<Record<SealFailureReason, string>> = {
 };
 
 /** The latest time at which a rotated key for values under the prefix takes effect; null if all are in effect. */
-function pendingActivationMs(files: readonly SealingFile[], prefix: string): number | null {
+function pendingActivationMs(
+  files: readonly StoredSealingKeyFile[],
+  prefix: string,
+): number | null {
   const prefixes = [...new Set(files.map((file) => file.prefix))];
   const [enclosing] = prefixes
     .filter((each) => prefix.startsWith(each))
@@ -264,16 +267,16 @@ async function sealAll(
   cli: CliContext & SealCli,
   directory: string,
   prefix: string,
-): Promise<SealSummary> {
+): Promise<SealValuesSummary> {
   const sealer = openSealer(directory);
   if (!sealer.covers(utf8(prefix))) throw noKey(cli, prefix);
   await using progress = new RecordProgressBar(cli.err);
   let sealed = 0;
-  const onProgress = (summary: SealSummary): Promise<void> => {
+  const onProgress = (summary: SealValuesSummary): Promise<void> => {
     ({ sealed } = summary);
     return progress.update(summary.found);
   };
-  const run = async (session: CliSession): Promise<SealSummary> => {
+  const run = async (session: CliSession): Promise<SealValuesSummary> => {
     // Loaded on demand, because other commands do not need it.
     const { sealValues } = await import('../../server/seal-values.ts');
     return sealValues(optionsOf(session, prefix), { client: session.client, sealer, onProgress });

@@ -42,7 +42,7 @@ async function start(cli: CliContext, directory: string): Promise<void> {
   try {
     // Loaded on demand, because these modules are most of the program, and other commands start in half the time
     // without them.
-    const [{ makeLog }, { startNode }] = await Promise.all([
+    const [{ createJsonLog: makeLog }, { startNode }] = await Promise.all([
       import('../../platform/log.ts'),
       import('../../server/node.ts'),
     ]);

@@ -6,9 +6,9 @@ import { CliError } from '../cli-error.ts';
 import { withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { KEY_AS_FLAG, VALUE_ENCODING_FLAGS, clientFlags, valueEncodingOf } from '../flags.ts';
+import { KEY_ENCODING_FLAG, VALUE_ENCODING_FLAGS, clientFlags, valueEncodingOf } from '../flags.ts';
 import { parseBytesArgument, parseKeyArgument } from '../input/values.ts';
-import { itemJson, provenanceJson, displayBytes, displayValue } from '../output/encode.ts';
+import { keyValueJson, provenanceJson, displayBytes, displayValue } from '../output/encode.ts';
 import type { JsonObject } from '../output/encode.ts';
 import { missingSealingKeyNotes } from '../output/sealing.ts';
 import { printResult } from '../output/text.ts';
@@ -36,7 +36,7 @@ async function watchKey(session: CliSession, key: Uint8Array): Promise<void> {
       const note = `there is no key ${displayBytes(key, flags.keyAs)}`;
       await printResult(session, { ...absentJson(key), ...provenanceJson(answer) }, '\n', [note]);
     } else {
-      const fields = { ...itemJson({ ...answer, key, value }), ...provenanceJson(answer) };
+      const fields = { ...keyValueJson({ ...answer, key, value }), ...provenanceJson(answer) };
       const text = `${displayValue(value, valueEncodingOf(flags))}\n`;
       await printResult(session, fields, text, missingSealingKeyNotes([{ value }]));
     }
@@ -66,7 +66,7 @@ async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<voi
     });
     for (const { item, text } of changed) {
       const line = `${displayBytes(item.key, flags.keyAs)}\t${text}\n`;
-      await printResult(session, { ...itemJson(item), ...provenanceJson(page) }, line);
+      await printResult(session, { ...keyValueJson(item), ...provenanceJson(page) }, line);
     }
     for (const note of missingSealingKeyNotes(changed.map(({ item }) => item)))
       await err.write(`${note}\n`);
@@ -98,7 +98,7 @@ export function addCommands(program: CliCommand): void {
     )
     .argument('[key]')
     .option('--prefix <prefix>', 'watch all keys that begin with this')
-    .flags(...clientFlags(), KEY_AS_FLAG, ...VALUE_ENCODING_FLAGS)
+    .flags(...clientFlags(), KEY_ENCODING_FLAG, ...VALUE_ENCODING_FLAGS)
     .addHelpText('after', EXAMPLES)
     .run(watch);
 }

@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { groupDigits } from '../../base/text.ts';
-import type { Diagnosis } from '../../monitoring/health/diagnosis.ts';
+import type { ClusterDiagnosis } from '../../monitoring/health/diagnosis.ts';
 import {
   confirmedCommitIndex,
   describeBrokenLinks,
   describeNodeFaults,
   confirmedLeadership,
-  highestConfirmed,
+  highestConfirmedValue,
   describeStateDifferences,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
@@ -20,16 +20,16 @@ import {
   lastSlowLeader,
   diagnoseSlowness,
 } from '../../monitoring/health/slow.ts';
-import { spaceByPrefix, describeSpaceUsed } from '../../monitoring/health/space.ts';
+import { spaceUsageByPrefix, describeSpaceUsed } from '../../monitoring/health/space.ts';
 import { diagnoseStall } from '../../monitoring/health/stalled.ts';
 import { CliError } from '../cli-error.ts';
-import { clientCommand } from '../cluster/session.ts';
+import { clientHandler } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';
-import { STATUS_FLAGS, durationFlag } from '../flags.ts';
+import { STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { pluralize, joinLines, printResult } from '../output/text.ts';
-import { expandCommands } from '../printed-commands.ts';
+import { makeCommandsPasteable } from '../printed-commands.ts';
 
 const OBSERVE_MS = 1_000;
 
@@ -60,7 +60,7 @@ function diagnose(
   { name, cluster, flags: { look: observeMs } }: CliSession,
   view: ClusterView,
   earlier: ClusterView,
-): readonly [Diagnosis | null, string] {
+): readonly [ClusterDiagnosis | null, string] {
   switch (symptom) {
     case 'stalled': {
       const { term, leader } = confirmedLeadership(view);
@@ -96,7 +96,7 @@ function diagnose(
     }
     case 'refused': {
       const client = view.configuration.clients.find((each) => each.name === name);
-      const space = spaceByPrefix(view).map(describeSpaceUsed);
+      const space = spaceUsageByPrefix(view).map(describeSpaceUsed);
       const { reports, configuration } = view;
       const answering = `${reports.size} of ${pluralize(configuration.members.length, 'node')}`;
       const none = `${answering} answered, and none has refused a request in the last 10 minutes`;
@@ -111,7 +111,7 @@ function diagnose(
  * Describes the pending requests. A count of zero is omitted, because clients may still be trying to reach the nodes.
  */
 function describePending(view: ClusterView): string {
-  const waiting = highestConfirmed(view, ({ core }) => core.pending);
+  const waiting = highestConfirmedValue(view, ({ core }) => core.pending);
   return waiting === 0 ? '' : `, and ${pluralize(waiting, 'request')} wait`;
 }
 
@@ -128,7 +128,7 @@ async function why(session: CliSession, symptom: Symptom | undefined): Promise<v
     isStalled ||= current === 'stalled' && cause !== null && cause.code !== 'log-ahead';
     const text = cause?.text ?? healthy;
     const answer = { question: current, cause: cause?.code ?? null, text, ...cause?.detail };
-    await printResult(session, answer, expandCommands(joinLines([text]), session));
+    await printResult(session, answer, makeCommandsPasteable(joinLines([text]), session));
     if (!isAnswered) throw new CliError('unavailable');
   }
 }
@@ -139,7 +139,10 @@ export function addCommands(program: CliCommand): void {
     .summary('explain in a sentence what is wrong')
     .description('Explains why nothing is written, why requests are slow, or why they are refused.')
     .addArgument(new Argument('[question]', 'what is wrong').choices(SYMPTOMS))
-    .flags(durationFlag('--look', 'how long to observe the nodes', OBSERVE_MS), ...STATUS_FLAGS)
+    .flags(
+      durationFlag('--look', 'how long to observe the nodes', OBSERVE_MS),
+      ...STATUS_QUERY_FLAGS,
+    )
     .addHelpText('after', EXAMPLES)
-    .run(clientCommand('local', why));
+    .run(clientHandler('local', why));
 }

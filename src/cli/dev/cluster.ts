@@ -10,13 +10,13 @@ import { findFreePorts, isPortFree } from '../../network/free-ports.ts';
 import { REMOVAL_REASON_FILE } from '../../storage/data-directory.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import { CliError } from '../cli-error.ts';
-import { GENESIS_FILE, findCluster, displayPath } from '../cluster/files.ts';
+import { GENESIS_FILE, loadClusterFiles, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 import { createClusterFiles } from '../cluster/make.ts';
 import {
-  PORT_DEFAULT,
+  DEFAULT_NODE_PORT,
   defaultClients,
-  planNodesOnHost,
+  planNodesAtPorts,
   consecutivePorts,
 } from '../cluster/plan.ts';
 import type { CliContext, CliFlags } from '../command.ts';
@@ -95,9 +95,13 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
   const directory = path.resolve(cwd, flags.dir);
   const isNew = !existsSync(path.join(directory, GENESIS_FILE));
   if (isNew) {
-    const { nodes: count = DEFAULT_NODE_COUNT, port = PORT_DEFAULT, protocol = 'tangaroa' } = flags;
+    const {
+      nodes: count = DEFAULT_NODE_COUNT,
+      port = DEFAULT_NODE_PORT,
+      protocol = 'tangaroa',
+    } = flags;
     const ports = port === 0 ? await findFreePorts(HOST, count) : consecutivePorts(port, count);
-    const voters = planNodesOnHost(HOST, ports);
+    const voters = planNodesAtPorts(HOST, ports);
     await refuseTakenPorts(
       voters,
       `stop it, or use other ports: ${formatDevCommand(flags.dir, flags)}`,
@@ -108,7 +112,7 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
     const plan = { protocol, service, name: 'dev', voters, clients, parameters, trustDomain };
     await createClusterFiles(cli, directory, plan);
   }
-  const cluster = await findCluster(directory, cwd);
+  const cluster = await loadClusterFiles(directory, cwd);
   const nodes = nodesHere(cluster);
   refuseConflictingFlags(cluster, nodes, flags, displayPath(directory, cwd));
   const another = formatDevCommand('data/other', flags);

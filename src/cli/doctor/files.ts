@@ -7,8 +7,8 @@ import { systemClock } from '../../platform/clock.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { readOwnClientOptions, whyClientUncertified } from '../../server/cluster-folder.ts';
 import { predictStartup, type StartupPrediction } from '../../server/examine-files.ts';
-import { GENESIS_FILE_NAME, readNodeIdentity } from '../../storage/data-directory.ts';
-import type { NodeIdentity } from '../../storage/data-directory.ts';
+import { GENESIS_FILE_NAME, readKeysAndGenesis } from '../../storage/data-directory.ts';
+import type { NodeKeysAndGenesis } from '../../storage/data-directory.ts';
 import { checkDirectoryUnlocked } from '../../storage/databases.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
@@ -16,7 +16,7 @@ import { isStateFromEarlierRelease } from '../../storage/outdated-state.ts';
 import type { NodeClientOptions } from '../../network/client-transport.ts';
 import { certificateEndMs, TlsError } from '../../network/tls/credentials.ts';
 import type { TlsCredentials } from '../../network/tls/credentials.ts';
-import type { NodeTls } from '../../network/tls/demultiplexer.ts';
+import type { NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
 import { formatIsoDate, validityWarning, isCertificateValidAt } from '../../network/tls/expiry.ts';
 import { openNodeTls } from '../../network/tls/node-tls.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
@@ -24,13 +24,13 @@ import { LOG_CLOCK_SKEW_ADVICE, describeLogClockSkew } from '../../monitoring/he
 import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 
-export interface ExaminedNode extends NodeIdentity {
+export interface NodeUnderDiagnosis extends NodeKeysAndGenesis {
   readonly directory: string;
 }
 
 /** @throws DiskError, KeyFileError */
-export async function readExaminedNode(directory: string): Promise<ExaminedNode> {
-  return { directory, ...(await readNodeIdentity(directory)) };
+export async function readNodeForDiagnosis(directory: string): Promise<NodeUnderDiagnosis> {
+  return { directory, ...(await readKeysAndGenesis(directory)) };
 }
 
 export async function isNodeRunning(directory: string): Promise<boolean> {
@@ -44,15 +44,15 @@ const REBUILD =
   'restart the node with this release: it rebuilds the state, or logs why it cannot (rebuild-postponed)';
 
 export async function checkNodeFiles(
-  node: ExaminedNode,
+  node: NodeUnderDiagnosis,
 ): Promise<readonly [DoctorFinding, ...DoctorFinding[]]> {
   const prediction = await predictStartup(node.directory, node);
   const timeMs = 'timeMs' in prediction ? prediction.timeMs : 0;
-  return [await judgeFiles(node, prediction), ...checkLogTime(node, node.self, timeMs)];
+  return [await judgeFiles(node, prediction), ...checkLogClockSkew(node, node.self, timeMs)];
 }
 
 async function judgeFiles(
-  { directory, self, known, epochsDamage }: ExaminedNode,
+  { directory, self, known, epochsDamage }: NodeUnderDiagnosis,
   prediction: StartupPrediction,
 ): Promise<DoctorFinding> {
   const wouldStart = prediction.type !== 'refuses' && prediction.type !== 'repairs';
@@ -87,7 +87,7 @@ async function judgeFiles(
 }
 
 /** G10: warns if the node was suspended because of evidence against it. */
-export function checkSuspension({ self, known }: ExaminedNode): readonly DoctorFinding[] {
+export function checkSuspension({ self, known }: NodeUnderDiagnosis): readonly DoctorFinding[] {
   if (!known.configuration.suspended.includes(self)) return [];
   const by = known.replacementOf(self) ?? 'a standby';
   const text = `${self} contradicted itself, and ${by} votes in its place`;
@@ -98,7 +98,7 @@ export function checkSuspension({ self, known }: ExaminedNode): readonly DoctorF
 export interface CertificateFindings {
   readonly finding: DoctorFinding;
   /** Null if links do not use TLS, or the certificate is unusable. */
-  readonly tls: NodeTls | null;
+  readonly tls: NodeTlsSettings | null;
   /** Why other nodes refuse the client of this node (W1); null if they accept it. */
   readonly refusal: string | null;
   /** The finding about the certificate of the node's own client; null if that client has none. */
@@ -110,7 +110,7 @@ export interface CertificateFindings {
  * who runs `doctor` may not own them.
  */
 export async function checkCertificate(
-  { directory: path, self, known }: ExaminedNode,
+  { directory: path, self, known }: NodeUnderDiagnosis,
   options: NodeTlsOptions,
 ): Promise<CertificateFindings> {
   const copy = join(path, `doctor.${process.pid}.certificates`);
@@ -169,8 +169,8 @@ function checkValidity(
  * N1: warns if log timestamps are ahead of the local clock. `untilMs` is the latest timestamp in the log of the node
  * `source`.
  */
-export function checkLogTime(
-  { known }: ExaminedNode,
+export function checkLogClockSkew(
+  { known }: NodeUnderDiagnosis,
   source: string,
   untilMs: number,
 ): readonly DoctorFinding[] {

@@ -17,16 +17,16 @@ import type { HandshakeFactory } from '../../network/handshakes.ts';
 import { probeNode } from '../../network/probe.ts';
 import type { NodeProbeResult } from '../../network/probe.ts';
 import { LinkServer } from '../../network/server.ts';
-import type { NodeTls } from '../../network/tls/demultiplexer.ts';
+import type { NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
 import { peerDialOptions } from '../../network/tls/demultiplexer.ts';
 import { isTrustFailure } from '../../network/certificate-preflight.ts';
-import { findClaimedOwner } from '../../network/tls/owner.ts';
-import { secureRandomBytes, nodeEd25519 } from '../../platform/native-crypto.ts';
+import { findClaimedCertOwner } from '../../network/tls/owner.ts';
+import { secureRandomBytes, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { compareClocks, describeClockSkew } from '../../replica/clocks.ts';
-import type { ClockReading } from '../../replica/clocks.ts';
+import type { ClockOffsetBounds } from '../../replica/clocks.ts';
 import { WRITE_COUNTER_FILE } from '../../storage/data-directory.ts';
-import { checkLogTime } from './files.ts';
-import type { ExaminedNode } from './files.ts';
+import { checkLogClockSkew } from './files.ts';
+import type { NodeUnderDiagnosis } from './files.ts';
 import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 import { portInUseFinding } from './ports.ts';
@@ -51,13 +51,13 @@ const DOCTOR_REJECTION = createRejectFrame(
  * node is running now.
  */
 export async function checkPeers(
-  node: ExaminedNode,
+  node: NodeUnderDiagnosis,
   listen: Address,
-  tls: NodeTls | null,
+  tls: NodeTlsSettings | null,
   isRunning: boolean,
 ): Promise<readonly DoctorFinding[]> {
   const { self, genesis, known, keys } = node;
-  const ed25519 = nodeEd25519();
+  const ed25519 = bestNativeEd25519();
   const { accept, context, initiate } = createHandshakeFactory(
     { self, clusterId: genesis.clusterId, epochs: known.copy() },
     {
@@ -75,7 +75,7 @@ export async function checkPeers(
     isEncrypted: () => known.configuration.encrypted,
     log: () => undefined,
     nowMs: () => performance.now(),
-    ownerOf: (claim) => findClaimedOwner(known, claim),
+    ownerOf: (claim) => findClaimedCertOwner(known, claim),
     isPeerMissing: () => true,
     refusalFor: (role, id) => {
       if (role === 'peer') inbound.add(id as NodeId);
@@ -107,7 +107,7 @@ export async function checkPeers(
       ),
       judgeGenesis(peers, otherClusterAdvice(node)),
       judgeClock(node, peers),
-      ...dialed.flatMap(({ id, logTimeMs }) => checkLogTime(node, id, logTimeMs)).slice(0, 1),
+      ...dialed.flatMap(({ id, logTimeMs }) => checkLogClockSkew(node, id, logTimeMs)).slice(0, 1),
     ];
   } finally {
     server.close();
@@ -117,7 +117,7 @@ export async function checkPeers(
 async function dial(
   { id, address }: Member,
   handshakes: Pick<HandshakeFactory, 'initiate'>,
-  tls: NodeTls | null,
+  tls: NodeTlsSettings | null,
   isEncrypted: boolean,
 ): Promise<ProbedPeer> {
   const target = parseAddress(address) ?? { host: '', port: 0 };
@@ -188,7 +188,7 @@ const LATER = 'start the others, and try again';
  * The advice if a peer belongs to another cluster. Copying the peer's genesis is only advised if this node has never
  * run, because a log is bound to its cluster.
  */
-function otherClusterAdvice({ directory }: ExaminedNode): string {
+function otherClusterAdvice({ directory }: NodeUnderDiagnosis): string {
   const hasRun = existsSync(join(directory, WRITE_COUNTER_FILE));
   const right = hasRun ? 'start the directory that was made for it' : 'copy its genesis.json';
   return `if this node belongs to that cluster, ${right}; otherwise correct the address`;
@@ -214,10 +214,16 @@ function judgeGenesis(peers: readonly ProbedPeer[], other: string): DoctorFindin
     : warningFinding('genesis', 'not compared, since no peer answers', LATER);
 }
 
-function judgeClock({ self, known }: ExaminedNode, peers: readonly ProbedPeer[]): DoctorFinding {
+function judgeClock(
+  { self, known }: NodeUnderDiagnosis,
+  peers: readonly ProbedPeer[],
+): DoctorFinding {
   const { voters, parameters } = known.configuration;
   const readings = peers.flatMap(({ id, clock }) => (clock === null ? [] : [[id, clock] as const]));
-  const clocks = new Map<NodeId, ClockReading>([[self, { leastMs: 0, mostMs: 0 }], ...readings]);
+  const clocks = new Map<NodeId, ClockOffsetBounds>([
+    [self, { leastMs: 0, mostMs: 0 }],
+    ...readings,
+  ]);
   const differences = compareClocks(clocks, { voters, allowedMs: parameters.clockDriftMs });
   const own = differences.find(({ node, isOutvoted }) => node === self && isOutvoted);
   const first = own ?? differences[0];

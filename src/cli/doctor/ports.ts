@@ -8,12 +8,12 @@ import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
 import { parseListenAddress } from '../../network/user-address.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import type { CliFlags } from '../command.ts';
-import type { ExaminedNode } from './files.ts';
+import type { NodeUnderDiagnosis } from './files.ts';
 import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 
 export async function checkPorts(
-  node: ExaminedNode,
+  node: NodeUnderDiagnosis,
   { admin, etcd }: Partial<CliFlags>,
   tls: NodeTlsOptions,
   isRunning: boolean,

@@ -1,10 +1,10 @@
 /** Checks that a node has the sealing keys that its etcd clients need. */
 import { formatList } from '../../base/text.ts';
-import { SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
+import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
 import { missingSealingKeys } from '../../server/missing-sealing-keys.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
-import { readSealingFiles, type SealingFile } from '../../storage/sealing-files.ts';
-import type { ExaminedNode } from './files.ts';
+import { readSealingKeyFiles, type StoredSealingKeyFile } from '../../storage/sealing-files.ts';
+import type { NodeUnderDiagnosis } from './files.ts';
 import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 
@@ -14,10 +14,10 @@ export function checkSealingKeys({
   directory,
   self,
   known,
-}: ExaminedNode): readonly DoctorFinding[] {
-  let files: readonly SealingFile[];
+}: NodeUnderDiagnosis): readonly DoctorFinding[] {
+  let files: readonly StoredSealingKeyFile[];
   try {
-    files = readSealingFiles(directory);
+    files = readSealingKeyFiles(directory);
   } catch (error) {
     if (!(error instanceof KeyFileError)) throw error;
     return [faultFinding(CHECK, error.message, 'the node does not serve etcd clients')];
@@ -26,7 +26,7 @@ export function checkSealingKeys({
   const missing = missingSealingKeys(known.configuration, self, prefixes);
   if (missing.length > 0) {
     const text = `nodes accept only sealed values below ${formatList(missing.map((prefix) => prefix || 'all keys'))}, and the sealing key is not here: programs beside this node cannot write there`;
-    return [warningFinding(CHECK, text, SEALING_KEY_ADVICE)];
+    return [warningFinding(CHECK, text, MISSING_SEALING_KEY_ADVICE)];
   }
   if (files.length === 0) return [];
   const names = files.map(({ prefix, path }) => `${prefix || 'all keys'} (${path})`);

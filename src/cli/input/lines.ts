@@ -1,5 +1,5 @@
 /** Reads numbered lines from a stream of bytes, with a limit on their length. */
-import { EncodingError, decodeLine, transcodeToUtf8 } from '../../platform/text-file.ts';
+import { EncodingError, decodeUtf8Line, transcodeToUtf8 } from '../../platform/text-file.ts';
 import { CliError } from '../cli-error.ts';
 
 export interface InputLine {
@@ -54,7 +54,7 @@ export async function* readLines(
     if (piece.length > 0) pieces.push(piece);
   };
   const take = (isEnded: boolean): InputLine => {
-    const text = decodeLine(
+    const text = decodeUtf8Line(
       pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces),
     );
     pieces = [];

@@ -7,8 +7,8 @@ import { toJsonFields } from '../../base/json.ts';
 import { sanitize } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { TextStyler } from './style.ts';
-import { leftColumn, formatItemTable } from './table.ts';
-import type { ItemColumn } from './table.ts';
+import { leftAlignedColumn, formatItemTable } from './table.ts';
+import type { ColumnWithFormatter } from './table.ts';
 
 export interface ChangedField {
   /** For example `clients.ben.publicKey`. */
@@ -23,7 +23,7 @@ type Field = readonly [path: string, value: string];
 /** Shows 128 bits of a key, so that nobody can generate another key with the same prefix. */
 const KEY_CHARACTERS = 32;
 
-export function changedFields(
+export function diffConfigurations(
   before: Configuration,
   after: Configuration,
 ): readonly ChangedField[] {
@@ -58,10 +58,10 @@ function textOf(value: unknown): string {
   return sanitize(JSON.stringify(value), Infinity);
 }
 
-const COLUMNS: readonly ItemColumn<ChangedField>[] = [
-  [leftColumn('field'), ({ field }) => field],
-  [leftColumn('now'), ({ before }) => before ?? '-'],
-  [leftColumn('after the change'), ({ after }) => after ?? '-'],
+const COLUMNS: readonly ColumnWithFormatter<ChangedField>[] = [
+  [leftAlignedColumn('field'), ({ field }) => field],
+  [leftAlignedColumn('now'), ({ before }) => before ?? '-'],
+  [leftAlignedColumn('after the change'), ({ after }) => after ?? '-'],
 ];
 
 export function changedFieldsTable(fields: readonly ChangedField[], style: TextStyler): string {

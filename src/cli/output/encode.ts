@@ -20,7 +20,7 @@ export function displayBytes(bytes: Uint8Array, notation: ByteEncoding): string 
   );
 }
 
-export function itemJson({ key, value, revision, expiresAtMs }: Item): JsonObject {
+export function keyValueJson({ key, value, revision, expiresAtMs }: Item): JsonObject {
   const fields = { expiresAtMs, revision: formatRevision(revision) };
   return { ...bytesAsJsonField('key', key), ...valueAsJsonField(value), ...fields };
 }

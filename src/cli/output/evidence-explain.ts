@@ -8,16 +8,16 @@ import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import { hashHeader } from '../../consensus/model/header.ts';
 import type { EntryHeader } from '../../consensus/model/header.ts';
-import { namedPositions } from '../../consensus/model/evidence.ts';
+import { positionsInStatement } from '../../consensus/model/evidence.ts';
 import type { EvidenceKind } from '../../consensus/model/evidence.ts';
 import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
-import { fingerprint } from '../cluster/members.ts';
+import { shortHex } from '../cluster/members.ts';
 import { pluralize, joinLines, wrapText } from './text.ts';
 import type { TextStyler } from './style.ts';
-import { formatTable, leftColumn, rightColumn } from './table.ts';
+import { formatTable, leftAlignedColumn, rightAlignedColumn } from './table.ts';
 
 /**
  * For each kind of evidence, the rules that keep honest nodes from signing both statements. docs/protocol.md defines
@@ -56,7 +56,7 @@ const FIELDS = {
 } as const;
 
 function hashText(hash: string): string {
-  return `${fingerprint(hash)}…`;
+  return `${shortHex(hash)}…`;
 }
 
 /**
@@ -99,11 +99,11 @@ function sideBySide(evidence: ProvenEvidence, style: TextStyler): string {
 }
 
 const CHAIN = [
-  rightColumn('index'),
-  leftColumn('kind'),
-  leftColumn('leader’s clock'),
-  leftColumn('hash'),
-  leftColumn('parent'),
+  rightAlignedColumn('index'),
+  leftAlignedColumn('kind'),
+  leftAlignedColumn('leader’s clock'),
+  leftAlignedColumn('hash'),
+  leftAlignedColumn('parent'),
 ];
 
 /**
@@ -134,7 +134,7 @@ function fieldOf(conflicting: ConflictingStatement, index: number, hash: string)
     conflicting.signed.statement.kind === 'append-entries'
       ? ['head', 'previous']
       : ['accepted', 'prepared'];
-  const at = namedPositions(conflicting).findIndex(
+  const at = positionsInStatement(conflicting).findIndex(
     (position) => position.index === index && position.hash === hash,
   );
   return names[at] ?? 'position';

@@ -2,8 +2,8 @@
 import { limits } from '../../base/limits.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import { describeEquivocation } from '../../monitoring/health/evidence.ts';
-import { fingerprint } from '../cluster/members.ts';
-import type { EvidenceView } from '../cluster/evidence.ts';
+import { shortHex } from '../cluster/members.ts';
+import type { ClusterEvidence } from '../cluster/evidence.ts';
 import { toJson } from './encode.ts';
 import { heldEvidenceJson } from './evidence.ts';
 import { joinLines } from './text.ts';
@@ -19,14 +19,14 @@ export class EvidenceWatchFormatter {
   #answering: number | null = null;
 
   formatUpdates(
-    view: EvidenceView,
+    view: ClusterEvidence,
     isJson: boolean,
   ): { readonly out: string; readonly err: string } {
     const fresh = view.proven.filter((evidence) => this.#isNew(evidence, view));
     const out = fresh.map((evidence) =>
       isJson
         ? toJson(heldEvidenceJson(evidence))
-        : `${fingerprint(evidence.id)}  ${describeEquivocation(evidence)} (held by ${evidence.heldBy.join(', ')})`,
+        : `${shortHex(evidence.id)}  ${describeEquivocation(evidence)} (held by ${evidence.heldBy.join(', ')})`,
     );
     return {
       out: joinLines(out),
@@ -34,7 +34,7 @@ export class EvidenceWatchFormatter {
     };
   }
 
-  #isNew({ culprit, id }: HeldEvidence, { cluster }: EvidenceView): boolean {
+  #isNew({ culprit, id }: HeldEvidence, { cluster }: ClusterEvidence): boolean {
     const printed = this.#printed.get(culprit) ?? new Set<string>();
     this.#printed.set(culprit, printed);
     const printedMax = cluster.nodes.length * limits.evidencePerCulpritMax;
@@ -43,16 +43,16 @@ export class EvidenceWatchFormatter {
     return true;
   }
 
-  #falseClaims({ unproven }: EvidenceView): readonly string[] {
+  #falseClaims({ unproven }: ClusterEvidence): readonly string[] {
     return unproven.flatMap(({ node, id, reason }) => {
       if (this.#refuted.has(node)) return [];
       this.#refuted.add(node);
-      const what = id === null ? '' : ` ${fingerprint(id)}`;
+      const what = id === null ? '' : ` ${shortHex(id)}`;
       return [`${node} names evidence${what} that is not proven: ${reason}`];
     });
   }
 
-  #reachability({ cluster: { reports, nodes } }: EvidenceView): readonly string[] {
+  #reachability({ cluster: { reports, nodes } }: ClusterEvidence): readonly string[] {
     const answering = reports.size;
     const before = this.#answering ?? nodes.length;
     this.#answering = answering;

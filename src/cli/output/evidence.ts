@@ -7,38 +7,38 @@ import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/cluster-view.ts';
 import { EVIDENCE_KIND_NAMES } from '../../monitoring/health/evidence.ts';
-import { fingerprint } from '../cluster/members.ts';
-import type { EvidenceView } from '../cluster/evidence.ts';
+import { shortHex } from '../cluster/members.ts';
+import type { ClusterEvidence } from '../cluster/evidence.ts';
 import type { JsonObject } from './encode.ts';
 import { RULES_BY_EVIDENCE_KIND } from './evidence-explain.ts';
 import type { TextStyler } from './style.ts';
 import { collectSuspicions } from './suspicions.ts';
 import type { UnprovenSuspicion } from './suspicions.ts';
-import { leftColumn, rightColumn, formatItemTable } from './table.ts';
-import type { ItemColumn } from './table.ts';
+import { leftAlignedColumn, rightAlignedColumn, formatItemTable } from './table.ts';
+import type { ColumnWithFormatter } from './table.ts';
 
-const PROOF: readonly ItemColumn<HeldEvidence>[] = [
-  [leftColumn('id'), ({ id }) => fingerprint(id)],
-  [leftColumn('culprit'), ({ culprit }) => culprit],
-  [rightColumn('epoch'), ({ epoch }) => String(epoch)],
-  [rightColumn('term'), ({ term }) => String(term)],
-  [rightColumn('index'), ({ index }) => groupDigits(index)],
-  [leftColumn('signed twice'), ({ kind }) => EVIDENCE_KIND_NAMES[kind]],
-  [leftColumn('held by'), ({ heldBy }) => heldBy.join(', ')],
+const PROOF: readonly ColumnWithFormatter<HeldEvidence>[] = [
+  [leftAlignedColumn('id'), ({ id }) => shortHex(id)],
+  [leftAlignedColumn('culprit'), ({ culprit }) => culprit],
+  [rightAlignedColumn('epoch'), ({ epoch }) => String(epoch)],
+  [rightAlignedColumn('term'), ({ term }) => String(term)],
+  [rightAlignedColumn('index'), ({ index }) => groupDigits(index)],
+  [leftAlignedColumn('signed twice'), ({ kind }) => EVIDENCE_KIND_NAMES[kind]],
+  [leftAlignedColumn('held by'), ({ heldBy }) => heldBy.join(', ')],
 ];
-const SUSPICION: readonly ItemColumn<UnprovenSuspicion>[] = [
-  [leftColumn('about'), ({ about }) => about],
-  [leftColumn('what is said'), ({ text }) => text],
-  [leftColumn('by'), ({ by }) => (by.length === 0 ? 'this command' : by.join(', '))],
+const SUSPICION: readonly ColumnWithFormatter<UnprovenSuspicion>[] = [
+  [leftAlignedColumn('about'), ({ about }) => about],
+  [leftAlignedColumn('what is said'), ({ text }) => text],
+  [leftAlignedColumn('by'), ({ by }) => (by.length === 0 ? 'this command' : by.join(', '))],
 ];
-const UNPROVEN: readonly ItemColumn<UnprovenEvidence>[] = [
-  [leftColumn('named by'), ({ node }) => node],
-  [leftColumn('id'), ({ id }) => (id === null ? '-' : fingerprint(id))],
-  [leftColumn('why it proves nothing'), ({ reason }) => reason],
+const UNPROVEN: readonly ColumnWithFormatter<UnprovenEvidence>[] = [
+  [leftAlignedColumn('named by'), ({ node }) => node],
+  [leftAlignedColumn('id'), ({ id }) => (id === null ? '-' : shortHex(id))],
+  [leftAlignedColumn('why it proves nothing'), ({ reason }) => reason],
 ];
 
 export function evidenceTables(
-  { signs, proven, unproven, cluster }: EvidenceView,
+  { signs, proven, unproven, cluster }: ClusterEvidence,
   style: TextStyler,
 ): string {
   const suspicions = collectSuspicions(cluster);
@@ -71,7 +71,12 @@ export function evidenceTables(
   return shown.map(([title, text]) => `${style('bold', title)}\n${text}`).join('\n');
 }
 
-export function evidenceListJson({ signs, proven, unproven, cluster }: EvidenceView): JsonObject {
+export function evidenceListJson({
+  signs,
+  proven,
+  unproven,
+  cluster,
+}: ClusterEvidence): JsonObject {
   return {
     signs,
     evidence: proven.map(heldEvidenceJson),

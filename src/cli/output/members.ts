@@ -1,34 +1,34 @@
 /** Formats the output of `member list` and `client list`. */
 import { formatAge, formatList, groupDigits } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
-import { whyCannotSuspend } from '../../consensus/model/voter-replacement.ts';
+import { whyCannotSuspendVoter } from '../../consensus/model/voter-replacement.ts';
 import { evidenceAgainst, describeNodeFaults } from '../../monitoring/health/cluster-view.ts';
-import { fingerprint } from '../cluster/members.ts';
+import { shortHex } from '../cluster/members.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
   formatHealth,
   formatLastContact,
   formatJoinedEpoch,
   formatMemberKey,
-  formatRemovable,
+  formatRemovableCell,
 } from './status.ts';
 import type { TextStyler } from './style.ts';
-import { leftColumn, rightColumn, formatItemTable } from './table.ts';
-import type { ItemColumn } from './table.ts';
+import { leftAlignedColumn, rightAlignedColumn, formatItemTable } from './table.ts';
+import type { ColumnWithFormatter } from './table.ts';
 
-const MEMBERS: readonly ItemColumn<NodeStatusRow & Pick<ClusterStatus, 'leader'>>[] = [
-  [leftColumn('node'), ({ id }) => id],
-  [leftColumn('address', 2), ({ address }) => address],
+const MEMBERS: readonly ColumnWithFormatter<NodeStatusRow & Pick<ClusterStatus, 'leader'>>[] = [
+  [leftAlignedColumn('node'), ({ id }) => id],
+  [leftAlignedColumn('address', 2), ({ address }) => address],
   [
-    leftColumn('role'),
+    leftAlignedColumn('role'),
     ({ id, leader, member }, style) => (id === leader ? style('bold', 'leader') : member.standing),
   ],
-  [rightColumn('joined', 1), formatJoinedEpoch],
-  [leftColumn('key', 3), formatMemberKey],
-  [rightColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : groupDigits(lag))],
-  [rightColumn('last heard', 0), formatLastContact],
-  [leftColumn('health'), formatHealth],
-  [leftColumn('removable', 5), formatRemovable],
+  [rightAlignedColumn('joined', 1), formatJoinedEpoch],
+  [leftAlignedColumn('key', 3), formatMemberKey],
+  [rightAlignedColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : groupDigits(lag))],
+  [rightAlignedColumn('last heard', 0), formatLastContact],
+  [leftAlignedColumn('health'), formatHealth],
+  [leftAlignedColumn('removable', 5), formatRemovableCell],
 ];
 
 export function membersTable(
@@ -40,7 +40,7 @@ export function membersTable(
   return formatItemTable(MEMBERS, lines, style, widthMax);
 }
 
-export function memberNotes(cluster: ClusterStatus): readonly string[] {
+export function memberListNotes(cluster: ClusterStatus): readonly string[] {
   const { nodes, configuration } = cluster;
   const { deadAfterMs, voters, suspended } = configuration;
   const reasons = new Set(nodes.flatMap(({ member }) => member.whyNotRemovable ?? []));
@@ -53,7 +53,7 @@ export function memberNotes(cluster: ClusterStatus): readonly string[] {
     .map(({ id }) => id);
   const whose = [
     ...(deadAfterMs === null ? [] : [`is silent for ${formatAge(deadAfterMs)}`]),
-    ...(whyCannotSuspend(configuration) === null ? ['is convicted'] : []),
+    ...(whyCannotSuspendVoter(configuration) === null ? ['is convicted'] : []),
   ];
   const isReady = whose.length > 0 && standbys.length > 0;
   const ready = isReady
@@ -70,11 +70,11 @@ export function memberNotes(cluster: ClusterStatus): readonly string[] {
   return [...describeNodeFaults(cluster, ids), ...convicted, ...kept, ...ready];
 }
 
-const CLIENTS: readonly ItemColumn<ClientRecord>[] = [
-  [leftColumn('client'), ({ name }) => name],
-  [leftColumn('role'), ({ role }) => role],
-  [rightColumn('joined'), ({ listed }) => String(listed)],
-  [leftColumn('key'), ({ publicKey }) => fingerprint(publicKey)],
+const CLIENTS: readonly ColumnWithFormatter<ClientRecord>[] = [
+  [leftAlignedColumn('client'), ({ name }) => name],
+  [leftAlignedColumn('role'), ({ role }) => role],
+  [rightAlignedColumn('joined'), ({ listed }) => String(listed)],
+  [leftAlignedColumn('key'), ({ publicKey }) => shortHex(publicKey)],
 ];
 
 export function clientsTable({ clients }: Configuration, style: TextStyler): string {

@@ -2,10 +2,10 @@
 import { parseSealed } from '../../base/sealed-value.ts';
 import { shellQuote, formatList } from '../../base/text.ts';
 import type { Item } from '../../client/api.ts';
-import { describeMissingKey } from '../../client/sealing/seal-error.ts';
+import { describeMissingSealingKey } from '../../client/sealing/seal-error.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
-import { readSealingFiles } from '../../storage/sealing-files.ts';
+import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
 import { sortSealingKeys, sealingKeyAt } from '../../wire/sealing-file.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 
@@ -32,7 +32,7 @@ export function readSealingStatus(
 ): SealingStatus {
   const required = (prefix: string): SealedPrefix => ({ prefix, key: null, isRequired: true });
   try {
-    const all = readSealingFiles(directory);
+    const all = readSealingKeyFiles(directory);
     const files = [...new Set(all.map(({ prefix }) => prefix))].map((prefix): SealedPrefix => {
       const keys = sortSealingKeys(all.filter((file) => file.prefix === prefix));
       const key = sealingKeyAt(keys, Date.now())?.id ?? null;
@@ -51,7 +51,7 @@ function named({ prefix }: SealedPrefix): string {
   return prefix === '' ? 'all keys' : prefix;
 }
 
-export function sealingNotes({ prefixes, problem }: SealingStatus): readonly string[] {
+export function sealingStatusNotes({ prefixes, problem }: SealingStatus): readonly string[] {
   const here = prefixes.filter(({ key }) => key !== null);
   const missing = prefixes.filter(({ key }) => key === null);
   const open = here.filter(({ isRequired }) => !isRequired);
@@ -76,5 +76,5 @@ export function missingSealingKeyNotes(items: readonly Pick<Item, 'value'>[]): r
   const ids = items.flatMap(({ value }) =>
     typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),
   );
-  return [...new Set(ids)].map((id) => `note: values are ${describeMissingKey(id)}`);
+  return [...new Set(ids)].map((id) => `note: values are ${describeMissingSealingKey(id)}`);
 }

@@ -13,18 +13,18 @@ export interface TableColumn {
   readonly leftOut: number;
 }
 
-export function leftColumn(title: string, leftOut: number = Infinity): TableColumn {
+export function leftAlignedColumn(title: string, leftOut: number = Infinity): TableColumn {
   return { title, align: 'left', leftOut };
 }
 
-export function rightColumn(title: string, leftOut: number = Infinity): TableColumn {
+export function rightAlignedColumn(title: string, leftOut: number = Infinity): TableColumn {
   return { title, align: 'right', leftOut };
 }
 
-export type ItemColumn<T> = readonly [TableColumn, (item: T, style: TextStyler) => string];
+export type ColumnWithFormatter<T> = readonly [TableColumn, (item: T, style: TextStyler) => string];
 
 export function formatItemTable<T>(
-  columns: readonly ItemColumn<T>[],
+  columns: readonly ColumnWithFormatter<T>[],
   items: readonly T[],
   style: TextStyler,
   widthMax?: number,

@@ -31,7 +31,7 @@ export function withControlEscaping(sink: OutputSink): OutputSink {
 }
 
 /** Writes stored data: escaped on a terminal, and unchanged to a file or pipe. */
-export function writeStoredData(sink: OutputSink, data: string | Uint8Array): Promise<void> {
+export function writeEscapedIfTerminal(sink: OutputSink, data: string | Uint8Array): Promise<void> {
   const bytes = Buffer.from(data);
   return sink.write(sink.isTerminal ? bytes.toString() : bytes);
 }

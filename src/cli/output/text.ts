@@ -1,7 +1,7 @@
 /** Formats lines, numbers and times, and prints the result of a command. */
 import { groupDigits } from '../../base/text.ts';
 import type { CliContext, CliFlags } from '../command.ts';
-import { expandCommands } from '../printed-commands.ts';
+import { makeCommandsPasteable } from '../printed-commands.ts';
 import { toJson } from './encode.ts';
 import type { JsonObject } from './encode.ts';
 
@@ -35,7 +35,7 @@ export async function printResult(
 ): Promise<void> {
   if (cli.flags.json === true) return cli.out.write(`${toJson(fields)}\n`);
   await cli.out.write(text);
-  if (notes.length > 0) await cli.err.write(expandCommands(joinLines(notes), cli));
+  if (notes.length > 0) await cli.err.write(makeCommandsPasteable(joinLines(notes), cli));
 }
 
 export function formatSeconds(ms: number): string {

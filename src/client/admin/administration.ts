@@ -2,7 +2,7 @@
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { checkArguments, withCallerStack } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
-import type { Reconfigurer, ChangeOptions, ChangeStep, SubmitOptions } from './changes.ts';
+import type { Reconfigurer, ChangeOptions, ChangeStep, SubmitChangeOptions } from './changes.ts';
 import type { Edit } from './edit.ts';
 import type { ChangeTexts, SignedChange } from './signed-change.ts';
 
@@ -89,7 +89,10 @@ export class AdminClient {
    * @example
    * for await (const step of client.submitChange(signed.text)) console.log(step.type);
    */
-  submitChange(texts: ChangeTexts, options: SubmitOptions = {}): AsyncIterableIterator<ChangeStep> {
+  submitChange(
+    texts: ChangeTexts,
+    options: SubmitChangeOptions = {},
+  ): AsyncIterableIterator<ChangeStep> {
     checkArguments('submitChange', arguments);
     return this.#changes.submit(texts, options);
   }

@@ -1,9 +1,9 @@
 /** V1: verifies evidence offline, with the voters' keys from the genesis and from later epochs. */
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { EvidenceId, EvidenceSubject } from '../../consensus/model/evidence.ts';
+import type { EvidenceId, EvidenceIdFields } from '../../consensus/model/evidence.ts';
 import type { EvidenceBody, ConflictingStatement } from '../../consensus/model/equivocation.ts';
-import { evidenceId, claimedHashAt, evidenceSubjectOf } from '../../consensus/model/evidence.ts';
+import { evidenceId, claimedHashAt, evidenceIdFieldsOf } from '../../consensus/model/evidence.ts';
 import type { ClusterId, HashFunction, Epoch, Hash } from '../../consensus/model/ids.ts';
 import { EpochHistory, verifyEpochs } from '../../crypto/epochs.ts';
 import { checkEvidence } from '../../crypto/evidence.ts';
@@ -16,7 +16,7 @@ import { checkArguments } from '../errors.ts';
 import type { TrustDeps } from '../trust.ts';
 
 /** Verified evidence: the culprit signed everything in it. */
-export interface ProvenEvidence extends EvidenceSubject {
+export interface ProvenEvidence extends EvidenceIdFields {
   /** The id of the evidence in hexadecimal. It is the same on every node and in every file. */
   readonly id: EvidenceId;
   /** The two conflicting hashes of the entry at `index`, from the first and from the second statement. */
@@ -99,7 +99,7 @@ export class EvidenceChecker {
     if (!this.signs) return proofFailure('nodes of a Raft cluster sign nothing');
     const fault = checkEvidence(body, this.#signatures);
     if (fault !== null) return proofFailure(reasonOf(fault));
-    const subject = evidenceSubjectOf(body);
+    const subject = evidenceIdFieldsOf(body);
     const { clusterId } = this.#genesis;
     const hashOf = (statement: ConflictingStatement): Hash =>
       claimedHashAt(statement, body.index, this.#digest) as Hash;

@@ -3,7 +3,10 @@ import { limits } from '../../base/limits.ts';
 import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { confirmedLeadership, highestConfirmed } from '../../monitoring/health/cluster-view.ts';
+import {
+  confirmedLeadership,
+  highestConfirmedValue,
+} from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
@@ -18,7 +21,7 @@ export interface Joining {
 }
 
 /** The progress of the nodes that are joining as voters, and of any other future voter that is not ready. */
-export function joiningNodes(view: ClusterView): readonly Joining[] {
+export function progressOfJoiningNodes(view: ClusterView): readonly Joining[] {
   const joins = joiningMembers(view.configuration);
   return (view.configuration.target ?? [])
     .map((node) => progressOf(node, view))
@@ -37,7 +40,7 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
   const highest = Math.max(
     1,
     index,
-    highestConfirmed(view, ({ applied }) => applied.index),
+    highestConfirmedValue(view, ({ applied }) => applied.index),
   );
   const behind = highest - index;
   const lacks =

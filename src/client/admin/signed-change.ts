@@ -10,7 +10,7 @@ import { LATER_RELEASE_REASON } from '../../base/later-release.ts';
 import { sanitize } from '../../base/text.ts';
 import type { ConfigurationChange } from '../../consensus/model/change.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import { changeCodec } from '../../wire/change.ts';
+import { configurationChangeCodec } from '../../wire/change.ts';
 import type { WireContext } from '../../wire/context.ts';
 
 /** A signed change that is not sent yet. */
@@ -35,17 +35,21 @@ type ParsedChange =
   | { readonly ok: true; readonly change: ConfigurationChange }
   | { readonly ok: false; readonly reason: string };
 
-export function formatChange(
+export function formatSignedChange(
   change: ConfigurationChange,
   { clusterId }: Pick<WireContext, 'clusterId'>,
 ): string {
   const { epoch } = change.configuration;
-  const fields = { cluster: clusterId, epoch, change: toHex(encode(changeCodec, change)) };
+  const fields = {
+    cluster: clusterId,
+    epoch,
+    change: toHex(encode(configurationChangeCodec, change)),
+  };
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
 
 /** Parses copies of one change, and merges their signatures without verifying them. */
-export function parseChange(texts: ChangeTexts, context: WireContext): ParsedChange {
+export function parseSignedChange(texts: ChangeTexts, context: WireContext): ParsedChange {
   const all = typeof texts === 'string' ? [texts] : texts;
   const [first, ...others] = all.map((text) => parseOne(text, context));
   if (first?.ok !== true) return first ?? fail('there is none');
@@ -71,7 +75,7 @@ function parseOne(text: string, context: WireContext): ParsedChange {
     if (typeof cluster !== 'string' || bytes === null) return fail('it is not a signed change');
     if (cluster !== context.clusterId)
       return fail(`it belongs to another cluster, ${sanitize(cluster.slice(0, 16))}…`);
-    const decoded = decode(bytes, (reader) => changeCodec.read(reader, context));
+    const decoded = decode(bytes, (reader) => configurationChangeCodec.read(reader, context));
     if (!decoded.ok)
       return fail(`it was changed or cut off, or ${LATER_RELEASE_REASON}: ${decoded.reason}`);
     return { ok: true, change: decoded.value };

@@ -1,19 +1,19 @@
 /** B1, B2: asks the nodes to take a snapshot, and downloads it in chunks. For the roles `admin` and `backup`. */
-import { hasDuty } from '../../base/role.ts';
+import { roleHasDuty } from '../../base/role.ts';
 import type { Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../machine/host-query.ts';
 import { snapshotInfoCodec, snapshotQueryCodec } from '../../wire/snapshot-query.ts';
 import type { SnapshotInfo, SnapshotQuery } from '../../wire/snapshot-query.ts';
-import { decodeAnyResult } from '../answers.ts';
+import { decodeAnyCommandResult } from '../answers.ts';
 import type { ClientEngine } from '../engine.ts';
-import { clientError, incompatibleError, notExecutedError } from '../explain.ts';
+import { clientError, incompatibleVersionError, commandNotExecutedError } from '../explain.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
 /** The size of an encoded error, by which errors are recognized: snapshot parts and manifests are always longer. */
 const ERROR_BYTES = 3;
 
-export class SnapshotReader {
+export class SnapshotClient {
   readonly #engine: ClientEngine;
 
   constructor(engine: ClientEngine) {
@@ -23,7 +23,7 @@ export class SnapshotReader {
   /** Returns the log index at which the nodes take the snapshot. */
   async order(options?: CallOptions): Promise<LogIndex> {
     const { role } = this.#engine.identity.client;
-    if (!hasDuty(role, 'backup'))
+    if (!roleHasDuty(role, 'backup'))
       throw clientError(
         'forbidden',
         `only the roles admin and backup may order a snapshot, and not a ${role}`,
@@ -43,7 +43,7 @@ export class SnapshotReader {
   async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<SnapshotInfo> {
     const { result } = await this.#ask(node, { type: 'about', index }, options);
     const answer = snapshotInfoCodec.decode(result);
-    if (!answer.ok) throw incompatibleError('not-applied');
+    if (!answer.ok) throw incompatibleVersionError('not-applied');
     return answer.value;
   }
 
@@ -69,8 +69,9 @@ export class SnapshotReader {
       options,
       asking,
     );
-    const error = answer.result.length === ERROR_BYTES ? decodeAnyResult(answer.result) : null;
-    if (error?.type === 'error') throw notExecutedError(error);
+    const error =
+      answer.result.length === ERROR_BYTES ? decodeAnyCommandResult(answer.result) : null;
+    if (error?.type === 'error') throw commandNotExecutedError(error);
     return answer;
   }
 }

@@ -13,9 +13,9 @@ import type { Leadership } from '../../monitoring/health/cluster-view.ts';
 import { parseStatusReport } from '../../wire/report.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { TangaroaError } from '../errors.ts';
-import type { Link } from './link.ts';
+import type { ClientLink } from './link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import type { LocalReads } from '../reads/local-reads.ts';
+import type { LocalReadClient } from '../reads/local-reads.ts';
 import { fetchStatus } from '../status.ts';
 
 /**
@@ -35,7 +35,7 @@ type SessionSupport = 'yes' | 'no' | 'not-yet';
 
 export class LeaderTracker {
   readonly #deps: ClientComponentDeps;
-  readonly #reads: LocalReads;
+  readonly #reads: LocalReadClient;
   readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
@@ -47,13 +47,13 @@ export class LeaderTracker {
   /** How many requests in a row were late. */
   #delays = 0;
 
-  constructor(deps: ClientComponentDeps, reads: LocalReads) {
+  constructor(deps: ClientComponentDeps, reads: LocalReadClient) {
     this.#deps = deps;
     this.#reads = reads;
   }
 
   /** The link to the presumed leader. If it is null, requests go to all nodes. */
-  get current(): Link | null {
+  get current(): ClientLink | null {
     if (this.#isLate) return null;
     return this.#deps.links.get(this.#presumedLeader()?.leader ?? null);
   }
@@ -101,7 +101,7 @@ export class LeaderTracker {
    * null. `term` is the term in which the voters prepared the request, if their replies name one. The presumed leader's
    * own term confirms that leader, even in a late answer.
    */
-  onAnswer(sentTo: Link | null, term: Term | undefined): void {
+  onAnswer(sentTo: ClientLink | null, term: Term | undefined): void {
     const wasLate = this.#isLate;
     this.#isLate = false;
     if (sentTo !== null) this.#delays = 0;

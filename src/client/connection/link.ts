@@ -10,7 +10,7 @@ import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import { LINK_NONCE_BYTES } from '../../consensus/model/handshake.ts';
-import type { RejectCode } from '../../consensus/model/handshake.ts';
+import type { HandshakeRejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { HandshakeInitiator } from '../../crypto/initiator.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
@@ -29,7 +29,7 @@ const LARGE_FRAME_DEAD_MS = 60_000;
 const LARGE_BYTES = 65_536;
 
 /** The reason that is reported for a node while the first attempt to connect to it is still running. */
-export const NO_ANSWER_YET = 'no answer yet';
+export const NO_ANSWER_YET_REASON = 'no answer yet';
 const ENCRYPTED = 'links are encrypted from now on';
 
 type State =
@@ -53,30 +53,30 @@ interface PendingAnswer {
   isBehind: boolean;
 }
 
-export interface LinkEvents {
-  up(link: Link): void;
-  down(link: Link): void;
-  received(link: Link, frame: Uint8Array): void;
+export interface ClientLinkEvents {
+  up(link: ClientLink): void;
+  down(link: ClientLink): void;
+  received(link: ClientLink, frame: Uint8Array): void;
 }
 
-export interface LinkDeps extends Pick<ClientDeps, 'transport' | 'clock' | 'randomBytes'> {
+export interface ClientLinkDeps extends Pick<ClientDeps, 'transport' | 'clock' | 'randomBytes'> {
   readonly identity: ClientIdentity;
   readonly random: Random;
-  readonly events: LinkEvents;
+  readonly events: ClientLinkEvents;
 }
 
-export class Link {
+export class ClientLink {
   readonly member: Member;
-  readonly #deps: LinkDeps;
+  readonly #deps: ClientLinkDeps;
   #state: State = { type: 'idle', retryAtMs: 0 };
   #failures = 0;
   #ended = 0;
   /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
-  #fault: { readonly reason: string; readonly code: RejectCode | null } | null = null;
+  #fault: { readonly reason: string; readonly code: HandshakeRejectCode | null } | null = null;
   #pending: PendingAnswer | null = null;
   #wasDialedEncrypted = false;
 
-  constructor(member: Member, deps: LinkDeps) {
+  constructor(member: Member, deps: ClientLinkDeps) {
     this.member = member;
     this.#deps = deps;
   }
@@ -90,7 +90,7 @@ export class Link {
   }
 
   /** The code of the last failed handshake. It may be false, because the node's Reject message is not signed. */
-  get rejectCode(): RejectCode | null {
+  get rejectCode(): HandshakeRejectCode | null {
     return this.#fault?.code ?? null;
   }
 
@@ -101,7 +101,7 @@ export class Link {
 
   /** Why the node does not serve this client, in words; null if the node does. */
   get whyMissing(): string | null {
-    if (!this.isUp) return this.#fault?.reason ?? NO_ANSWER_YET;
+    if (!this.isUp) return this.#fault?.reason ?? NO_ANSWER_YET_REASON;
     const silentMs = this.#pending === null ? 0 : this.#nowMs() - this.#pending.sinceMs;
     return silentMs >= SILENT_MS ? `silent for ${Math.round(silentMs / 100) / 10} s` : null;
   }
@@ -154,7 +154,7 @@ export class Link {
   }
 
   /** Ends this connection, for example after an invalid signature (L2). The next one is dialed after a pause. */
-  drop(reason: string, code: RejectCode | null = null): void {
+  drop(reason: string, code: HandshakeRejectCode | null = null): void {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
     this.#fault = { reason, code };

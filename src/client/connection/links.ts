@@ -1,13 +1,13 @@
 /** The links to all members of the configuration, and the errors that explain why some are unavailable. */
 import type { Member } from '../../consensus/model/configuration.ts';
-import type { RejectCode } from '../../consensus/model/handshake.ts';
+import type { HandshakeRejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { describeMissing } from '../errors.ts';
 import type { ErrorOutcome, MissingNode, TangaroaError } from '../errors.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { divergedError, clientError } from '../explain.ts';
-import { Link } from './link.ts';
-import type { LinkDeps } from './link.ts';
+import { resultsDivergedError, clientError } from '../explain.ts';
+import { ClientLink } from './link.ts';
+import type { ClientLinkDeps } from './link.ts';
 
 /** The state of an operation when its caller gave up. */
 interface OperationState {
@@ -27,32 +27,32 @@ const UNSENT: OperationState = {
 const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
 const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
 
-export class Links {
-  readonly #deps: LinkDeps;
-  #all: readonly Link[] = [];
+export class ClientLinkSet {
+  readonly #deps: ClientLinkDeps;
+  #all: readonly ClientLink[] = [];
 
-  constructor(deps: LinkDeps) {
+  constructor(deps: ClientLinkDeps) {
     this.#deps = deps;
     this.onNewEpoch();
   }
 
-  get all(): readonly Link[] {
+  get all(): readonly ClientLink[] {
     return this.#all;
   }
 
   /** C4: connects to the members of the newest configuration. */
   onNewEpoch(): void {
     const { members } = this.#deps.identity.configuration;
-    const kept = (member: Member): Link | undefined =>
+    const kept = (member: Member): ClientLink | undefined =>
       this.#all.find(({ member: of }) => of.id === member.id && of.address === member.address);
-    const all = members.map((member) => kept(member) ?? new Link(member, this.#deps));
+    const all = members.map((member) => kept(member) ?? new ClientLink(member, this.#deps));
     for (const link of this.#all)
       if (all.includes(link)) link.onNewEpoch();
       else link.close();
     this.#all = all;
   }
 
-  get(node: NodeId | null): Link | null {
+  get(node: NodeId | null): ClientLink | null {
     return this.all.find(({ id }) => id === node) ?? null;
   }
 
@@ -82,7 +82,7 @@ export class Links {
     );
   }
 
-  serving(): readonly Link[] {
+  serving(): readonly ClientLink[] {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }
 
@@ -96,7 +96,7 @@ export class Links {
    * their unsigned rejections may be false.
    */
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
-    const isRejected = (code: RejectCode): boolean =>
+    const isRejected = (code: HandshakeRejectCode): boolean =>
       !this.#deps.identity.isQuorum(
         this.all.filter(({ rejectCode }) => rejectCode !== code).map(({ id }) => id),
       );
@@ -139,7 +139,7 @@ export class Links {
         { outcome, retryable: true },
       );
     if (disagreeing.length > 0)
-      return divergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
+      return resultsDivergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
     return clientError(
       'timeout',
       `too few nodes answered ${within}, though a quorum is linked: \`tangaroa status\` shows whether they ` +

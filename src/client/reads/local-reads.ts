@@ -8,8 +8,13 @@ import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply, RefusalBody } from '../../consensus/model/message.ts';
 import { TangaroaError } from '../errors.ts';
-import { closedError, clientError, queueFullError, permanentRefusalError } from '../explain.ts';
-import type { Link } from '../connection/link.ts';
+import {
+  clientClosedError,
+  clientError,
+  queueFullError,
+  permanentRefusalError,
+} from '../explain.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
@@ -23,7 +28,7 @@ const RESEND = { minMs: 400, maxMs: 3_000 } as const;
  * Queries that go to several nodes together. Once the reachable nodes have answered, the client stops waiting for the
  * others, because operators often ask while a node is down.
  */
-export interface ReadGroup {
+export interface LocalReadGroup {
   readonly waiting: Set<PendingRead>;
   hasAnswer: boolean;
 }
@@ -31,20 +36,20 @@ export interface ReadGroup {
 export interface LocalReadOptions {
   /** Whether this is an internal query of the client, which bypasses the limits on waiting and in-flight queries. */
   readonly isOwn?: boolean;
-  readonly round?: ReadGroup | null;
+  readonly round?: LocalReadGroup | null;
 }
 
 interface PendingRead {
   readonly nonce: string;
   readonly query: Uint8Array;
   /** The node to ask; null for any node. */
-  readonly target: Link | null;
+  readonly target: ClientLink | null;
   readonly isOwn: boolean;
   frame: Uint8Array | null;
   /** The node at which the query is in flight. */
-  asked: Link | null;
+  asked: ClientLink | null;
   readonly refusedBy: Set<NodeId>;
-  readonly round: ReadGroup | null;
+  readonly round: LocalReadGroup | null;
   /** The value of `target.ended` when the query began. A higher value shows that a connection has failed since. */
   readonly linksEnded: number;
   attempts: number;
@@ -60,11 +65,11 @@ export interface LocalReadAnswer {
   readonly digest: Hash;
 }
 
-export class LocalReads {
+export class LocalReadClient {
   readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
   readonly #pending = new Map<string, PendingRead>();
-  readonly #inFlightCounts = new Map<Link, number>();
+  readonly #inFlightCounts = new Map<ClientLink, number>();
   #turn: number;
   isClosed = false;
 
@@ -89,7 +94,7 @@ export class LocalReads {
     { isOwn = false, round = null }: LocalReadOptions = {},
   ): Promise<LocalReadAnswer> {
     return new Promise((resolve, reject) => {
-      if (this.isClosed) throw closedError('not-applied');
+      if (this.isClosed) throw clientClosedError('not-applied');
       if (!isOwn && this.#pending.size >= PENDING_MAX) throw queueFullError(this.#pending.size);
       // The nonce repeats the same 64 random bits, so that the client can rebuild it from a Refusal, which carries only
       // 64 bits.
@@ -123,7 +128,7 @@ export class LocalReads {
     return this.#pending.has(nonce);
   }
 
-  received(link: Link, reply: ReadReply): void {
+  received(link: ClientLink, reply: ReadReply): void {
     const { nonce, applied, resultDigest: digest } = reply.signed.statement;
     const read = this.#pending.get(nonce);
     if (read === undefined || (read.target !== null && read.target !== link)) return;
@@ -143,7 +148,7 @@ export class LocalReads {
   /**
    * A query to a specific node fails if that node refuses it permanently. A query to any node fails if f+1 nodes do.
    */
-  refused(link: Link, { first, code, detail }: RefusalBody): void {
+  refused(link: ClientLink, { first, code, detail }: RefusalBody): void {
     const read = this.#pending.get(first.toString(16).padStart(16, '0').repeat(2));
     if (read === undefined || read.asked !== link) return;
     if (code === 'overloaded' || code === 'stopping') return this.#release(read);
@@ -158,12 +163,12 @@ export class LocalReads {
     for (const read of this.#pending.values()) read.refusedBy.clear();
   }
 
-  linkUp(link: Link): void {
+  linkUp(link: ClientLink): void {
     for (const read of this.#pending.values())
       if (read.asked === null && (read.target ?? link) === link) this.#send(read);
   }
 
-  linkDown(link: Link): void {
+  linkDown(link: ClientLink): void {
     for (const read of this.#pending.values()) if (read.asked === link) this.#send(read);
   }
 
@@ -180,7 +185,7 @@ export class LocalReads {
 
   close(): void {
     this.isClosed = true;
-    this.failAll(closedError('not-applied'));
+    this.failAll(clientClosedError('not-applied'));
   }
 
   #send(read: PendingRead): void {
@@ -241,7 +246,7 @@ function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   return new TangaroaError(code, message, { outcome, retryable, missing });
 }
 
-function isOver({ waiting, hasAnswer }: ReadGroup): boolean {
+function isOver({ waiting, hasAnswer }: LocalReadGroup): boolean {
   const isDisconnected = ({ target, linksEnded }: PendingRead): boolean =>
     target !== null && !target.isUp && target.ended > linksEnded;
   return hasAnswer && [...waiting].every(isDisconnected);

@@ -5,24 +5,24 @@
 import { backoffMs } from '../../base/backoff.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
-import { encodeHostQuery } from '../../machine/host-query.ts';
-import { encodeAwaitedQuery } from '../../wire/awaited-query.ts';
+import { encodeBuiltInQuery } from '../../machine/host-query.ts';
+import { encodeAwaitIndexQuery } from '../../wire/awaited-query.ts';
 import type { CommandType } from '../answers.ts';
 import type { ClientIdentity } from '../identity.ts';
-import type { CountedAnswers } from '../ports.ts';
-import type { VoterAnswer, VoterAnswers } from './voter-answers.ts';
+import type { QuorumReadAnswers } from '../ports.ts';
+import type { VoterPollAnswer, PollAnswerCollector } from './voter-answers.ts';
 
 /** The backoff before the client asks again, if voters answered from a state that was too old. */
 const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
 
-export interface EncodedResult {
+export interface EncodedVoterResult {
   /** The index of the last entry that the voter had applied when it answered. */
   readonly applied: number;
   readonly bytes: Uint8Array;
 }
 
 /** A query for all voters, and the function that derives a result from their answers. */
-export interface EncodedPoll<T> {
+export interface EncodedQuorumPoll<T> {
   readonly type: CommandType;
   /** The encoded query. It has the same bytes as the equivalent command that goes through the log. */
   readonly bytes: Uint8Array;
@@ -35,30 +35,30 @@ export interface EncodedPoll<T> {
    * Derives a result from the answers of different voters, of which up to `faults` may be false. Returns null if the
    * answers do not suffice.
    */
-  readonly judge: (results: readonly EncodedResult[], faults: number) => T | null;
+  readonly judge: (results: readonly EncodedVoterResult[], faults: number) => T | null;
 }
 
-export interface PendingPoll extends EncodedPoll<unknown> {
+export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown> {
   readonly resolve: (found: unknown) => void;
 }
 
-export interface PollRoundOptions {
+export interface QuorumPollRoundOptions {
   /** Only answers with this nonce count. */
   readonly nonce: string;
-  readonly polls: readonly PendingPoll[];
-  readonly answers: VoterAnswers;
+  readonly polls: readonly PendingQuorumPoll[];
+  readonly answers: PollAnswerCollector;
   /** How often the voters have been asked, including this time. */
   readonly round: number;
   /** Whether this is a long poll, which waits for an entry that may not be in the log yet. */
   readonly isPatient: boolean;
   readonly endMs: number;
-  readonly onCounted: ((counted: CountedAnswers) => void) | undefined;
+  readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
 }
 
-export class PollRound {
-  readonly options: PollRoundOptions;
+export class QuorumPollRound {
+  readonly options: QuorumPollRoundOptions;
   /** The polls without an answer. */
-  readonly open: Set<PendingPoll>;
+  readonly open: Set<PendingQuorumPoll>;
   /** Voters should answer once they have applied this entry; 0 if they should not wait. */
   readonly since: number;
   /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
@@ -66,7 +66,7 @@ export class PollRound {
   readonly asked: Set<NodeId> = new Set();
   retryAtMs: number = Infinity;
 
-  constructor(options: PollRoundOptions) {
+  constructor(options: QuorumPollRoundOptions) {
     const { polls, answers } = options;
     this.options = options;
     this.open = new Set(polls);
@@ -81,19 +81,19 @@ export class PollRound {
     const known = this.#frames.get(waits);
     if (known !== undefined) return known;
     const { nonce, polls } = this.options;
-    const query = encodeHostQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
+    const query = encodeBuiltInQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
     const { since } = this;
-    const frame = identity.read(nonce, waits ? encodeAwaitedQuery({ since, query }) : query);
+    const frame = identity.read(nonce, waits ? encodeAwaitIndexQuery({ since, query }) : query);
     this.#frames.set(waits, frame);
     return frame;
   }
 
   /** Resolves each poll that the answers decide. Returns the polls whose results did not fit into the answers. */
-  settle(): readonly PendingPoll[] {
+  settle(): readonly PendingQuorumPoll[] {
     const { polls, answers, onCounted } = this.options;
     const { faults } = answers;
     const latest = answers.since(null);
-    const overflowed: PendingPoll[] = [];
+    const overflowed: PendingQuorumPoll[] = [];
     for (const [at, poll] of polls.entries()) {
       const counted = poll.since === null ? latest : answers.since(poll.since);
       // A poll needs more than f answers, because f answers could all come from faulty voters.
@@ -130,7 +130,7 @@ export class PollRound {
   }
 }
 
-function resultAt({ signed, results }: VoterAnswer, at: number): EncodedResult {
+function resultAt({ signed, results }: VoterPollAnswer, at: number): EncodedVoterResult {
   return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
 }
 
@@ -138,7 +138,7 @@ function resultAt({ signed, results }: VoterAnswer, at: number): EncodedResult {
  * Whether a result is an error because the round's answer was full. All polls of a round share one size limit, and the
  * first poll may use all of it.
  */
-function didNotFit({ bytes }: EncodedResult): boolean {
+function didNotFit({ bytes }: EncodedVoterResult): boolean {
   const code = readErrorCode(bytes);
   return code === 'result-too-large' || code === 'busy';
 }

@@ -7,18 +7,23 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { encodeFramedCommand, type FramedResult } from '../../machine/frame.ts';
-import { decodeHostResult } from '../../machine/host-query.ts';
-import { decodeAnyResult } from '../answers.ts';
+import { encodeCustomMachineCommand, type CustomMachineResult } from '../../machine/frame.ts';
+import { decodeBuiltInQueryResult } from '../../machine/host-query.ts';
+import { decodeAnyCommandResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
 import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
-import { PollRound } from './poll-round.ts';
-import type { EncodedResult, EncodedPoll, PollRoundOptions, PendingPoll } from './poll-round.ts';
+import { QuorumPollRound } from './poll-round.ts';
+import type {
+  EncodedVoterResult,
+  EncodedQuorumPoll,
+  QuorumPollRoundOptions,
+  PendingQuorumPoll,
+} from './poll-round.ts';
 import { CommandQueue } from '../writes/queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import { isSignedByVoter, VoterAnswers } from './voter-answers.ts';
+import { isSignedByVoter, PollAnswerCollector } from './voter-answers.ts';
 
 /** The most rounds in flight. Further polls wait for the next round. */
 const IN_FLIGHT_MAX = 4;
@@ -26,7 +31,7 @@ const POLLS_PER_ROUND_MAX: number = limits.commandsPerRequestMax;
 /**
  * The limits of a poll, in time and in rounds. If the voters do not agree within them, the query goes through the log.
  */
-export const POLL_TIMEOUT_MS = 500;
+export const QUORUM_POLL_TIMEOUT_MS = 500;
 const ROUNDS_MAX = 8;
 /**
  * The timeout of a long poll, which waits for a future entry. It is longer than the time for which a node keeps the
@@ -34,13 +39,13 @@ const ROUNDS_MAX = 8;
  */
 const LONG_POLL_TIMEOUT_MS = 15_000;
 
-export interface VoterResult {
+export interface VoterQueryResult {
   /** The index of the last entry that the voter had applied when it answered. */
   readonly applied: number;
-  readonly result: FramedResult;
+  readonly result: CustomMachineResult;
 }
 
-export interface QuorumPoll<T> extends Pick<EncodedPoll<T>, 'since'> {
+export interface QuorumPoll<T> extends Pick<EncodedQuorumPoll<T>, 'since'> {
   /** A query for a custom state machine. */
   readonly query: Uint8Array;
   /** Whether this is a long poll: the entry `since` may not be in the log yet. Such a poll gets a round of its own. */
@@ -49,7 +54,7 @@ export interface QuorumPoll<T> extends Pick<EncodedPoll<T>, 'since'> {
    * Derives a result from the answers of different voters, of which up to `faults` may be false. Returns null if the
    * answers do not suffice.
    */
-  readonly judge: (results: readonly VoterResult[], faults: number) => T | null;
+  readonly judge: (results: readonly VoterQueryResult[], faults: number) => T | null;
 }
 
 export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
@@ -61,11 +66,11 @@ export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | '
 
 export class QuorumPoller {
   readonly #deps: QuorumPollerDeps;
-  readonly #waiting: CommandQueue<PendingPoll>;
+  readonly #waiting: CommandQueue<PendingQuorumPoll>;
   /** The rounds in flight, by nonce. */
-  readonly #rounds = new Map<string, PollRound>();
+  readonly #rounds = new Map<string, QuorumPollRound>();
   /** Links to nodes of earlier releases, which cannot delay an answer until they have applied a given entry. */
-  readonly #cannotWait = new WeakSet<Link>();
+  readonly #cannotWait = new WeakSet<ClientLink>();
   /**
    * The most polls in the next round. If the results of a round overflow its answer, this shrinks to the number that
    * fitted. Otherwise it doubles.
@@ -89,7 +94,7 @@ export class QuorumPoller {
   /** Whether a poll needs frequent ticks. */
   get isUrgent(): boolean {
     const pollRounds = [...this.#rounds.values()];
-    const isUrgent = ({ options, retryAtMs }: PollRound): boolean =>
+    const isUrgent = ({ options, retryAtMs }: QuorumPollRound): boolean =>
       !options.isPatient || retryAtMs < Infinity;
     return this.#waiting.size > 0 || pollRounds.some(isUrgent);
   }
@@ -102,15 +107,15 @@ export class QuorumPoller {
     // C6: while a write that this client abandoned may still be applied, the read must go through the log, which
     // settles that write.
     if (since === null && !this.#deps.pipeline.isSettled) return Promise.resolve(null);
-    const bytes = encodeFramedCommand('query', query);
-    const judgeAll: EncodedPoll<T>['judge'] = (encoded, faults) =>
+    const bytes = encodeCustomMachineCommand('query', query);
+    const judgeAll: EncodedQuorumPoll<T>['judge'] = (encoded, faults) =>
       judge(encoded.flatMap(decodeVoterResult), faults);
     return this.inquire({ type: 'query', bytes, since, judge: judgeAll }, { isPatient });
   }
 
   /** Like `ask`, for a query of any kind. Also returns null when `signal` fires. */
   inquire<T>(
-    { type, bytes, since, judge }: EncodedPoll<T>,
+    { type, bytes, since, judge }: EncodedQuorumPoll<T>,
     options: { readonly isPatient?: boolean; readonly signal?: AbortSignalLike | undefined } = {},
   ): Promise<T | null> {
     const { identity, hurry, deadlines } = this.#deps;
@@ -124,7 +129,7 @@ export class QuorumPoller {
         answer(found as T | null);
       };
       // The fields are listed one by one, because an object spread here would take half of a read's time.
-      const poll: PendingPoll = { type, bytes, since, judge, resolve };
+      const poll: PendingQuorumPoll = { type, bytes, since, judge, resolve };
       if (isPatient) return this.#begin([poll], true);
       this.#waiting.add(poll);
       hurry();
@@ -132,7 +137,7 @@ export class QuorumPoller {
     });
   }
 
-  #leave(poll: PendingPoll): void {
+  #leave(poll: PendingQuorumPoll): void {
     this.#waiting.delete(poll);
     for (const pollRound of this.#rounds.values())
       if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#end(pollRound);
@@ -141,7 +146,7 @@ export class QuorumPoller {
 
   /** Sends the query through the log. Returns the result that all nodes compute at its index. */
   ordered(query: Uint8Array, options?: CallOptions): Promise<Answer> {
-    return this.#deps.pipeline.send('query', encodeFramedCommand('query', query), options);
+    return this.#deps.pipeline.send('query', encodeCustomMachineCommand('query', query), options);
   }
 
   #flushSoon(): void {
@@ -159,12 +164,12 @@ export class QuorumPoller {
   }
 
   #begin(
-    polls: readonly PendingPoll[],
+    polls: readonly PendingQuorumPoll[],
     isPatient: boolean,
     endMs: number = this.#deps.clock.monotonicMs() +
-      (isPatient ? LONG_POLL_TIMEOUT_MS : POLL_TIMEOUT_MS),
+      (isPatient ? LONG_POLL_TIMEOUT_MS : QUORUM_POLL_TIMEOUT_MS),
   ): void {
-    const answers = new VoterAnswers(this.#deps.identity.configuration.voters);
+    const answers = new PollAnswerCollector(this.#deps.identity.configuration.voters);
     const { onCounted } = this.#deps;
     this.#send({ polls, answers, round: 1, isPatient, endMs, onCounted });
   }
@@ -179,10 +184,10 @@ export class QuorumPoller {
       this.#begin([...open], options.isPatient, options.endMs);
   }
 
-  #send(options: Omit<PollRoundOptions, 'nonce'>): void {
+  #send(options: Omit<QuorumPollRoundOptions, 'nonce'>): void {
     const { identity, links, randomBytes } = this.#deps;
     const { voters } = identity.configuration;
-    const pollRound = new PollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
+    const pollRound = new QuorumPollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
     this.#rounds.set(pollRound.options.nonce, pollRound);
     for (const link of links.all) this.#sendTo(link, pollRound);
     // The round ends at once if too few voters could be asked. A poll without `since` needs a quorum to learn what is
@@ -192,7 +197,7 @@ export class QuorumPoller {
     if (pollRound.asked.size < enough) this.#end(pollRound);
   }
 
-  #sendTo(link: Link, pollRound: PollRound): void {
+  #sendTo(link: ClientLink, pollRound: QuorumPollRound): void {
     const { identity } = this.#deps;
     if (!link.isUp || !identity.configuration.voters.includes(link.id)) return;
     const waits = pollRound.since > 0 && !this.#cannotWait.has(link);
@@ -202,12 +207,12 @@ export class QuorumPoller {
   }
 
   /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
-  repeat(link: Link): void {
+  repeat(link: ClientLink): void {
     for (const pollRound of this.#rounds.values()) this.#sendTo(link, pollRound);
   }
 
   /** The node may have been upgraded, so the client assumes again that it can wait for an entry. */
-  linkUp(link: Link): void {
+  linkUp(link: ClientLink): void {
     this.#cannotWait.delete(link);
     this.repeat(link);
   }
@@ -216,7 +221,7 @@ export class QuorumPoller {
     return this.#rounds.has(nonce);
   }
 
-  received(link: Link, reply: ReadReply): void {
+  received(link: ClientLink, reply: ReadReply): void {
     const { signed } = reply;
     const { nonce, resultDigest } = signed.statement;
     const pollRound = this.#rounds.get(nonce);
@@ -235,7 +240,7 @@ export class QuorumPoller {
     this.#end(pollRound);
   }
 
-  #scheduleRetry(pollRound: PollRound): void {
+  #scheduleRetry(pollRound: QuorumPollRound): void {
     const { clock, hurry } = this.#deps;
     const nowMs = clock.monotonicMs();
     pollRound.scheduleRetry(nowMs);
@@ -243,7 +248,7 @@ export class QuorumPoller {
     else if (pollRound.retryAtMs < Infinity) hurry();
   }
 
-  #retry(pollRound: PollRound): void {
+  #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
     const { answers, isPatient, nonce, round } = options;
     if (!isPatient && round >= ROUNDS_MAX) return this.#end(pollRound);
@@ -252,7 +257,7 @@ export class QuorumPoller {
     this.#send({ ...options, polls: [...open], round: round + 1 });
   }
 
-  #end({ open, options }: PollRound): void {
+  #end({ open, options }: QuorumPollRound): void {
     this.#rounds.delete(options.nonce);
     for (const { resolve } of open) resolve(null);
     if (this.#waiting.size > 0) this.#flushSoon();
@@ -273,12 +278,12 @@ export class QuorumPoller {
 
 /** Returns an empty list unless the voter answered every query. */
 function resultsIn({ result }: ReadReply, queries: number): readonly Uint8Array[] {
-  const decoded = decodeHostResult(result);
+  const decoded = decodeBuiltInQueryResult(result);
   const results = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];
   return results.length === queries ? results : [];
 }
 
-function decodeVoterResult({ applied, bytes }: EncodedResult): readonly VoterResult[] {
-  const result = decodeAnyResult(bytes);
-  return result === null ? [] : [{ applied, result: result as FramedResult }];
+function decodeVoterResult({ applied, bytes }: EncodedVoterResult): readonly VoterQueryResult[] {
+  const result = decodeAnyCommandResult(bytes);
+  return result === null ? [] : [{ applied, result: result as CustomMachineResult }];
 }

@@ -7,14 +7,14 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { CommandType } from '../answers.ts';
 import type { QuorumPoller } from './polls.ts';
 import type { AbortSignalLike, ClientClock } from '../ports.ts';
-import type { EncodedResult } from './poll-round.ts';
-import { agreeingAnswers } from './voter-answers.ts';
+import type { EncodedVoterResult } from './poll-round.ts';
+import { findAgreeingAnswers } from './voter-answers.ts';
 
 /** After a failure, reads go through the log for this time, which doubles with each further failure. */
 const BACKOFF = { minMs: 100, maxMs: 30_000 } as const;
 
 /** The result on which f+1 voters agree, and an index that all of them have applied. */
-export interface AgreedResult {
+export interface QuorumReadResult {
   readonly index: number;
   readonly result: Uint8Array;
 }
@@ -35,7 +35,7 @@ export class QuorumReader {
     type: CommandType,
     bytes: Uint8Array,
     signal?: AbortSignalLike,
-  ): Promise<AgreedResult | null> {
+  ): Promise<QuorumReadResult | null> {
     if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
     const agreed = await this.#polls.inquire(
       { type, bytes, since: null, judge: agreedResult },
@@ -54,8 +54,11 @@ export class QuorumReader {
 }
 
 /** Finds a result that more than `faults` voters gave, so that one of them is honest. */
-function agreedResult(answers: readonly EncodedResult[], faults: number): AgreedResult | null {
-  const group = agreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
+function agreedResult(
+  answers: readonly EncodedVoterResult[],
+  faults: number,
+): QuorumReadResult | null {
+  const group = findAgreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
   if (group[0] === undefined) return null;
   return { index: Math.min(...group.map(({ applied }) => applied)), result: group[0].bytes };
 }

@@ -1,12 +1,12 @@
 /** Routes a read by its consistency (C5): to a quorum, with the log as fallback, or to one node if it is `local`. */
 import { quoteValue } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { answerOrReject, decodeAnyResult, singleNodeProvenance } from '../answers.ts';
+import { toAnswerOrReject, decodeAnyCommandResult, singleNodeProvenance } from '../answers.ts';
 import type { AnswerByCommand, CommandType } from '../answers.ts';
 import type { ReadOptions } from '../api.ts';
 import type { ClientEngine } from '../engine.ts';
 import { notSentError } from '../errors.ts';
-import { POLL_TIMEOUT_MS } from './polls.ts';
+import { QUORUM_POLL_TIMEOUT_MS } from './polls.ts';
 
 export class ReadRouter {
   readonly #engine: ClientEngine;
@@ -35,10 +35,10 @@ export class ReadRouter {
       options,
     );
     const reply = {
-      result: decodeAnyResult(result),
+      result: decodeAnyCommandResult(result),
       provenance: singleNodeProvenance(node, index),
     };
-    return answerOrReject(type, reply, { bytes: query, client: this.#engine.identity.client });
+    return toAnswerOrReject(type, reply, { bytes: query, client: this.#engine.identity.client });
   }
 
   async #byQuorum<K extends CommandType>(
@@ -48,17 +48,18 @@ export class ReadRouter {
   ): Promise<AnswerByCommand[K]> {
     const { pipeline, quorumReads } = this.#engine;
     const isAborted = (): boolean => options?.signal?.aborted === true;
-    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > POLL_TIMEOUT_MS;
+    const isWorthIt =
+      pipeline.isSettled && (options?.timeoutMs ?? Infinity) > QUORUM_POLL_TIMEOUT_MS;
     const agreed =
       isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
-    const result = agreed === null ? null : decodeAnyResult(agreed.result);
+    const result = agreed === null ? null : decodeAnyCommandResult(agreed.result);
     // After an error the read is retried through the log, because other reads in the same round may have caused the
     // error. If the read was aborted, `send` throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
       return pipeline.send(type, query, options);
     const provenance = { index: BigInt(agreed.index), verified: true, node: null };
     const { client } = this.#engine.identity;
-    return answerOrReject(type, { result, provenance }, { bytes: query, client });
+    return toAnswerOrReject(type, { result, provenance }, { bytes: query, client });
   }
 
   /** An unknown name is an error, because the client would otherwise wait for a node that does not exist. */

@@ -11,16 +11,16 @@ import {
   quorumValue,
 } from '../../consensus/model/quorum.ts';
 import type { ClientIdentity } from '../identity.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 
-export interface VoterAnswer extends Pick<ReadReply, 'signed'> {
+export interface VoterPollAnswer extends Pick<ReadReply, 'signed'> {
   /** The results in the order of the queries; empty if the voter does not support the request. */
   readonly results: readonly Uint8Array[];
 }
 
-type Answers = Map<NodeId, VoterAnswer>;
+type Answers = Map<NodeId, VoterPollAnswer>;
 
-export class VoterAnswers {
+export class PollAnswerCollector {
   readonly #voters: readonly NodeId[];
   /** The answers of the latest round. */
   readonly #answers: Answers = new Map();
@@ -68,7 +68,7 @@ export class VoterAnswers {
     );
   }
 
-  add(answer: VoterAnswer): void {
+  add(answer: VoterPollAnswer): void {
     const { signer, statement } = answer.signed;
     this.#answers.set(signer, answer);
     if (statement.prepared < this.#preparedBy(signer, Infinity)) this.#lowest.set(signer, answer);
@@ -82,7 +82,7 @@ export class VoterAnswers {
   }
 
   /** The answers of voters that have applied the entry at `index`. If `index` is null, `bound` is used. */
-  since(index: number | null): readonly VoterAnswer[] {
+  since(index: number | null): readonly VoterPollAnswer[] {
     const least = index ?? this.bound;
     return [...this.#answers.values()].filter(
       ({ signed, results }) => signed.statement.applied >= least && results.length > 0,
@@ -94,7 +94,7 @@ export class VoterAnswers {
   }
 
   /** The answers that determine `bound`, for the simulator's checkers. */
-  get lowest(): readonly VoterAnswer[] {
+  get lowest(): readonly VoterPollAnswer[] {
     return [...this.#lowest.values()];
   }
 }
@@ -102,7 +102,7 @@ export class VoterAnswers {
 /** Whether a voter of the current epoch has signed the reply. An invalid signature closes the link. */
 export function isSignedByVoter(
   { configuration: { epoch, voters }, trust }: ClientIdentity,
-  link: Link,
+  link: ClientLink,
   reply: ReadReply,
 ): boolean {
   if (reply.signed.statement.epoch !== epoch || !voters.includes(link.id)) return false;
@@ -115,7 +115,7 @@ export function isSignedByVoter(
  * Returns the first group of more than `faults` equal answers, which must include an honest voter's answer; empty if
  * there is no such group.
  */
-export function agreeingAnswers<T>(
+export function findAgreeingAnswers<T>(
   answers: readonly T[],
   faults: number,
   equal: (a: T, b: T) => boolean,

@@ -9,8 +9,8 @@ import type { ReadReply } from '../../consensus/model/message.ts';
 import { decodeWatchNotification, encodeWatchQuery } from '../../wire/watch-query.ts';
 import type { WatchedRead } from '../../wire/watch-query.ts';
 import type { TangaroaError } from '../errors.ts';
-import { closedError, clientError } from '../explain.ts';
-import type { Link } from '../connection/link.ts';
+import { clientClosedError, clientError } from '../explain.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { AbortSignalLike } from '../ports.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import { isSignedByVoter } from './voter-answers.ts';
@@ -80,7 +80,7 @@ export class WatchSubscriber {
     signal?: AbortSignalLike,
     isStale: () => boolean = () => false,
   ): Promise<void> {
-    if (this.#isClosed) return Promise.reject(closedError('not-applied'));
+    if (this.#isClosed) return Promise.reject(clientClosedError('not-applied'));
     if (signal?.aborted === true) return Promise.reject(aborted(signal));
     return new Promise((resolve, reject) => {
       const { clock, deadlines } = this.#deps;
@@ -144,12 +144,12 @@ export class WatchSubscriber {
     for (const link of links.all) this.#sendTo(link, subscription);
   }
 
-  #sendTo(link: Link, { frame }: Subscription): void {
+  #sendTo(link: ClientLink, { frame }: Subscription): void {
     if (link.isUp && this.#deps.identity.configuration.voters.includes(link.id)) link.send(frame);
   }
 
   /** Resends the subscriptions to a node that has lost them, because it connected or entered the epoch late. */
-  resendTo(link: Link): void {
+  resendTo(link: ClientLink): void {
     this.#fallbacks.delete(link.id);
     for (const subscription of this.#subscriptions.values())
       if (subscription.watches.some((watch) => this.#open.has(watch)))
@@ -175,7 +175,7 @@ export class WatchSubscriber {
     return this.#subscriptions.has(nonce);
   }
 
-  received(link: Link, reply: ReadReply): void {
+  received(link: ClientLink, reply: ReadReply): void {
     const { clock, identity } = this.#deps;
     const subscription = this.#subscriptions.get(reply.signed.statement.nonce);
     if (subscription === undefined || !isSignedByVoter(identity, link, reply)) return;
@@ -214,7 +214,7 @@ export class WatchSubscriber {
 
   close(): void {
     this.#isClosed = true;
-    this.failAll(closedError('not-applied'));
+    this.failAll(clientClosedError('not-applied'));
   }
 }
 

@@ -8,12 +8,12 @@ export class SealError extends Error {
 }
 
 /** The sealing key of a value is missing. The value can be unsealed once the key is available. */
-export class MissingKeyError extends SealError {}
+export class MissingSealingKeyError extends SealError {}
 
 /** The advice warns against overwriting, because release 0.3.0 may give files with different keys the same name. */
-export const SEALING_KEY_ADVICE =
+export const MISSING_SEALING_KEY_ADVICE =
   "copy the files in the cluster's folder 'sealing' from a machine that has it, and overwrite none";
 
-export function describeMissingKey(id: string): string {
-  return `sealed with the sealing key ${id}, which is missing here: ${SEALING_KEY_ADVICE}`;
+export function describeMissingSealingKey(id: string): string {
+  return `sealed with the sealing key ${id}, which is missing here: ${MISSING_SEALING_KEY_ADVICE}`;
 }

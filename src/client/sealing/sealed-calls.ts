@@ -5,18 +5,18 @@ import { evaluateCompare, type ValueWithRevision } from '../../key-value/transac
 import type { Value } from '../../key-value/value.ts';
 import { revisionIndex, revisionOrder, type AnswerByCommand } from '../answers.ts';
 import type { GetAnswer, Provenance, ReceiptOptions } from '../api.ts';
-import type { Deadlines, CancelReason } from '../deadlines.ts';
+import type { DeadlineTracker, CancelReason } from '../deadlines.ts';
 import { notSentError, TangaroaError } from '../errors.ts';
 import { clientError } from '../explain.ts';
-import { withToJson, withFailingMethods } from '../readable.ts';
-import { translateSealError } from '../refusals.ts';
+import { withToJsonMethod, withThrowingTextAndJson } from '../readable.ts';
+import { rethrowSealErrors } from '../refusals.ts';
 import { unsealAnswer, unsealValue } from './unseal.ts';
-import { MissingKeyError } from './seal-error.ts';
+import { MissingSealingKeyError } from './seal-error.ts';
 import type { Sealer } from './sealer.ts';
 
 export interface SealingLayerDeps {
   readonly sealer: Sealer | null;
-  readonly deadlines: Deadlines;
+  readonly deadlines: DeadlineTracker;
   readonly order: <C extends Machine.KeyValueCommand>(
     command: C,
     options?: ReceiptOptions,
@@ -31,7 +31,7 @@ const NO_COUNTER =
 /** @throws TangaroaError for a counter, and if a key file cannot be used */
 function sealValue(sealer: Sealer, key: Uint8Array, value: Value): Value {
   if (!sealer.covers(key)) return value;
-  if (typeof value !== 'bigint') return translateSealError(() => sealer.seal(key, value));
+  if (typeof value !== 'bigint') return rethrowSealErrors(() => sealer.seal(key, value));
   const fault = sealer.faultFor(key);
   throw fault === undefined
     ? notSentError('invalid-argument', NO_COUNTER)
@@ -86,8 +86,12 @@ export class SealingLayer {
     try {
       return sealer === null ? answer : unsealAnswer(sealer, query, answer);
     } catch (error) {
-      if (!(error instanceof TangaroaError && error.cause instanceof MissingKeyError)) throw error;
-      return withFailingMethods({ ...(answer as GetAnswer) }, error) as AnswerByCommand[C['type']];
+      if (!(error instanceof TangaroaError && error.cause instanceof MissingSealingKeyError))
+        throw error;
+      return withThrowingTextAndJson(
+        { ...(answer as GetAnswer) },
+        error,
+      ) as AnswerByCommand[C['type']];
     }
   }
 
@@ -136,7 +140,7 @@ export class SealingLayer {
       const guarded = { ...given, compares: guards, then, else: [] };
       return mapAnswer(order(guarded, remaining()), (answer) =>
         answer.succeeded
-          ? withToJson({ ...unsealAnswer(sealer, guarded, answer), succeeded })
+          ? withToJsonMethod({ ...unsealAnswer(sealer, guarded, answer), succeeded })
           : null,
       );
     };

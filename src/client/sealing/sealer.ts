@@ -10,12 +10,12 @@ import {
   sortSealingKeys,
   sealingKeyAt,
   type SealingKey,
-  type SealingKeys,
+  type SealingKeyFile,
 } from '../../wire/sealing-file.ts';
 import {
-  SEALING_KEY_ADVICE,
-  describeMissingKey,
-  MissingKeyError,
+  MISSING_SEALING_KEY_ADVICE,
+  describeMissingSealingKey,
+  MissingSealingKeyError,
   SealError,
 } from './seal-error.ts';
 
@@ -25,7 +25,7 @@ export interface SealerDeps {
 }
 
 /** The sealing keys from one key file. `fault` says why the file cannot be used, if so. */
-export interface SealingKeyFileState extends SealingKeys {
+export interface SealingKeyFileState extends SealingKeyFile {
   readonly fault?: string | undefined;
 }
 
@@ -161,7 +161,7 @@ export class Sealer {
     });
     if (inner === undefined) return;
     throw new SealError(
-      `${nameOf(key)} needs the sealing key for ${sanitize(inner)}, which is missing here: ${SEALING_KEY_ADVICE}`,
+      `${nameOf(key)} needs the sealing key for ${sanitize(inner)}, which is missing here: ${MISSING_SEALING_KEY_ADVICE}`,
     );
   }
 
@@ -195,9 +195,9 @@ export class Sealer {
       const fault = this.faultFor(key);
       const why =
         fault === undefined
-          ? describeMissingKey(keyId)
+          ? describeMissingSealingKey(keyId)
           : `sealed with the sealing key ${keyId}: ${fault}`;
-      throw new MissingKeyError(`the value of ${name} is ${why}`);
+      throw new MissingSealingKeyError(`the value of ${name} is ${why}`);
     }
     throw new SealError(
       `the value of ${name} was changed, or written for another key: the sealing key ${keyId} does not open it`,

@@ -5,7 +5,7 @@ import type { AnswerByCommand } from '../answers.ts';
 import type { Readable, ReadableOperation } from '../api.ts';
 import { TangaroaError } from '../errors.ts';
 import { clientError } from '../explain.ts';
-import { withToJson, withValueMethods, withFailingMethods } from '../readable.ts';
+import { withToJsonMethod, withTextAndJsonMethods, withThrowingTextAndJson } from '../readable.ts';
 import { SealError } from './seal-error.ts';
 import type { Sealer } from './sealer.ts';
 
@@ -30,9 +30,9 @@ export function unsealItem<T extends { readonly value: Value }>(
   item: T,
 ): T & Readable {
   try {
-    return withValueMethods({ ...item, value: unsealValue(sealer, key, item.value) });
+    return withTextAndJsonMethods({ ...item, value: unsealValue(sealer, key, item.value) });
   } catch (error) {
-    return withFailingMethods({ ...item }, error as TangaroaError);
+    return withThrowingTextAndJson({ ...item }, error as TangaroaError);
   }
 }
 
@@ -45,11 +45,11 @@ export function unsealAnswer<C extends KeyValueCommand>(
   if (command.type === 'get' && 'value' in answer) {
     const { value } = answer;
     if (typeof value !== 'object' || value === null) return answer;
-    return withValueMethods({ ...answer, value: unsealValue(sealer, command.key, value) });
+    return withTextAndJsonMethods({ ...answer, value: unsealValue(sealer, command.key, value) });
   }
   if ('items' in answer) {
     const items = answer.items.map((item) => unsealItem(sealer, item.key, item));
-    return withToJson({ ...answer, items });
+    return withToJsonMethod({ ...answer, items });
   }
   if (command.type !== 'transaction' || !('results' in answer)) return answer;
   const operations = answer.succeeded ? command.then : command.else;
@@ -58,7 +58,7 @@ export function unsealAnswer<C extends KeyValueCommand>(
     const { key } = operations[at] as KeyValueOperation;
     return unsealItem(sealer, key, { ...result, value: result.value });
   });
-  return withToJson({ ...answer, results });
+  return withToJsonMethod({ ...answer, results });
 }
 
 /** Unseals the value of a put, or leaves it sealed if that fails. */

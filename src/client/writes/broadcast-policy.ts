@@ -4,7 +4,7 @@
  * a client broadcasts only after slow answers, and clients whose requests share log entries take turns.
  */
 import type { Random } from '../../base/random.ts';
-import { tickMsOf } from '../../consensus/model/configuration.ts';
+import { tickIntervalMs } from '../../consensus/model/configuration.ts';
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import type { ReplyTally } from './tally.ts';
 
@@ -67,7 +67,7 @@ export class BroadcastPolicy {
   }
 
   #limitMs(usualMs: number): number {
-    return tickMsOf(this.#deps.parameters()) + TOLERANCE * usualMs;
+    return tickIntervalMs(this.#deps.parameters()) + TOLERANCE * usualMs;
   }
 }
 

@@ -7,12 +7,12 @@ import type { RefusalCode } from '../../consensus/model/message.ts';
 import { encodeReceiptQuery } from '../../wire/receipt.ts';
 import type { SignedRequest } from '../identity.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { QueuedCommand } from './queue.ts';
 import { RoundTripEstimator } from './round-trip.ts';
-import type { RequestNumbers } from './session.ts';
-import type { CountedReply, ReplyTally } from './tally.ts';
+import type { RequestSequenceNumbers } from './session.ts';
+import type { NormalizedReply, ReplyTally } from './tally.ts';
 import { BroadcastPolicy } from './broadcast-policy.ts';
 
 /** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
@@ -30,7 +30,7 @@ export interface InFlightRequest extends SignedRequest {
   resendAtMs: number;
   repliedAtMs: number;
   /** The leader's link, while the request has been sent only there. Null once the request goes to all nodes. */
-  sentTo: Link | null;
+  sentTo: ClientLink | null;
   readonly refusals: Map<NodeId, RefusalCode>;
 }
 
@@ -97,7 +97,11 @@ export class InFlightRequests {
   }
 
   /** Signs and sends a new request. `isProvable` says whether nodes may answer it with signatures for a receipt. */
-  launch(commands: readonly QueuedCommand[], numbers: RequestNumbers, isProvable: boolean): void {
+  launch(
+    commands: readonly QueuedCommand[],
+    numbers: RequestSequenceNumbers,
+    isProvable: boolean,
+  ): void {
     const { clock, digest, identity, links, random } = this.#deps;
     const bytes = commands.map((command) => command.bytes);
     const request = identity.request(numbers, bytes);
@@ -125,7 +129,7 @@ export class InFlightRequests {
   }
 
   /** C11: sends a request to the other voters, too, if they should monitor its latency. Returns whether it did. */
-  #broadcast(frame: Uint8Array, leader: Link, nowMs: number): boolean {
+  #broadcast(frame: Uint8Array, leader: ClientLink, nowMs: number): boolean {
     const { identity, links } = this.#deps;
     // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
@@ -155,11 +159,11 @@ export class InFlightRequests {
     if (request.sentTo !== null) this.#resend(request);
   }
 
-  linkUp(link: Link): void {
+  linkUp(link: ClientLink): void {
     for (const { sentTo, frame } of this.requests) if (sentTo === null) link.send(frame);
   }
 
-  linkDown(link: Link): void {
+  linkDown(link: ClientLink): void {
     for (const request of this.requests) if (request.sentTo === link) this.#resend(request);
   }
 
@@ -167,7 +171,7 @@ export class InFlightRequests {
    * Called when a voter has replied, but more replies are needed. C10: if that voter has executed the request, the
    * other voters should reply soon. So the client resends the request to them after one usual round-trip time.
    */
-  onReply(request: InFlightRequest, reply: CountedReply): void {
+  onReply(request: InFlightRequest, reply: NormalizedReply): void {
     const nowMs = this.#deps.clock.monotonicMs();
     // Before the first round-trip sample, the time that this request has taken so far serves as the estimate.
     const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
@@ -241,6 +245,6 @@ function isExecuted({ tally }: InFlightRequest): boolean {
 }
 
 /** C7: whether the reply is for a committed entry. An early reply is only for a prepared entry. */
-function isFinal(reply: CountedReply | undefined): boolean {
+function isFinal(reply: NormalizedReply | undefined): boolean {
   return reply !== undefined && reply.preparedIn === undefined;
 }

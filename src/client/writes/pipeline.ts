@@ -25,11 +25,11 @@ import { lastSequenceNumber } from '../../consensus/model/request.ts';
 import { encodeCommand } from '../../key-value/command.ts';
 import type { KeyValueCommand } from '../../key-value/command.ts';
 import {
-  answerOrReject,
-  isProvableResult,
+  toAnswerOrReject,
+  canResultHaveReceipt,
   isReadCommand,
-  isRetryableAlone,
-  decodeAnyResult,
+  shouldRetryUnbatched,
+  decodeAnyCommandResult,
   singleNodeProvenance,
 } from '../answers.ts';
 import type { AnswerByCommand, CommandType, DecodedReply } from '../answers.ts';
@@ -39,26 +39,31 @@ import { checkCommand } from '../commands.ts';
 import { notSentError } from '../errors.ts';
 import type { TangaroaError } from '../errors.ts';
 import {
-  closedError,
-  divergedError,
+  clientClosedError,
+  resultsDivergedError,
   sessionEvictedError,
-  incompatibleError,
+  incompatibleVersionError,
   permanentRefusalError,
 } from '../explain.ts';
 import { InFlightRequests } from './in-flight.ts';
 import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
 import { CommandQueue, rejectUnsealedWrites } from './queue.ts';
 import type { QueuedCommand } from './queue.ts';
-import { decodeReceiptAnswer, answersReceiptQuery, ReceiptCollector } from './receipts.ts';
-import type { LocalReads } from '../reads/local-reads.ts';
-import { checkSealed } from '../refusals.ts';
-import { ProcessSession } from './session.ts';
-import { toCountedReply, countReply, findDisagreeingVoters, type CountedReply } from './tally.ts';
-import { ReplyModes } from './reply-modes.ts';
+import { decodeReceiptAnswer, isReceiptQueryAnswer, ReceiptCollector } from './receipts.ts';
+import type { LocalReadClient } from '../reads/local-reads.ts';
+import { requireSealedValues } from '../refusals.ts';
+import { ClientProcessSession } from './session.ts';
+import {
+  toNormalizedReply,
+  countReply,
+  findDisagreeingVoters,
+  type NormalizedReply,
+} from './tally.ts';
+import { ReplyModeSelector } from './reply-modes.ts';
 
 /** The most requests in flight while answers are fast. */
 const QUICK_REQUESTS_MAX = 4;
@@ -81,8 +86,8 @@ export class RequestPipeline {
   readonly #sealer: ClientOptions['sealer'];
   readonly #waiting: CommandQueue;
   readonly #inFlight: InFlightRequests;
-  readonly #session: ProcessSession;
-  readonly #replyModes: ReplyModes;
+  readonly #session: ClientProcessSession;
+  readonly #replyModes: ReplyModeSelector;
   readonly receipts: ReceiptCollector;
   /** The highest sequence number of a write whose caller gave up after it was sent. */
   #abandoned = 0n;
@@ -98,14 +103,14 @@ export class RequestPipeline {
     options: ClientOptions,
     deps: ClientComponentDeps,
     leader: LeaderTracker,
-    reads: LocalReads,
+    reads: LocalReadClient,
   ) {
     this.#deps = deps;
     this.#sealer = options.sealer;
     this.#waiting = new CommandQueue(options);
     this.#inFlight = new InFlightRequests(deps, leader);
-    this.#session = new ProcessSession(deps, reads, leader);
-    this.#replyModes = new ReplyModes(deps, leader);
+    this.#session = new ClientProcessSession(deps, reads, leader);
+    this.#replyModes = new ReplyModeSelector(deps, leader);
     this.receipts = new ReceiptCollector(deps);
   }
 
@@ -141,7 +146,7 @@ export class RequestPipeline {
   /** Checks and encodes a command of the key-value service, so that the queue has to keep only its bytes. */
   encode(command: KeyValueCommand): Uint8Array {
     checkCommand(command, this.#deps.identity.edition);
-    checkSealed(command, this.#deps.identity.configuration.sealed, this.#sealer);
+    requireSealedValues(command, this.#deps.identity.configuration.sealed, this.#sealer);
     return encodeCommand(command);
   }
 
@@ -152,13 +157,13 @@ export class RequestPipeline {
     options?: ReceiptOptions,
   ): Promise<AnswerByCommand[K]> {
     return new Promise((answer, reject) => {
-      if (this.#isClosed) throw closedError('not-applied');
+      if (this.#isClosed) throw clientClosedError('not-applied');
       const wantsReceipt = options?.receipt === true;
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
         throw notSentError('no-receipt', 'the nodes are of plain Raft, and sign nothing');
       this.#waiting.checkCapacity(bytes.length);
       const resolve = (reply: DecodedReply): void =>
-        answer(answerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
+        answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
       const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
       const command: QueuedCommand = { type, bytes, caller, wantsReceipt };
@@ -177,15 +182,15 @@ export class RequestPipeline {
   }
 
   /** Handles a result that a voter sends unasked: an early reply (C7), or a signature for a receipt (R2). */
-  answered(link: Link, answer: ReadReply): void {
+  answered(link: ClientLink, answer: ReadReply): void {
     const early = this.#replyModes.readEarly(link, answer);
     const request = this.#inFlight.find((each) =>
-      early === null ? answersReceiptQuery(answer, each) : each.digest === early.requestDigest,
+      early === null ? isReceiptQueryAnswer(answer, each) : each.digest === early.requestDigest,
     );
     if (request === null) return this.receipts.received(link, answer);
     const reported = early ?? decodeReceiptAnswer(answer);
     if (reported !== null)
-      this.#count(request, toCountedReply(request, reported, answer, this.#deps.digest));
+      this.#count(request, toNormalizedReply(request, reported, answer, this.#deps.digest));
   }
 
   /** C10: handles a reply whose signature also covers the results of other requests. */
@@ -193,10 +198,10 @@ export class RequestPipeline {
     const request = this.#inFlight.find(({ digest }) => digest === reply.requestDigest);
     if (request === null) return;
     const reported = { index: reply.signed.statement.index, results: reply.results };
-    this.#count(request, toCountedReply(request, reported, reply, this.#deps.digest));
+    this.#count(request, toNormalizedReply(request, reported, reply, this.#deps.digest));
   }
 
-  #count(request: InFlightRequest, reply: CountedReply): void {
+  #count(request: InFlightRequest, reply: NormalizedReply): void {
     const { configuration, trust } = this.#deps.identity;
     const { tally } = request;
     const { agreed, term, invalid } = countReply(tally, configuration.voters, reply, trust);
@@ -219,7 +224,7 @@ export class RequestPipeline {
     if (nodes.length < length) return;
     this.#inFlight.onAnswer(request);
     rejectAll(request, ({ type }) =>
-      divergedError(nodes, isReadCommand(type) ? 'not-applied' : 'applied'),
+      resultsDivergedError(nodes, isReadCommand(type) ? 'not-applied' : 'applied'),
     );
     this.#flushSoon();
   }
@@ -245,13 +250,13 @@ export class RequestPipeline {
     rejectAll(request, () => permanentRefusalError(code, detail));
   }
 
-  linkUp(link: Link): void {
+  linkUp(link: ClientLink): void {
     this.#replyModes.linkUp(link);
     this.#inFlight.linkUp(link);
     this.#flushSoon();
   }
 
-  linkDown(link: Link): void {
+  linkDown(link: ClientLink): void {
     this.#inFlight.linkDown(link);
   }
 
@@ -277,10 +282,10 @@ export class RequestPipeline {
 
   close(): void {
     this.#isClosed = true;
-    this.failWaiting(closedError('not-applied'));
+    this.failWaiting(clientClosedError('not-applied'));
     for (const request of this.#inFlight.requests)
       rejectAll(request, ({ type }) =>
-        closedError(isReadCommand(type) ? 'not-applied' : 'unknown'),
+        clientClosedError(isReadCommand(type) ? 'not-applied' : 'unknown'),
       );
     this.#inFlight.requests.clear();
     this.receipts.close();
@@ -388,7 +393,7 @@ export class RequestPipeline {
    * queued again. After the error `too-old` it may have been executed, so only its reads are queued again.
    */
   #onVoid({ commands }: InFlightRequest, reason: Uint8Array | undefined): void {
-    const result = decodeAnyResult(reason);
+    const result = decodeAnyCommandResult(reason);
     const code = result?.type === 'error' ? result.code : null;
     this.#session.close({ isForgotten: code !== 'superseded' });
     const isNew = code === 'superseded' || code === 'sequence-reused';
@@ -397,7 +402,8 @@ export class RequestPipeline {
       const changesNothing = isReadCommand(command.type);
       if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command);
       else if (code === 'too-old') command.caller.reject(sessionEvictedError());
-      else command.caller.reject(incompatibleError(changesNothing ? 'not-applied' : 'unknown'));
+      else
+        command.caller.reject(incompatibleVersionError(changesNothing ? 'not-applied' : 'unknown'));
     }
   }
 
@@ -415,11 +421,11 @@ export class RequestPipeline {
       : singleNodeProvenance(signed.signer, index);
     for (const [i, command] of commands.entries()) {
       if (command === null) continue;
-      const result = decodeAnyResult(results[i]);
+      const result = decodeAnyCommandResult(results[i]);
       const isRetryable =
-        result?.type === 'error' && isRetryableAlone(result.code, commands.length);
+        result?.type === 'error' && shouldRetryUnbatched(result.code, commands.length);
       if (isRetryable) this.#waiting.add(command, true);
-      else if (command.wantsReceipt === true && isProvableResult(result))
+      else if (command.wantsReceipt === true && canResultHaveReceipt(result))
         this.receipts.gather(request, command, { result, provenance }, agreed);
       else command.caller.resolve({ result, provenance });
     }

@@ -6,7 +6,7 @@ import type { ClientOptions } from '../ports.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
 import { queueFullError } from '../explain.ts';
 import type { WaitingCaller } from '../deadlines.ts';
-import { checkSealed } from '../refusals.ts';
+import { requireSealedValues } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';
 
 export interface QueuedCommand {
@@ -134,7 +134,7 @@ export function rejectUnsealedWrites(
   for (const command of waiting.all) {
     const decoded = command.type === 'command' ? null : decodeCommand(command.bytes);
     try {
-      if (decoded?.ok === true) checkSealed(decoded.value, prefixes, sealer);
+      if (decoded?.ok === true) requireSealedValues(decoded.value, prefixes, sealer);
     } catch (error) {
       waiting.delete(command);
       command.caller.reject(error as TangaroaError);

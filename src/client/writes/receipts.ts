@@ -10,20 +10,20 @@ import type { ClientReply, ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { READ_NONCE_BYTES } from '../../consensus/model/signing.ts';
 import { encodeResults } from '../../wire/client.ts';
-import { decodeExecution, encodeReceiptQuery } from '../../wire/receipt.ts';
+import { decodeRequestExecution, encodeReceiptQuery } from '../../wire/receipt.ts';
 import type { RequestExecution } from '../../wire/receipt.ts';
 import { formatReceipt } from '../../wire/receipt-file.ts';
-import { isReadCommand, resultToAnswer, decodeAnyResult } from '../answers.ts';
+import { isReadCommand, resultToAnswer, decodeAnyCommandResult } from '../answers.ts';
 import type { DecodedReply } from '../answers.ts';
 import { describeMissing } from '../errors.ts';
 import type { TangaroaError } from '../errors.ts';
-import { closedError, clientError, noReceiptError } from '../explain.ts';
-import type { ExecutionDetail } from '../explain.ts';
+import { clientClosedError, clientError, noReceiptError } from '../explain.ts';
+import type { MissingReceiptDetail } from '../explain.ts';
 import type { InFlightRequest } from './in-flight.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
-import type { ReportedResult } from './tally.ts';
+import type { ReportedRequestResult } from './tally.ts';
 import type { QueuedCommand } from './queue.ts';
 import { isSignedByVoter } from '../reads/voter-answers.ts';
 
@@ -104,7 +104,7 @@ export class ReceiptCollector {
       if (
         verified &&
         counted.answer?.kind === 'read-reply' &&
-        answersReceiptQuery(counted.answer, request)
+        isReceiptQueryAnswer(counted.answer, request)
       )
         this.#count(pending, node, counted.answer);
     // The client asks only the voters that have replied, because the other voters have not executed the request yet.
@@ -140,17 +140,17 @@ export class ReceiptCollector {
     return identity.read(nonce, encodeReceiptQuery(statement));
   }
 
-  received(link: Link, reply: ReadReply): void {
+  received(link: ClientLink, reply: ReadReply): void {
     // Only answers to the request's receipt query count, because a faulty node's signature on anything else would
     // invalidate the receipt.
-    const pending = [...this.#pending].find(({ request }) => answersReceiptQuery(reply, request));
+    const pending = [...this.#pending].find(({ request }) => isReceiptQueryAnswer(reply, request));
     if (pending === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
     this.#count(pending, link.id, reply);
   }
 
   /** The caller has verified the signature of `answer`. */
   #count(pending: PendingReceipt, node: NodeId, answer: ReadReply): void {
-    const execution = decodeExecution(answer.result);
+    const execution = decodeRequestExecution(answer.result);
     if (!execution.ok) return this.#refused(pending, node, answer.result);
     if (execution.value === null || !this.#agrees(execution.value, pending)) return;
     pending.answers.set(node, answer);
@@ -174,7 +174,7 @@ export class ReceiptCollector {
    * are too few for a quorum.
    */
   #refused(pending: PendingReceipt, node: NodeId, result: Uint8Array): void {
-    const error = decodeAnyResult(result);
+    const error = decodeAnyCommandResult(result);
     if (error?.type !== 'error' || error.code !== 'invalid-query') return;
     const { outdated } = pending;
     outdated.add(node);
@@ -228,7 +228,7 @@ export class ReceiptCollector {
     return noReceiptError(text, { ...detail, missing });
   }
 
-  #fail(pending: PendingReceipt, errorOf: (detail: ExecutionDetail) => TangaroaError): void {
+  #fail(pending: PendingReceipt, errorOf: (detail: MissingReceiptDetail) => TangaroaError): void {
     this.#pending.delete(pending);
     pending.command.caller.reject(errorOf(executionDetail(pending)));
   }
@@ -262,14 +262,14 @@ export class ReceiptCollector {
 
   close(): void {
     for (const pending of [...this.#pending])
-      this.#fail(pending, ({ outcome }) => closedError(outcome));
+      this.#fail(pending, ({ outcome }) => clientClosedError(outcome));
   }
 }
 
 function executionDetail({
   command: { type },
   reply: { result, provenance },
-}: PendingReceipt): ExecutionDetail {
+}: PendingReceipt): MissingReceiptDetail {
   const outcome = isReadCommand(type) ? 'not-applied' : 'applied';
   return {
     outcome,
@@ -279,7 +279,7 @@ function executionDetail({
 }
 
 /** Whether a reply answers the receipt query (R1) for this request, in the session of this process. */
-export function answersReceiptQuery(
+export function isReceiptQueryAnswer(
   { signed }: ReadReply,
   { receiptQuery, statement }: Pick<InFlightRequest, 'receiptQuery' | 'statement'>,
 ): boolean {
@@ -288,8 +288,8 @@ export function answersReceiptQuery(
 }
 
 /** R1: decodes a voter's answer to a receipt query. Returns null if the answer is malformed or has no result. */
-export function decodeReceiptAnswer({ result }: ReadReply): ReportedResult | null {
-  const execution = decodeExecution(result);
+export function decodeReceiptAnswer({ result }: ReadReply): ReportedRequestResult | null {
+  const execution = decodeRequestExecution(result);
   if (!execution.ok || execution.value === null) return null;
   const { header, results } = execution.value;
   return { index: header.index, results };

@@ -15,10 +15,10 @@ import {
 } from '../../wire/early-reply.ts';
 import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
-import type { Link } from '../connection/link.ts';
+import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import { isSameReply } from './tally.ts';
-import type { CountedReply } from './tally.ts';
+import type { NormalizedReply } from './tally.ts';
 
 /**
  * How often the client resends its reply modes, because a node may have missed them while starting, or evicted them.
@@ -34,7 +34,7 @@ const FALLBACK_MODES: Readonly<Partial<Record<ReplyMode, ReplyMode>>> = {
   'early-spared': 'early',
 };
 
-export class ReplyModes {
+export class ReplyModeSelector {
   readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
   readonly #earlyQuery: Hash;
@@ -52,13 +52,13 @@ export class ReplyModes {
   #mode: 'early' | 'shared' | 'receipt' = 'early';
   #sentMs = 0;
   /** C10: the voters that reply under load besides the leader. */
-  #helpers: readonly Link[] = [];
+  #helpers: readonly ClientLink[] = [];
   /**
    * How many requests in a row had to be resent because the leader or one of `#helpers` did not give the accepted
    * reply.
    */
   #failures = 0;
-  readonly #earlierReleaseLinks = new WeakSet<Link>();
+  readonly #earlierReleaseLinks = new WeakSet<ClientLink>();
 
   constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
     this.#deps = deps;
@@ -104,13 +104,13 @@ export class ReplyModes {
    * in a row, it is silent or faulty, and the client calls `pause`. A single failure may be due to load.
    */
   answered(
-    { signed }: CountedReply,
+    { signed }: NormalizedReply,
     { tally, isRepeated, isShown: isBroadcast }: InFlightRequest,
   ): void {
     // C11: all voters answer a broadcast request, so it does not show whether the chosen f+1 voters reply.
     if (isBroadcast) return;
     const leader = this.#leader.current;
-    const isMissing = ({ id }: Link): boolean => {
+    const isMissing = ({ id }: ClientLink): boolean => {
       const reply = tally.get(id)?.reply;
       return reply === undefined || !isSameReply(reply.signed.statement, signed.statement);
     };
@@ -125,7 +125,7 @@ export class ReplyModes {
     else if (this.#mode === 'early' && this.#isHelpMissing) this.#sendAll('early');
   }
 
-  linkUp(link: Link): void {
+  linkUp(link: ClientLink): void {
     // The client tries the newer modes again, because the node may have been upgraded.
     this.#earlierReleaseLinks.delete(link);
     this.#send(link);
@@ -139,7 +139,7 @@ export class ReplyModes {
   }
 
   /** The voters from which `#helpers` are chosen: all connected voters except the leader, which always replies. */
-  get #others(): readonly Link[] {
+  get #others(): readonly ClientLink[] {
     const { identity, links } = this.#deps;
     const { voters } = identity.configuration;
     const leader = this.#leader.current;
@@ -166,21 +166,21 @@ export class ReplyModes {
    * Chooses the f voters that reply under load besides the leader. The choice depends on the session id, so that
    * different clients choose different voters.
    */
-  #chooseHelpers(): readonly Link[] {
+  #chooseHelpers(): readonly ClientLink[] {
     const others = this.#others;
     const first =
       Number.parseInt(this.#session?.slice(0, 4) ?? '0', 16) % Math.max(1, others.length);
     return [...others.slice(first), ...others.slice(0, first)].slice(0, this.#helpersMin);
   }
 
-  #send(link: Link): void {
+  #send(link: ClientLink): void {
     if (this.#session === undefined) return;
     const mode = this.#modeFor(link);
     const known = this.#earlierReleaseLinks.has(link) ? (FALLBACK_MODES[mode] ?? mode) : mode;
     link.send(this.#deps.identity.read(sessionNonce(this.#session), encodeReplyModeQuery(known)));
   }
 
-  #modeFor(link: Link): ReplyMode {
+  #modeFor(link: ClientLink): ReplyMode {
     if (this.#mode !== 'early') return this.#mode;
     // A voter is spared from replying under load only if no node runs an earlier release. Such a node always replies
     // early, and early replies need a full quorum.
@@ -192,7 +192,7 @@ export class ReplyModes {
    * Decodes an early reply; null for any other reply. It works even after the client has turned early replies off,
    * because a voter that replied early sends no ordinary reply.
    */
-  readEarly(link: Link, { signed, result }: ReadReply): EarlyReply | null {
+  readEarly(link: ClientLink, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
     if (this.#session === undefined || nonce !== sessionNonce(this.#session)) return null;
     if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markEarlierRelease(link);
@@ -203,7 +203,7 @@ export class ReplyModes {
   }
 
   /** Records that the node does not support the modes of C10, and asks all voters to reply under load, too. */
-  #markEarlierRelease(link: Link): void {
+  #markEarlierRelease(link: ClientLink): void {
     if (this.#earlierReleaseLinks.has(link)) return;
     this.#earlierReleaseLinks.add(link);
     this.#sendAll(this.#mode);

@@ -8,22 +8,22 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { RequestStatement } from '../../consensus/model/statement.ts';
-import { SESSION_BYTES } from '../../consensus/model/signing.ts';
-import { decodeHostResult, encodeHostQuery } from '../../machine/host-query.ts';
-import { closedError } from '../explain.ts';
+import { SESSION_ID_BYTES } from '../../consensus/model/signing.ts';
+import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../machine/host-query.ts';
+import { clientClosedError } from '../explain.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import type { LocalReads } from '../reads/local-reads.ts';
+import type { LocalReadClient } from '../reads/local-reads.ts';
 
-const SESSION_QUERY: Uint8Array = encodeHostQuery({ type: 'session' });
+const SESSION_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
 /** How long the first round of queries waits for a quorum. Each later one waits twice as long, up to a limit. */
 const ROUND_TIMEOUT = { minMs: 1_000, maxMs: 8_000 } as const;
 
-export type RequestNumbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
+export type RequestSequenceNumbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
 
-export class ProcessSession {
+export class ClientProcessSession {
   readonly #deps: ClientComponentDeps;
-  readonly #reads: LocalReads;
+  readonly #reads: LocalReadClient;
   readonly #leader: LeaderTracker;
   #state: 'closed' | 'opening' | 'open' = 'closed';
   #id: string | undefined;
@@ -34,7 +34,7 @@ export class ProcessSession {
    */
   #unacknowledged: readonly bigint[] = [];
 
-  constructor(deps: ClientComponentDeps, reads: LocalReads, leader: LeaderTracker) {
+  constructor(deps: ClientComponentDeps, reads: LocalReadClient, leader: LeaderTracker) {
     this.#deps = deps;
     this.#reads = reads;
     this.#leader = leader;
@@ -69,7 +69,7 @@ export class ProcessSession {
     try {
       const used = await this.#highestUsed();
       if (this.#leader.isUndecided) return false;
-      if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_BYTES));
+      if (this.#leader.takesSessions) this.#id ??= toHex(this.#deps.randomBytes(SESSION_ID_BYTES));
       // A whole session window is skipped, because another process may have outstanding requests with numbers in that
       // window.
       this.#advancePast(used + BigInt(limits.sessionWindow));
@@ -115,7 +115,7 @@ export class ProcessSession {
     return this.#unacknowledged.filter((first) => first >= oldest).length;
   }
 
-  takeNumbers(commands: number, oldest: bigint = this.#next): RequestNumbers {
+  takeNumbers(commands: number, oldest: bigint = this.#next): RequestSequenceNumbers {
     if (this.#id !== undefined) this.#advancePast(0n);
     const first = this.#next;
     this.#next += BigInt(commands);
@@ -137,7 +137,7 @@ export class ProcessSession {
       for (const [node, number] of descending)
         if (this.#deps.identity.isBlockingSet(reaching.add(node))) return number;
     }
-    throw closedError('not-applied');
+    throw clientClosedError('not-applied');
   }
 
   /** Waits until a quorum has answered, or until every node has answered or timed out. */
@@ -150,7 +150,7 @@ export class ProcessSession {
         // the shared session.
         const [{ result }] = await Promise.all([asked, this.#leader.poll(id)]);
         if (!this.#leader.hasReported(id)) return;
-        const decoded = decodeHostResult(result);
+        const decoded = decodeBuiltInQueryResult(result);
         if (!decoded.ok || decoded.value.type !== 'session') return;
         const { acknowledged, executed } = decoded.value;
         reports.set(id, acknowledged > executed ? acknowledged : executed);

@@ -13,7 +13,7 @@ import type { ReplyStatement } from '../../consensus/model/statement.ts';
 import { encodeResults } from '../../wire/client.ts';
 import type { Check, Trust } from '../trust.ts';
 
-export interface CountedReply extends ClientReply {
+export interface NormalizedReply extends ClientReply {
   /** The signed message from which this reply was converted, if the voter did not send an ordinary reply. */
   readonly answer?: ReadReply | SharedReply;
   /**
@@ -23,19 +23,19 @@ export interface CountedReply extends ClientReply {
 }
 
 /** The result of a request in an early reply (C7), a shared reply (C10), or the answer to a receipt query (R1). */
-export interface ReportedResult {
+export interface ReportedRequestResult {
   readonly term?: Term;
   readonly index: LogIndex;
   readonly results: readonly Uint8Array[];
 }
 
 /** Converts a reported result to the form of an ordinary reply, so that `countReply` can compare it with others. */
-export function toCountedReply(
+export function toNormalizedReply(
   request: Pick<ClientRequest, 'statement' | 'digest'>,
-  { term, index, results }: ReportedResult,
+  { term, index, results }: ReportedRequestResult,
   answer: ReadReply | SharedReply,
   digest: HashFunction,
-): CountedReply {
+): NormalizedReply {
   const { signer, signature, statement } = answer.signed;
   const { client, first } = request.statement;
   const reply: ReplyStatement = {
@@ -52,11 +52,11 @@ export function toCountedReply(
 }
 
 /** The replies to a request, at most one from each voter. */
-export type ReplyTally = Map<NodeId, { readonly reply: CountedReply; verified: boolean }>;
+export type ReplyTally = Map<NodeId, { readonly reply: NormalizedReply; verified: boolean }>;
 
-export interface TallyResult {
+export interface ReplyTallyResult {
   /** A verified reply that f other voters of its epoch confirm; null until there are enough. */
-  readonly agreed: CountedReply | null;
+  readonly agreed: NormalizedReply | null;
   /**
    * C4: the term in which the request was ordered: the (f+1)th highest term that the matching replies name. Undefined
    * if fewer replies name a term.
@@ -71,7 +71,7 @@ interface ReplyVerifier {
   readonly faults: Trust['faults'];
 }
 
-const UNDECIDED: TallyResult = { agreed: null, invalid: [] };
+const UNDECIDED: ReplyTallyResult = { agreed: null, invalid: [] };
 
 /**
  * Counts a reply whose request digest matches. `check` verifies the signature and that the results match the signed
@@ -80,9 +80,9 @@ const UNDECIDED: TallyResult = { agreed: null, invalid: [] };
 export function countReply(
   tally: ReplyTally,
   voters: readonly NodeId[],
-  reply: CountedReply,
+  reply: NormalizedReply,
   { check, faults }: ReplyVerifier,
-): TallyResult {
+): ReplyTallyResult {
   const { signer, statement } = reply.signed;
   if (!voters.includes(signer)) return UNDECIDED;
   const earlier = tally.get(signer);
@@ -112,14 +112,14 @@ export function countReply(
  * Ranks the replies of one voter by their term, because after a restart a voter may prepare the same entry again in a
  * later term. A reply for a committed entry ranks highest.
  */
-function termOf({ preparedIn }: CountedReply): number {
+function termOf({ preparedIn }: NormalizedReply): number {
   return preparedIn ?? Infinity;
 }
 
 /**
  * The term that a reply names: the entry's term in a shared reply, or the term of the preparation in an early reply.
  */
-function termNamedIn({ preparedIn, answer }: CountedReply): Term | undefined {
+function termNamedIn({ preparedIn, answer }: NormalizedReply): Term | undefined {
   return answer?.kind === 'shared-reply' ? answer.signed.statement.term : preparedIn;
 }
 
@@ -128,11 +128,11 @@ function termNamedIn({ preparedIn, answer }: CountedReply): Term | undefined {
  * have only prepared it.
  */
 function provesCommit(
-  replies: readonly CountedReply[],
+  replies: readonly NormalizedReply[],
   voters: readonly NodeId[],
   faults: Trust['faults'],
 ): boolean {
-  const signersOf = (some: readonly CountedReply[]): Set<NodeId> =>
+  const signersOf = (some: readonly NormalizedReply[]): Set<NodeId> =>
     new Set(some.map(({ signed }) => signed.signer));
   const final = replies.filter(({ preparedIn }) => preparedIn === undefined);
   if (isBlockingSet(voters, signersOf(final), faults)) return true;
@@ -165,7 +165,7 @@ export function findDisagreeingVoters(
   return isBlockingSet(voters, new Set(nodes), faults) ? nodes : [];
 }
 
-function agreeing(tally: ReplyTally, statement: ReplyStatement): readonly CountedReply[] {
+function agreeing(tally: ReplyTally, statement: ReplyStatement): readonly NormalizedReply[] {
   const replies = [...tally.values()].map(({ reply }) => reply);
   return replies.filter(({ signed }) => isSameReply(signed.statement, statement));
 }

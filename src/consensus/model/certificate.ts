@@ -24,19 +24,22 @@ export type PrepareCertificate = Certificate<'prepare'>;
 export type CommitCertificate = Certificate<'commit'>;
 
 export function certifiedPosition(certificate: Certificate): Position {
-  return { index: firstHeader(certificate).index, hash: certificate.hash };
+  return { index: certifiedHeader(certificate).index, hash: certificate.hash };
 }
 
-export function firstHeader(certificate: Certificate): EntryHeader {
+export function certifiedHeader(certificate: Certificate): EntryHeader {
   return certificate.headers[0] as EntryHeader;
 }
 
 export function rankOf(certificate: Certificate): CertificateRank {
-  const { epoch, term, index } = firstHeader(certificate);
+  const { epoch, term, index } = certifiedHeader(certificate);
   return { epoch, term, index };
 }
 
-export function bySigner(a: { readonly signer: NodeId }, b: { readonly signer: NodeId }): number {
+export function compareBySigner(
+  a: { readonly signer: NodeId },
+  b: { readonly signer: NodeId },
+): number {
   return a.signer < b.signer ? -1 : 1;
 }
 

@@ -14,7 +14,7 @@ export type EvidenceKind = ConflictingStatement['signed']['statement']['kind'];
  * The fields that identify an equivocation. Pairs of conflicting statements that agree in these fields count as one
  * piece of evidence, whichever node found them and whatever headers they came with.
  */
-export interface EvidenceSubject {
+export interface EvidenceIdFields {
   readonly culprit: NodeId;
   readonly epoch: Epoch;
   readonly term: Term;
@@ -24,20 +24,25 @@ export interface EvidenceSubject {
 
 const ID_TAG = 'tangaroa evidence 1';
 
-export function evidenceSubjectOf({ culprit, epoch, index, first }: EvidenceBody): EvidenceSubject {
+export function evidenceIdFieldsOf({
+  culprit,
+  epoch,
+  index,
+  first,
+}: EvidenceBody): EvidenceIdFields {
   const { term, kind } = first.signed.statement;
   return { culprit, epoch, term, kind, index };
 }
 
 export function isSameEvidence(a: EvidenceBody, b: EvidenceBody): boolean {
-  const other: Readonly<Record<string, unknown>> = { ...evidenceSubjectOf(b) };
-  return Object.entries(evidenceSubjectOf(a)).every(([field, value]) => other[field] === value);
+  const other: Readonly<Record<string, unknown>> = { ...evidenceIdFieldsOf(b) };
+  return Object.entries(evidenceIdFieldsOf(a)).every(([field, value]) => other[field] === value);
 }
 
 /** Hashes domain tag ‖ clusterId ‖ kind ‖ culprit ‖ epoch ‖ term ‖ index. */
 export function evidenceId(
   clusterId: ClusterId,
-  { culprit, epoch, term, kind, index }: EvidenceSubject,
+  { culprit, epoch, term, kind, index }: EvidenceIdFields,
   digest: HashFunction,
 ): EvidenceId {
   const writer = new ByteWriter(160)
@@ -48,7 +53,7 @@ export function evidenceId(
   return digest(writer.u53(epoch).u53(term).u53(index).finish()) as string as EvidenceId;
 }
 
-export function namedPositions({
+export function positionsInStatement({
   signed: { statement },
 }: ConflictingStatement): readonly Position[] {
   return statement.kind === 'append-entries'
@@ -64,5 +69,7 @@ export function claimedHashAt(
 ): Hash | null {
   const [lowest] = conflicting.headers;
   if (lowest !== undefined) return lowest.index === index ? hashHeader(lowest, digest) : null;
-  return namedPositions(conflicting).find((position) => position.index === index)?.hash ?? null;
+  return (
+    positionsInStatement(conflicting).find((position) => position.index === index)?.hash ?? null
+  );
 }

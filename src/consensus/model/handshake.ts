@@ -51,9 +51,9 @@ export interface ChallengeFrame {
   readonly epoch: Epoch;
 }
 
-export interface AnswerFrame {
+export interface HandshakeAnswerFrame {
   readonly kind: 'answer';
-  /** Signs the initiator's `HandshakeStatement` or `BoundHandshakeStatement`. */
+  /** Signs the initiator's `HandshakeStatement` or `TlsHandshakeStatement`. */
   readonly signature: Signature;
 }
 
@@ -69,13 +69,13 @@ export interface SignFirstFrame {
 }
 
 /** Carries the proof of the next epoch that the receiver lacks. */
-export interface EpochFrame {
+export interface EpochProofFrame {
   readonly kind: 'epoch';
   readonly proof: EpochProof;
 }
 
 /** The reasons of a Reject. Each is encoded as its index: append new ones. */
-export const REJECT_REASONS = {
+export const HANDSHAKE_REJECT_REASONS = {
   malformed: 'not a frame of the handshake, or not the expected one',
   version: 'another version of the protocol, or no TLS where the node requires it',
   cluster: 'another cluster',
@@ -88,8 +88,10 @@ export const REJECT_REASONS = {
   stopping: 'this node is shutting down',
   certificate: "the other end's TLS certificate is missing, invalid or not its own",
 } as const;
-export type RejectCode = keyof typeof REJECT_REASONS;
-export const REJECT_CODES: readonly RejectCode[] = Object.keys(REJECT_REASONS) as RejectCode[];
+export type HandshakeRejectCode = keyof typeof HANDSHAKE_REJECT_REASONS;
+export const HANDSHAKE_REJECT_CODES: readonly HandshakeRejectCode[] = Object.keys(
+  HANDSHAKE_REJECT_REASONS,
+) as HandshakeRejectCode[];
 
 /**
  * Explains a failed handshake before the sender closes the link. A Reject is unsigned, so the receiver does not trust
@@ -97,7 +99,7 @@ export const REJECT_CODES: readonly RejectCode[] = Object.keys(REJECT_REASONS) a
  */
 export interface RejectFrame {
   readonly kind: 'reject';
-  readonly code: RejectCode;
+  readonly code: HandshakeRejectCode;
   /** Human-readable, at most 255 bytes of UTF-8. */
   readonly reason: string;
 }
@@ -105,8 +107,8 @@ export interface RejectFrame {
 export type HandshakeFrame =
   | HelloFrame
   | ChallengeFrame
-  | AnswerFrame
+  | HandshakeAnswerFrame
   | WelcomeFrame
   | SignFirstFrame
-  | EpochFrame
+  | EpochProofFrame
   | RejectFrame;

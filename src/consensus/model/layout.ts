@@ -26,14 +26,14 @@ import type {
 import type { Position, CertificateRank } from './position.ts';
 
 export const HASH_BYTES = 32;
-export const KEY_BYTES = 32;
+export const ED25519_KEY_BYTES = 32;
 export const SIGNATURE_BYTES = 64;
 
 export const hashCodec: Codec<Hash> = brandedCodec(hex(HASH_BYTES));
 export const clientIdCodec: Codec<ClientId> = brandedCodec(hex(HASH_BYTES));
 export const clusterIdCodec: Codec<ClusterId> = brandedCodec(hex(HASH_BYTES));
 // Decoding copies keys and signatures. They are kept for a long time, and a view would keep the whole frame in memory.
-export const publicKeyCodec: Codec<PublicKey> = copyOnRead(fixedBytes(KEY_BYTES));
+export const publicKeyCodec: Codec<PublicKey> = copyOnRead(fixedBytes(ED25519_KEY_BYTES));
 export const signatureCodec: Codec<Signature> = copyOnRead(fixedBytes(SIGNATURE_BYTES));
 
 export const nodeIdCodec: Codec<NodeId> = brandedCodec(

@@ -15,7 +15,7 @@ import type { Position } from './position.ts';
 import type { ClientRequest } from './request.ts';
 import type {
   AppendEntriesStatement,
-  BodyStatement,
+  BodyDigestStatement,
   NodeStatement,
   ReadStatement,
   Signed,
@@ -32,7 +32,7 @@ export type AppendEntriesResponse = Message<'append-entries-response'>;
 export type Vote = Message<'vote'>;
 export type TransferLeadership = Message<'transfer-leadership'>;
 export type ReadyMessage = Message<'ready'>;
-export type SilentMessage = Message<'silent'>;
+export type SilenceReport = Message<'silent'>;
 
 export interface AppendEntries extends Message<'append-entries'> {
   /** From previous.index + 1 to head.index; empty for a heartbeat. */
@@ -83,7 +83,7 @@ export interface EntriesBody {
   readonly commit: CommitCertificate | null;
 }
 
-export interface ForwardBody {
+export interface ForwardedRequestsBody {
   readonly requests: readonly ClientRequest[];
 }
 
@@ -96,25 +96,25 @@ export type TermProof =
   | { readonly type: 'commit'; readonly certificate: CommitCertificate };
 
 /** M5: proves the sender's term to a node in a lower one. */
-export interface ProofBody {
+export interface TermProofBody {
   readonly term: TermProof;
   /** The sender's newest commit certificate, which the receiver may be missing too. */
   readonly commit: CommitCertificate | null;
 }
 
 /** A message whose signature covers only the digest of its body. */
-interface BodyMessage<Kind extends BodyStatement['kind'], Content> {
+interface BodyMessage<Kind extends BodyDigestStatement['kind'], Content> {
   readonly kind: Kind;
-  readonly signed: Signed<BodyStatement>;
+  readonly signed: Signed<BodyDigestStatement>;
   readonly body: Content;
 }
 export type FetchEntries = BodyMessage<'fetch-entries', FetchEntriesBody>;
 export type EntriesMessage = BodyMessage<'entries', EntriesBody>;
-export type ForwardMessage = BodyMessage<'forward', ForwardBody>;
-export type ForwardChange = BodyMessage<'forward-change', ConfigurationChange>;
-export type ProofMessage = BodyMessage<'proof', ProofBody>;
+export type ForwardMessage = BodyMessage<'forward', ForwardedRequestsBody>;
+export type ForwardChangeMessage = BodyMessage<'forward-change', ConfigurationChange>;
+export type TermProofMessage = BodyMessage<'proof', TermProofBody>;
 /** M5, C3: announces that an epoch has ended, and proves the next one. */
-export type SuccessionMessage = BodyMessage<'succession', EpochProof>;
+export type EpochProofMessage = BodyMessage<'succession', EpochProof>;
 export type EvidenceMessage = BodyMessage<'evidence', EvidenceBody>;
 
 export type PeerMessage =
@@ -126,13 +126,13 @@ export type PeerMessage =
   | VoteRefusal
   | TransferLeadership
   | ReadyMessage
-  | SilentMessage
+  | SilenceReport
   | FetchEntries
   | EntriesMessage
   | ForwardMessage
-  | ForwardChange
-  | ProofMessage
-  | SuccessionMessage
+  | ForwardChangeMessage
+  | TermProofMessage
+  | EpochProofMessage
   | EvidenceMessage;
 
 type Unsigned<M> = M extends unknown ? Omit<M, 'signed'> : never;
@@ -141,9 +141,9 @@ export type PeerMessageBody = Unsigned<
   | FetchEntries
   | EntriesMessage
   | ForwardMessage
-  | ForwardChange
-  | ProofMessage
-  | SuccessionMessage
+  | ForwardChangeMessage
+  | TermProofMessage
+  | EpochProofMessage
   | EvidenceMessage
 >;
 
@@ -207,4 +207,4 @@ export type ClientMessage =
   | ReadRequest
   | { readonly kind: 'change'; readonly change: ConfigurationChange };
 export type NodeReply = ClientReply | SharedReply | ReadReply | Refusal;
-export type NodeToClientMessage = NodeReply | SuccessionMessage;
+export type NodeToClientMessage = NodeReply | EpochProofMessage;

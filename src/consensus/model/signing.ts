@@ -38,7 +38,7 @@ export const STATEMENT_CODE: Readonly<Record<Statement['kind'], number>> = forEa
 );
 
 export const READ_NONCE_BYTES = 16;
-export const SESSION_BYTES = 8;
+export const SESSION_ID_BYTES = 8;
 /** The size of a request's encoded statement, without the optional session id. */
 export const REQUEST_STATEMENT_BYTES = 82;
 
@@ -108,7 +108,7 @@ export const STATEMENT_CODECS: Layouts = {
       const statement = derived['client-request'].read(reader, null);
       const count = statement.count & ~HAS_SESSION;
       if (count === statement.count) return statement;
-      return { ...statement, count, session: reader.hex(SESSION_BYTES) };
+      return { ...statement, count, session: reader.hex(SESSION_ID_BYTES) };
     },
   },
 };
@@ -164,6 +164,6 @@ export function writeRequestSigningBytes(
   { client, session }: Pick<RequestStatement, 'client' | 'session'>,
   request: Uint8Array,
 ): ByteWriter {
-  const length = REQUEST_STATEMENT_BYTES + (session === undefined ? 0 : SESSION_BYTES);
+  const length = REQUEST_STATEMENT_BYTES + (session === undefined ? 0 : SESSION_ID_BYTES);
   return writeHead(writer, clusterId, client, 'client-request').raw(request.subarray(0, length));
 }

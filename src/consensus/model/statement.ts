@@ -267,18 +267,20 @@ export type VoteStatement = Listed<'vote'>;
 export type VoteRefusalStatement = Listed<'vote-refusal'>;
 export type TransferLeadershipStatement = Listed<'transfer-leadership'>;
 export type ReadyStatement = Listed<'ready'>;
-export type SilentStatement = Listed<'silent'>;
+export type SilenceStatement = Listed<'silent'>;
 export type CheckpointStatement = Listed<'checkpoint'>;
 export type ReplyStatement = Listed<'client-reply'>;
 export type ReadReplyStatement = Listed<'read-reply'>;
 /** A statement that contains only the digest of a message's body. */
-export type BodyStatement = AnyOf<KindsOf<{ readonly fields: { readonly bodyDigest: 'hash' } }>>;
+export type BodyDigestStatement = AnyOf<
+  KindsOf<{ readonly fields: { readonly bodyDigest: 'hash' } }>
+>;
 
 export type HandshakeStatement = Listed<'handshake'>;
-export type BoundHandshakeStatement = Listed<'bound-handshake'>;
+export type TlsHandshakeStatement = Listed<'bound-handshake'>;
 
 export type Statement =
-  NodeStatement | ClientStatement | HandshakeStatement | BoundHandshakeStatement;
+  NodeStatement | ClientStatement | HandshakeStatement | TlsHandshakeStatement;
 
 export interface Signed<S extends NodeStatement = NodeStatement> {
   readonly signer: NodeId;

@@ -1,10 +1,10 @@
 /** A standby replaces a voter that is dead (G9) or convicted (G10). */
 import type { VoterReplacement } from './change.ts';
-import { whyNotReady } from './change.ts';
+import { whyNodeNotReady } from './change.ts';
 import type { Configuration } from './configuration.ts';
 import type { Epoch, NodeId } from './ids.ts';
 import { faultsTolerated, isQuorum } from './quorum.ts';
-import type { Signed, SilentStatement } from './statement.ts';
+import type { Signed, SilenceStatement } from './statement.ts';
 
 /** The voter that is being replaced; undefined if the change calls a voter dead but contains no Silent statement. */
 export function replacedVoterOf(change: VoterReplacement): NodeId | undefined {
@@ -16,7 +16,7 @@ export function replacedVoterOf(change: VoterReplacement): NodeId | undefined {
  * when it returns. A convicted voter is suspended instead, because as a standby it could regain a vote as soon as
  * another voter is silent.
  */
-export function applyReplacement(
+export function applyVoterReplacement(
   present: Configuration,
   change: VoterReplacement,
   first: NodeId,
@@ -38,7 +38,7 @@ export function applyReplacement(
 }
 
 /** Why a replacement is not justified at an entry, or null. Verifies neither the signatures nor the evidence. */
-export function replacementProblem(
+export function voterReplacementProblem(
   present: Configuration,
   change: VoterReplacement,
   at: { readonly index: number; readonly timestamp: number },
@@ -51,21 +51,21 @@ export function replacementProblem(
   const fault =
     change.type === 'dead'
       ? whyNotDead(present, replaced, change.silent, at.timestamp)
-      : whyCannotSuspend(present);
+      : whyCannotSuspendVoter(present);
   if (fault !== null) return fault;
   if (!standbys.includes(ready.signer)) return `${ready.signer} is not a standby`;
-  const reason = whyNotReady(ready.statement, present, at);
+  const reason = whyNodeNotReady(ready.statement, present, at);
   return reason === null ? null : `${ready.signer} ${reason}`;
 }
 
 function whyNotDead(
   { voters, deadAfterMs, epoch, parameters }: Configuration,
   node: NodeId,
-  silent: readonly Signed<SilentStatement>[],
+  silent: readonly Signed<SilenceStatement>[],
   timestamp: number,
 ): string | null {
   if (deadAfterMs === null) return 'this cluster does not replace dead voters';
-  const isRelevant = ({ statement }: Signed<SilentStatement>): boolean =>
+  const isRelevant = ({ statement }: Signed<SilenceStatement>): boolean =>
     statement.node === node &&
     statement.epoch === epoch &&
     Math.abs(statement.timeMs - timestamp) <= parameters.clockDriftMs;
@@ -79,7 +79,7 @@ function whyNotDead(
  * only administrators end a suspension. This bounds the harm if an attacker steals one key after another, or a bug
  * convicts honest nodes.
  */
-export function whyCannotSuspend({
+export function whyCannotSuspendVoter({
   voters,
   replacesConvicted,
   suspended,

@@ -81,12 +81,12 @@ export class UnorderedRequests {
 }
 
 /** Bounds of one message that forwards requests to a leader. A single request may exceed them. */
-export interface ForwardBounds {
+export interface ForwardBatchLimits {
   readonly requests: number;
   readonly bytes: number;
 }
 
-export const FORWARD_BOUNDS: ForwardBounds = {
+export const FORWARD_BATCH_LIMITS: ForwardBatchLimits = {
   requests: limits.requestsPerBatchTarget,
   bytes: limits.batchBytesMax,
 };
@@ -117,7 +117,7 @@ export class ForwardQueue {
   }
 
   /** Requests not forwarded since `sinceMs`, oldest first: as many as fit the bounds, or a single larger one. */
-  next(sinceMs: number, nowMs: number, bounds: ForwardBounds): readonly ClientRequest[] {
+  next(sinceMs: number, nowMs: number, bounds: ForwardBatchLimits): readonly ClientRequest[] {
     const due: ClientRequest[] = [];
     let bytes = 0;
     for (const request of this.#due(sinceMs)) {

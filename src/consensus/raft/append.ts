@@ -7,8 +7,8 @@ import { limits } from '../../base/limits.ts';
 import { entryIdOf } from './log.ts';
 import type { RaftLog, RaftEntryId } from './log.ts';
 import type { IndexAndTerm, RaftAppendEntries } from './message.ts';
-import { report, send } from '../effects.ts';
-import { haltForked } from './state.ts';
+import { emitReport, emitSend } from '../effects.ts';
+import { haltOnFork } from './state.ts';
 import type { RaftState } from './state.ts';
 import { appendDurably, enterTerm, becomeFollower, recordLeader } from './term.ts';
 
@@ -40,7 +40,7 @@ function followLeader(s: RaftState, from: NodeId, { term }: RaftAppendEntries): 
   if (term > s.term) enterTerm(s, term, null);
   const other = s.role.type === 'leader' ? s.self : s.leader;
   if (other !== null && other !== from) {
-    haltForked(s, `Two nodes lead term ${term}: ${other} and ${from}.`);
+    haltOnFork(s, `Two nodes lead term ${term}: ${other} and ${from}.`);
     return false;
   }
   if (s.role.type === 'candidate') becomeFollower(s);
@@ -81,7 +81,7 @@ function termAt(entryId: RaftEntryId | null): number {
 
 function refuse(s: RaftState, to: NodeId, hint: IndexAndTerm | null): void {
   const { term } = s;
-  send(s, to, { kind: 'append-entries-response', term, matched: null, hint }, s.termTicket);
+  emitSend(s, to, { kind: 'append-entries-response', term, matched: null, hint }, s.termTicket);
 }
 
 /**
@@ -102,7 +102,7 @@ function appendNew(s: RaftState, entries: readonly Entry[]): boolean {
   const dropped = index <= s.log.last.index ? s.log.truncate((index - 1) as LogIndex) : [];
   if (dropped.length > 0) {
     const text = `dropped ${dropped.length} entries from ${index} on, which another leader's replace`;
-    report(s, 'info', 'truncated', text, { index, entries: dropped.length, term: s.term });
+    emitReport(s, 'info', 'truncated', text, { index, entries: dropped.length, term: s.term });
   }
   appendDurably(s, dropped, entries.slice(fresh));
   return true;
@@ -130,5 +130,5 @@ function isAtCapacity(log: RaftLog): boolean {
 
 function haltContradicted(s: RaftState, { index, hash }: Position): void {
   const what = `The leader of term ${s.term} has another entry at index ${index} (${hash})`;
-  haltForked(s, `${what} than this node committed there.`);
+  haltOnFork(s, `${what} than this node committed there.`);
 }

@@ -3,9 +3,9 @@ import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import { becomeLeader } from './lead.ts';
 import type { IndexAndTerm, RaftRequestVote, RaftTransferLeadership, RaftVote } from './message.ts';
-import type { CandidateRole, RaftState } from './state.ts';
-import { report, send } from '../effects.ts';
-import { enterTerm, recordLeader, vote } from './term.ts';
+import type { CandidacyState, RaftState } from './state.ts';
+import { emitReport, emitSend } from '../effects.ts';
+import { enterTerm, recordLeader, castVote } from './term.ts';
 import { resetElectionTimer } from './state.ts';
 
 /** "If election timeout elapses without receiving AppendEntries from current leader or granting vote: convert." */
@@ -15,7 +15,7 @@ export function checkElectionTimeout(s: RaftState): void {
   s.leader = null;
   // Logs no warning in a new cluster, where the timeout does not mean that a leader has failed.
   const level = s.commitIndex <= 1 ? 'info' : 'warn';
-  report(s, level, 'suspect', `asks for term ${wanted}: silent`, { wanted, reason: 'silent' });
+  emitReport(s, level, 'suspect', `asks for term ${wanted}: silent`, { wanted, reason: 'silent' });
   requestVotes(s, { isPreVote: true, isTransfer: false }, wanted);
 }
 
@@ -39,7 +39,7 @@ function requestVotes(
     last: { index, term: lastTerm },
   };
   s.role = { type: 'candidate', request, granted: new Set() };
-  send(s, 'all', request, s.termTicket);
+  emitSend(s, 'all', request, s.termTicket);
 }
 
 /** Proceeds once a majority has granted the pre-vote or the vote. The candidate's own vote must be durable first. */
@@ -64,7 +64,7 @@ export function onRequestVote(s: RaftState, from: NodeId, message: RaftRequestVo
   if (message.term > s.term) enterTerm(s, message.term, null);
   const isFree = s.votedFor === null || s.votedFor === from;
   const granted = message.term === s.term && isFree && isCurrent;
-  if (granted && s.votedFor === null) vote(s, from);
+  if (granted && s.votedFor === null) castVote(s, from);
   if (granted) resetElectionTimer(s);
   answer(s, from, { isPreVote: false, granted, term: s.term });
 }
@@ -81,7 +81,7 @@ function hasLiveLeader(s: RaftState): boolean {
 }
 
 function answer(s: RaftState, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {
-  send(s, to, { kind: 'vote', ...fields }, s.termTicket);
+  emitSend(s, to, { kind: 'vote', ...fields }, s.termTicket);
 }
 
 export function onVote(s: RaftState, from: NodeId, message: RaftVote): void {
@@ -93,7 +93,7 @@ export function onVote(s: RaftState, from: NodeId, message: RaftVote): void {
     role.granted.add(from);
 }
 
-function isAnswer({ request }: CandidateRole, term: Term, isPreVote: boolean): boolean {
+function isAnswer({ request }: CandidacyState, term: Term, isPreVote: boolean): boolean {
   return request.term === term && request.isPreVote === isPreVote;
 }
 
@@ -108,6 +108,9 @@ export function onTransferLeadership(
   if (s.role.type === 'leader') return;
   recordLeader(s, from);
   const wanted = (s.term + 1) as Term;
-  report(s, 'info', 'suspect', `asks for term ${wanted}: resigned`, { wanted, reason: 'resigned' });
+  emitReport(s, 'info', 'suspect', `asks for term ${wanted}: resigned`, {
+    wanted,
+    reason: 'resigned',
+  });
   startElection(s, true);
 }

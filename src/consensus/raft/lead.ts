@@ -7,10 +7,10 @@ import { measureEntries } from '../model/entry.ts';
 import type { NodeId } from '../model/ids.ts';
 import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
 import type { ClientRequest } from '../model/request.ts';
-import { markRequestsOrdered, nextBatch, nextEntry } from '../requests.ts';
+import { markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
 import { FollowerProgress } from './progress.ts';
 import type { RaftState } from './state.ts';
-import { report, send } from '../effects.ts';
+import { emitReport, emitSend } from '../effects.ts';
 import { appendDurably, becomeFollower, recordLeader } from './term.ts';
 
 /**
@@ -29,13 +29,13 @@ export function becomeLeader(s: RaftState): void {
   s.responded = last.index;
   markRequestsOrdered(s, s.log.uncommitted);
   const { term } = s;
-  report(s, 'info', 'elected', `elected leader of term ${term}`, { term, index: last.index });
+  emitReport(s, 'info', 'elected', `elected leader of term ${term}`, { term, index: last.index });
   propose(s, []);
 }
 
 /** "If command received from client: append entry to local log." */
 function propose(s: RaftState, requests: readonly ClientRequest[]): void {
-  appendDurably(s, [], [nextEntry(s, s.log.tip, { kind: 'batch', requests }, s.deps)]);
+  appendDurably(s, [], [createNextEntry(s, s.log.tip, { kind: 'batch', requests }, s.deps)]);
   s.verified = s.log.last;
 }
 
@@ -44,7 +44,7 @@ export function proposePendingRequests(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;
   while (hasCapacity(s)) {
-    const requests = nextBatch(s, inFlight(s));
+    const requests = takeNextBatch(s, inFlight(s));
     if (requests.length === 0) break;
     propose(s, requests);
   }
@@ -73,14 +73,14 @@ export function checkQuorum(s: RaftState): void {
   for (const [peer, { receivedAtMs }] of role.followers) if (receivedAtMs > since) active.add(peer);
   if (isQuorum(s.configuration.voters, active, noByzantineFaults)) return;
   const { term } = s;
-  report(s, 'warn', 'stepped-down', `heard no majority in term ${term}`, { term });
+  emitReport(s, 'warn', 'stepped-down', `heard no majority in term ${term}`, { term });
   becomeFollower(s);
   s.leader = null;
   s.verified = null;
 }
 
 /** Called when the operator stops this node. */
-export function resign(s: RaftState): void {
+export function resignLeadership(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer !== null) return;
   const { electionTimeoutMs } = s.configuration.parameters;
@@ -100,14 +100,14 @@ function mostCaughtUp(
   return best?.peer ?? null;
 }
 
-export function continueTransfer(s: RaftState): void {
+export function continueLeaderTransfer(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader' || role.transfer === null || role.transfer.isAsked) return;
   const { to } = role.transfer;
   const progress = role.followers.get(to);
   if (progress === undefined || progress.match < s.log.last.index) return;
   role.transfer.isAsked = true;
-  send(s, to, { kind: 'transfer-leadership', term: s.term });
+  emitSend(s, to, { kind: 'transfer-leadership', term: s.term });
 }
 
 /** "If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer." */
@@ -117,6 +117,6 @@ export function checkTransferTimeout(s: RaftState): void {
   const { electionTimeoutMs } = s.configuration.parameters;
   if (s.now.monotonicMs - role.transfer.sinceMs < electionTimeoutMs) return;
   const { to } = role.transfer;
-  report(s, 'warn', 'transfer-failed', `${to} did not take over term ${s.term}`, { to });
+  emitReport(s, 'warn', 'transfer-failed', `${to} did not take over term ${s.term}`, { to });
   role.transfer = null;
 }

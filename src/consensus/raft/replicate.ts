@@ -6,8 +6,8 @@ import type { RaftLog, RaftEntryId } from './log.ts';
 import { entryIdOf } from './log.ts';
 import type { IndexAndTerm, RaftAppendEntries, RaftAppendEntriesResponse } from './message.ts';
 import type { FollowerProgress } from './progress.ts';
-import type { LeaderRole, RaftState } from './state.ts';
-import { send } from '../effects.ts';
+import type { LeadershipState, RaftState } from './state.ts';
+import { emitSend } from '../effects.ts';
 
 /** Followers that get the same message, and the entry that precedes the message's entries. */
 interface Group {
@@ -20,7 +20,7 @@ interface Group {
  * skip the follower.
  */
 function groupsOf(
-  { followers }: LeaderRole,
+  { followers }: LeadershipState,
   previousOf: (progress: FollowerProgress, peer: NodeId) => RaftEntryId | null,
 ): readonly Group[] {
   const groups = new Map<LogIndex, Group>();
@@ -59,7 +59,7 @@ function readyAt(s: RaftState, peer: NodeId, progress: FollowerProgress): RaftEn
 
 function sendAppend(
   s: RaftState,
-  role: LeaderRole,
+  role: LeadershipState,
   { peers, previous: { index, hash, term } }: Group,
   entries: readonly Entry[],
 ): void {
@@ -71,8 +71,8 @@ function sendAppend(
     entries,
     committed: s.commitIndex,
   };
-  if (peers.length === s.peers.length) send(s, 'all', message, s.termTicket);
-  else for (const peer of peers) send(s, peer, message, s.termTicket);
+  if (peers.length === s.peers.length) emitSend(s, 'all', message, s.termTicket);
+  else for (const peer of peers) emitSend(s, peer, message, s.termTicket);
   for (const peer of peers) {
     const progress = role.followers.get(peer) as FollowerProgress;
     progress.sentAtMs = s.now.monotonicMs;
@@ -82,7 +82,7 @@ function sendAppend(
 }
 
 /** "Send initial empty AppendEntries (heartbeat) to each server; repeat during idle periods." */
-export function heartbeat(s: RaftState): void {
+export function sendHeartbeatIfDue(s: RaftState): void {
   const { role } = s;
   if (role.type !== 'leader') return;
   const { heartbeatIntervalMs } = s.configuration.parameters;
@@ -108,7 +108,7 @@ export function sendCommitIndex(s: RaftState, whom: 'waitingForCommit' | 'all'):
 /** Sends an empty AppendEntries to each follower that `selects` chooses. Returns whether there was any. */
 function sendEmpty(
   s: RaftState,
-  role: LeaderRole,
+  role: LeadershipState,
   selects: (progress: FollowerProgress, peer: NodeId) => boolean,
 ): boolean {
   const groups = groupsOf(role, (progress, peer) =>
@@ -128,7 +128,7 @@ function knownPrevious(log: RaftLog, progress: FollowerProgress): RaftEntryId {
 
 export function updateFollowerProgress(
   s: RaftState,
-  role: LeaderRole,
+  role: LeadershipState,
   from: NodeId,
   { matched, hint }: RaftAppendEntriesResponse,
 ): void {

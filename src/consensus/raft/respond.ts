@@ -7,7 +7,7 @@ import type { RaftEntryId } from './log.ts';
 import type { RaftAppendEntriesResponse } from './message.ts';
 import { updateFollowerProgress } from './replicate.ts';
 import type { RaftState } from './state.ts';
-import { send } from '../effects.ts';
+import { emitSend } from '../effects.ts';
 import { enterTerm } from './term.ts';
 
 /** The last entry that is known to be in the leader's log and is durable on this node. */
@@ -16,7 +16,7 @@ function lastMatched({ verified, log }: RaftState): RaftEntryId | null {
 }
 
 /** Reports the entries that became durable since the last Response. A heartbeat is answered even if there are none. */
-export function respondIfDue(s: RaftState): void {
+export function sendResponseIfDue(s: RaftState): void {
   const last = lastMatched(s);
   if (last === null || !(s.owesResponse || last.index > s.responded)) return;
   s.owesResponse = false;
@@ -26,10 +26,14 @@ export function respondIfDue(s: RaftState): void {
   const to = s.responses === 'all' ? 'all' : s.leader;
   if (to === null || to === s.self) return;
   const { term } = s;
-  send(s, to, { kind: 'append-entries-response', term, matched, hint: null }, s.termTicket);
+  emitSend(s, to, { kind: 'append-entries-response', term, matched, hint: null }, s.termTicket);
 }
 
-export function onResponse(s: RaftState, from: NodeId, message: RaftAppendEntriesResponse): void {
+export function onAppendResponse(
+  s: RaftState,
+  from: NodeId,
+  message: RaftAppendEntriesResponse,
+): void {
   if (message.term > s.term) return enterTerm(s, message.term, null);
   if (message.term < s.term) return;
   if (message.matched !== null) noteMatched(s, from, message.matched);

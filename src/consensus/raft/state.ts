@@ -4,7 +4,7 @@ import type { Random } from '../../base/random.ts';
 import type { CoreDeps, CurrentTime } from '../core.ts';
 import type { RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
-import { CoreState, halt } from '../effects.ts';
+import { CoreState, haltCore } from '../effects.ts';
 import type { EntryHasher } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
@@ -13,7 +13,7 @@ import { RaftLog } from './log.ts';
 import type { RaftMessage, RaftRequestVote } from './message.ts';
 import type { FollowerProgress } from './progress.ts';
 
-export interface CandidateRole {
+export interface CandidacyState {
   readonly type: 'candidate';
   /**
    * The request that this candidate sent. It may be a pre-vote, which asks whether a majority would vote, without
@@ -24,7 +24,7 @@ export interface CandidateRole {
   readonly granted: Set<NodeId>;
 }
 
-export interface LeaderRole {
+export interface LeadershipState {
   readonly type: 'leader';
   /** In the order in which the configuration lists them. */
   readonly followers: ReadonlyMap<NodeId, FollowerProgress>;
@@ -68,7 +68,7 @@ export class RaftState extends CoreState<RaftMessage> {
   recordedCommit: LogIndex;
   unrecordedBytes = 0;
 
-  role: { readonly type: 'follower' } | CandidateRole | LeaderRole = { type: 'follower' };
+  role: { readonly type: 'follower' } | CandidacyState | LeadershipState = { type: 'follower' };
   /** The leader of this term; null until a message from it arrives. */
   leader: NodeId | null = null;
   leaderActiveAtMs = 0;
@@ -115,7 +115,7 @@ export function resetElectionTimer(s: RaftState): void {
  * Stops this node because a peer did something that crash faults cannot explain. Messages are unsigned, so no node can
  * prove which one is at fault.
  */
-export function haltForked(s: RaftState, what: string): void {
+export function haltOnFork(s: RaftState, what: string): void {
   const why = 'Raft trusts its members, but a member lost its log, runs twice, is broken or lies.';
-  halt(s, 'forked', `${what} ${why} This node stops.`, []);
+  haltCore(s, 'forked', `${what} ${why} This node stops.`, []);
 }

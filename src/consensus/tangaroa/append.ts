@@ -1,5 +1,5 @@
 /** Section 3: what a node does with AppendEntries (N2, M2) and Responses (N4), and when it sends a Response (N3). */
-import type { WaitingVoters } from '../core.ts';
+import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { LogIndex } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
@@ -7,18 +7,18 @@ import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model
 import type { Position } from '../model/position.ts';
 import { NO_POSITION, samePosition } from '../model/position.ts';
 import type { Verified } from '../model/verified.ts';
-import { storeEntries, uncertifiedIndexLimit, recordHeldHead } from './accept.ts';
+import { storeEntries, uncertifiedIndexLimit, recordStoredLeaderHead } from './accept.ts';
 import { isAwaitingRollbackCheck } from './rollback.ts';
 import type { TangaroaState } from './state.ts';
-import { durablePosition, recordAction } from './state.ts';
-import { candidateOf, repeatResponse, signResponse } from './term.ts';
+import { durablePosition, recordPeerAction } from './state.ts';
+import { designatedLeader, resendLastResponse, signResponse } from './term.ts';
 
 /**
  * N3: the ticks for which a voter defers a Response, in case a client's next request makes it unnecessary. The first
  * tick may come at once, so two ticks guarantee one whole interval.
  */
 const TICKS_HELD = 2;
-const NOBODY: WaitingVoters = new Set();
+const NOBODY: VotersAwaitingCommit = new Set();
 
 /** N2, M2: handles entries or a heartbeat of this term's leader. */
 export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntries>): void {
@@ -34,7 +34,7 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
   recordLeaderStatement(s, signed);
   if (!s.leader.proven) return;
   storeEntries(s, entries, uncertifiedIndexLimit(s));
-  recordHeldHead(s, signed);
+  recordStoredLeaderHead(s, signed);
 }
 
 /**
@@ -43,7 +43,7 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
  */
 export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void {
   const isStuck = s.leader.headAtHeartbeat > s.chain.committed.index;
-  if (isStuck || isLeaderBehind) repeatResponse(s, 'all');
+  if (isStuck || isLeaderBehind) resendLastResponse(s, 'all');
   s.leader.headAtHeartbeat = s.leader.statement?.statement.head.index ?? (0 as LogIndex);
 }
 
@@ -57,9 +57,12 @@ export function recordLeaderStatement(
 }
 
 /** N4: counts a voter's Response of this term. */
-export function onResponse(s: TangaroaState, { signed }: Verified<AppendEntriesResponse>): void {
-  if (isBeyondIndexLimit(s, signed.statement)) recordAction(s, 'hint', signed.signer);
-  if (isNewLeaderResponse(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
+export function onAppendResponse(
+  s: TangaroaState,
+  { signed }: Verified<AppendEntriesResponse>,
+): void {
+  if (isResponseTooFarAhead(s, signed.statement)) recordPeerAction(s, 'hint', signed.signer);
+  if (showsLeaderProgress(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
   s.tally.record(signed, s.chain);
 }
 
@@ -67,12 +70,12 @@ export function onResponse(s: TangaroaState, { signed }: Verified<AppendEntriesR
  * S5: whether this is the leader's own Response, and names a higher accepted index than before. Voters need such
  * Responses to measure the leader's disk latency, even if they add nothing to a certificate.
  */
-export function isNewLeaderResponse(
+export function showsLeaderProgress(
   s: TangaroaState,
   { signer, statement }: Signed<ResponseStatement>,
 ): boolean {
   const isHigher = statement.accepted.index > s.timing.leaderAccepted;
-  return isHigher && signer === candidateOf(s, s.term) && !isBeyondIndexLimit(s, statement);
+  return isHigher && signer === designatedLeader(s, s.term) && !isResponseTooFarAhead(s, statement);
 }
 
 /**
@@ -80,7 +83,7 @@ export function isNewLeaderResponse(
  * prompts a fetch. The node handles one per voter and heartbeat interval, because a faulty voter could name a higher
  * position each time.
  */
-export function isBeyondIndexLimit(s: TangaroaState, { accepted }: ResponseStatement): boolean {
+export function isResponseTooFarAhead(s: TangaroaState, { accepted }: ResponseStatement): boolean {
   return accepted.index > uncertifiedIndexLimit(s);
 }
 
@@ -89,7 +92,7 @@ export function isBeyondIndexLimit(s: TangaroaState, { accepted }: ResponseState
  * position is new, the node sends the Response at once only to voters that wait for the commit; the others learn the
  * position from the next Response.
  */
-export function respondIfDue(s: TangaroaState): boolean {
+export function sendResponseIfDue(s: TangaroaState): boolean {
   if (!s.isVoter || isAwaitingRollbackCheck(s)) return false;
   const { acceptance } = s;
   const accepted = nameable(s, durablePosition(s, acceptance.accepted));
@@ -111,19 +114,19 @@ export function respondIfDue(s: TangaroaState): boolean {
   return true;
 }
 
-function sendResponse(s: TangaroaState, waiting: WaitingVoters): void {
+function sendResponse(s: TangaroaState, waiting: VotersAwaitingCommit): void {
   s.acceptance.isHeld = waiting !== 'all';
   if (waiting === 'all') {
     s.acceptance.ticksHeld = 0;
-    repeatResponse(s, 'all');
-  } else for (const node of waiting) if (node !== s.self) repeatResponse(s, node);
+    resendLastResponse(s, 'all');
+  } else for (const node of waiting) if (node !== s.self) resendLastResponse(s, node);
 }
 
 /**
  * C7: notifies the host of prepared entries, so that it can reply to clients before the commit. Returns the voters that
  * need the Response at once.
  */
-function reportPrepared(s: TangaroaState, { index, hash }: Position): WaitingVoters {
+function reportPrepared(s: TangaroaState, { index, hash }: Position): VotersAwaitingCommit {
   if (index <= Math.max(s.acceptance.reported, s.chain.committed.index))
     return s.acceptance.ticksHeld === 0 ? 'all' : NOBODY;
   s.acceptance.reported = index;

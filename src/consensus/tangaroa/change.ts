@@ -1,19 +1,19 @@
 /** G3, G7: how nodes receive, forward and propose configuration changes. */
 import type { NodeProgress } from '../core.ts';
 import type { ConfigurationChange } from '../model/change.ts';
-import { configurationAfterJoint, whyTargetNotReady } from '../model/change.ts';
+import { configurationAfterJoint, whyNextVotersNotReady } from '../model/change.ts';
 import type { EntryContent } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import type { NodeId } from '../model/ids.ts';
-import { bySigner } from '../model/certificate.ts';
-import type { ForwardChange, ReadyMessage } from '../model/message.ts';
+import { compareBySigner } from '../model/certificate.ts';
+import type { ForwardChangeMessage, ReadyMessage } from '../model/message.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Verified } from '../model/verified.ts';
-import { send } from '../effects.ts';
-import { isRecentlyReceived, statementTime } from './state.ts';
+import { emitSend } from '../effects.ts';
+import { isRecentlyReceived, statementTimestamp } from './state.ts';
 import type { TangaroaState } from './state.ts';
 import { findVoterReplacement } from './standby.ts';
-import { candidateOf } from './term.ts';
+import { designatedLeader } from './term.ts';
 
 /** G3: an administrator asked this node for a change. */
 export function onConfigurationChange(
@@ -26,8 +26,8 @@ export function onConfigurationChange(
 }
 
 /** S4: another node forwarded a change. */
-export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChange>): void {
-  if (candidateOf(s, s.term) !== s.self || s.pendingChange !== null) return;
+export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChangeMessage>): void {
+  if (designatedLeader(s, s.term) !== s.self || s.pendingChange !== null) return;
   s.pendingChange = { change: body, sinceMs: null, forwardedAtMs: -Infinity };
 }
 
@@ -36,14 +36,14 @@ export function onForwardChange(s: TangaroaState, { body }: Verified<ForwardChan
  * ends.
  */
 export function forwardChange(s: TangaroaState): void {
-  const leader = candidateOf(s, s.term);
+  const leader = designatedLeader(s, s.term);
   if (s.pendingChange === null || !s.leader.proven || leader === s.self) return;
   const { change, forwardedAtMs } = s.pendingChange;
   const retryMs = s.configuration.parameters.electionTimeoutMs / 2;
   const isNew = forwardedAtMs < s.leader.provenAtMs;
   if (!isNew && s.now.monotonicMs - forwardedAtMs < retryMs) return;
   s.pendingChange.forwardedAtMs = s.now.monotonicMs;
-  send(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
+  emitSend(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
 }
 
 /**
@@ -64,8 +64,8 @@ export function nextConfigurationContent(
   const ready = [...s.readies.values()]
     .filter((each) => isRecentlyReceived(s, each))
     .map(({ signed }) => signed)
-    .sort(bySigner);
-  if (whyTargetNotReady(s.configuration, ready, at) !== null) return null;
+    .sort(compareBySigner);
+  if (whyNextVotersNotReady(s.configuration, ready, at) !== null) return null;
   return {
     kind,
     configuration: configurationAfterJoint(s.configuration, s.self),
@@ -91,10 +91,10 @@ export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
     epoch: s.epoch,
     committed: s.chain.committed.index,
     linked: isQuorum(target ?? voters, new Set(linked)),
-    timeMs: statementTime(s),
+    timeMs: statementTimestamp(s),
   });
   s.readies.set(s.self, { signed, receivedAtMs: s.now.monotonicMs });
-  send(s, to, { kind: 'ready', signed });
+  emitSend(s, to, { kind: 'ready', signed });
 }
 
 export function learnerProgress({
@@ -121,7 +121,7 @@ function isRecentlyActive({ activity, readies, now }: TangaroaState, id: NodeId)
 }
 
 /** M6: whether a Ready is worth verifying. One per signer and heartbeat interval is enough. */
-export function isRelevantReady(s: TangaroaState, signer: NodeId): boolean {
+export function isRelevantReadyMessage(s: TangaroaState, signer: NodeId): boolean {
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const receivedAtMs = s.readies.get(signer)?.receivedAtMs ?? -Infinity;
   return s.now.monotonicMs - receivedAtMs >= heartbeatIntervalMs / 2;

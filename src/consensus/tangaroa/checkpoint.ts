@@ -2,7 +2,7 @@
 import type { DueCheckpoint } from '../core.ts';
 import type { EntryContent, Entry } from '../model/entry.ts';
 import { checkpointOf } from '../model/entry.ts';
-import type { LeaderRole, TangaroaState } from './state.ts';
+import type { LeadershipState, TangaroaState } from './state.ts';
 
 /**
  * Records the checkpoint entry that the host reports as due. The timer for suspecting the leader (S1) keeps running if
@@ -23,7 +23,7 @@ export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): vo
 /** Returns each due checkpoint entry only once in a term. */
 export function takeDueCheckpoint(
   { dueCheckpoint }: TangaroaState,
-  role: LeaderRole,
+  role: LeadershipState,
 ): Extract<EntryContent, { kind: 'checkpoint' }> | null {
   if (dueCheckpoint === null) return null;
   const { checkpoints } = dueCheckpoint;

@@ -4,7 +4,7 @@
  */
 import type { ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';
-import { electionBaseOf, bySigner } from '../model/certificate.ts';
+import { electionBaseOf, compareBySigner } from '../model/certificate.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { RequestVote, VoteRefusal } from '../model/message.ts';
 import { compareRank } from '../model/position.ts';
@@ -14,7 +14,7 @@ import type { Verified } from '../model/verified.ts';
 import { recordHigherBase } from './commit.ts';
 import { becomeLeader } from './lead.ts';
 import type { TangaroaState } from './state.ts';
-import { report, send } from '../effects.ts';
+import { emitReport, emitSend } from '../effects.ts';
 import { electionBaseKey } from './term.ts';
 
 /**
@@ -40,7 +40,7 @@ export function campaign(s: TangaroaState): boolean {
     suspicion: role.request?.suspicion ?? suspicionOf(s),
   };
   // E6: the term and the base are durable before anything is sent in the term.
-  send(s, 'all', role.request, s.ticket);
+  emitSend(s, 'all', role.request, s.ticket);
   countVote(s, s.deps.sign({ kind: 'vote', ...names }));
   return true;
 }
@@ -96,7 +96,7 @@ function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
   const kind = 'vote';
   const answer = s.votes.get(key) ?? { kind, signed: s.deps.sign({ ...signed.statement, kind }) };
   s.votes.set(key, answer);
-  send(s, to, answer, s.termTicket);
+  emitSend(s, to, answer, s.termTicket);
 }
 
 /**
@@ -114,7 +114,7 @@ function refuse(s: TangaroaState, to: NodeId): void {
     signed: s.deps.sign({ kind, epoch, term, baseRank, base }),
     certificate,
   };
-  send(s, to, s.refusal, s.termTicket);
+  emitSend(s, to, s.refusal, s.termTicket);
 }
 
 /** E3: a vote counts only for the base that it names. */
@@ -131,11 +131,11 @@ function countVotes(s: TangaroaState): boolean {
   if (s.role.type !== 'candidate' || s.termTicket > s.durable) return false;
   for (const ofBase of s.role.votes.values()) {
     if (!isQuorum(s.configuration.voters, new Set(ofBase.keys()))) continue;
-    const bundle: VoteBundle = { votes: [...ofBase.values()].sort(bySigner) };
+    const bundle: VoteBundle = { votes: [...ofBase.values()].sort(compareBySigner) };
     const { base } = (bundle.votes[0] as Signed<VoteStatement>).statement;
     if (!s.chain.holds(base)) continue;
     const detail = { term: s.term, base: base.index };
-    report(s, 'info', 'elected', `elected leader of term ${s.term}`, detail);
+    emitReport(s, 'info', 'elected', `elected leader of term ${s.term}`, detail);
     becomeLeader(s, base, bundle);
     return true;
   }

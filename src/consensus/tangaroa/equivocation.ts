@@ -7,7 +7,7 @@ import { limits } from '../../base/limits.ts';
 import type { HashedHeader } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import { hashHeader } from '../model/header.ts';
-import { namedPositions } from '../model/evidence.ts';
+import { positionsInStatement } from '../model/evidence.ts';
 import type { HashFunction, Hash, LogIndex } from '../model/ids.ts';
 import type { EntriesBody } from '../model/message.ts';
 import type { EvidenceBody, ConflictingStatement } from '../model/equivocation.ts';
@@ -40,7 +40,7 @@ export function claimedHashesOf(
   signed: SignedLogStatement,
   entries: readonly HashedHeader[] = [],
 ): ClaimedHashes {
-  const [first, second] = namedPositions({ signed, headers: [] }) as [Position, Position];
+  const [first, second] = positionsInStatement({ signed, headers: [] }) as [Position, Position];
   // Ignores the entries unless they lead to the statement's head and agree with its second position.
   const from = first.index - entries.length + 1;
   const isChain = entries.every(
@@ -85,7 +85,7 @@ export class EquivocationDetector {
     if (known === undefined) return null;
     for (const [index, { hash }] of claims) {
       if ((known.get(index)?.hash ?? hash) === hash) continue;
-      return { index, first: proveClaim(known, index), second: proveClaim(claims, index) };
+      return { index, first: proveHashClaim(known, index), second: proveHashClaim(claims, index) };
     }
     return null;
   }
@@ -124,7 +124,7 @@ function keyOf({ signer, statement }: SignedLogStatement): string {
  * headers up to that entry. Those headers are still in `claims`, because they were recorded later and eviction removes
  * the oldest first.
  */
-export function proveClaim(claims: ClaimedHashes, index: LogIndex): ConflictingStatement {
+export function proveHashClaim(claims: ClaimedHashes, index: LogIndex): ConflictingStatement {
   const headers: EntryHeader[] = [];
   for (let at: number = index; ; at++) {
     const claim = claims.get(at as LogIndex);

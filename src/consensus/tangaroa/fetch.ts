@@ -3,7 +3,7 @@
  * entry to a proven position, so a node never holds unproven entries.
  */
 import { limits } from '../../base/limits.ts';
-import { send } from '../effects.ts';
+import { emitSend } from '../effects.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { CommitCertificate } from '../model/certificate.ts';
 import { positionOf } from '../model/entry.ts';
@@ -14,13 +14,18 @@ import type { EntriesMessage, EntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
-import { storeEntries, uncertifiedIndexLimit, recordHeldHead, parentOf } from './accept.ts';
+import {
+  storeEntries,
+  uncertifiedIndexLimit,
+  recordStoredLeaderHead,
+  parentPosition,
+} from './accept.ts';
 import { recordLeaderStatement } from './append.ts';
-import { addPendingCommit, haltForked } from './commit.ts';
+import { addPendingCommit, haltOnFork } from './commit.ts';
 import { knownCommitIndex, newestPosition } from './state.ts';
 import type { FetchStart, TangaroaState } from './state.ts';
 import { accuseIfLeader } from './suspicion.ts';
-import { candidateOf } from './term.ts';
+import { designatedLeader } from './term.ts';
 import { hashedHeadersIn } from './equivocation.ts';
 
 /** A known position whose entries are missing. */
@@ -62,7 +67,7 @@ function fetchTargets(s: TangaroaState): readonly FetchTarget[] {
  * a chain that it has left. The leader is one while a request waits to be ordered (S5).
  */
 function ignoredVoters(s: TangaroaState): readonly NodeId[] {
-  return s.timing.isRequestWaiting ? [s.self, candidateOf(s, s.term)] : [s.self];
+  return s.timing.isRequestWaiting ? [s.self, designatedLeader(s, s.term)] : [s.self];
 }
 
 /**
@@ -83,7 +88,7 @@ export function provenPositions(s: TangaroaState): readonly Position[] {
  * (S5). Otherwise a leader could withhold entries from this voter, which would inflate the latency that the voter
  * tolerates.
  */
-export function checkStarvation(s: TangaroaState): void {
+export function checkReplicationStall(s: TangaroaState): void {
   const index = Math.max(newestPosition(s.acceptance.accepted).index, s.chain.committed.index);
   if (index !== s.starvedAt.index) s.starvedAt = { index, atMs: s.now.monotonicMs };
   const { heartbeatIntervalMs } = s.configuration.parameters;
@@ -120,7 +125,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
   f.count++;
   f.asked.set(peer, keyOf(fetchTarget, peer));
   const body = { from: firstMissing(s, fetchTarget, nextStart(s, peer)), head: fetchTarget.head };
-  send(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+  emitSend(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
 /**
@@ -128,7 +133,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
  * to be ordered. This voter then stops waiting for the leader, and fetches from those voters.
  */
 function isLeftOutBy(s: TangaroaState, peer: NodeId): boolean {
-  if (!s.timing.isRequestWaiting || peer !== candidateOf(s, s.term)) return false;
+  if (!s.timing.isRequestWaiting || peer !== designatedLeader(s, s.term)) return false;
   const head = s.tally.beyond(s.chain, ignoredVoters(s))?.statement.accepted;
   return head !== undefined && !s.chain.holds(head);
 }
@@ -163,7 +168,7 @@ function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: FetchStar
  * After a useless answer, the next fetch from this peer starts at the commit index. If that is useless too, the node
  * waits for a heartbeat interval.
  */
-export function onUselessAnswer(s: TangaroaState, peer: NodeId): void {
+export function onUselessFetchAnswer(s: TangaroaState, peer: NodeId): void {
   const next = nextStart(s, peer) === 'commit index' ? 'own head' : 'commit index';
   setNextStart(s, peer, next);
   if (next === 'commit index' && !s.chain.isFull) return;
@@ -209,7 +214,7 @@ function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart
  * bring something new, because otherwise a peer that was asked once could keep this node verifying indefinitely. The
  * message must come directly from its signer, because other nodes could replay it.
  */
-export function isRelevantEntries(
+export function isRelevantFetchAnswer(
   s: TangaroaState,
   { signed, body }: EntriesMessage,
   from: NodeId,
@@ -227,11 +232,11 @@ function hasNewData(s: TangaroaState, body: EntriesBody): boolean {
   const first = entries.find(
     ({ header, hash }) => header.index > s.chain.committed.index && s.chain.entry(hash) === null,
   );
-  if (first === undefined || !s.chain.holds(parentOf(first.header))) return false;
+  if (first === undefined || !s.chain.holds(parentPosition(first.header))) return false;
   return first.header.index <= highestIndex(proofsOf(s, body));
 }
 
-export function onEntries(
+export function onFetchedEntries(
   s: TangaroaState,
   from: NodeId,
   { body }: Verified<EntriesMessage>,
@@ -251,11 +256,11 @@ export function onEntries(
   const reached = typeof start === 'object' ? start.index : 0;
   if (last === null || (s.ticket === before && last.header.index <= reached)) {
     // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
-    if (isAnswer) onUselessAnswer(s, from);
+    if (isAnswer) onUselessFetchAnswer(s, from);
     return checkExtendsCommitted(s, usable, proofs);
   }
   setNextStart(s, from, positionOf(last));
-  if (leader !== null) recordHeldHead(s, leader);
+  if (leader !== null) recordStoredLeaderHead(s, leader);
   // E7: the entries commit only by the certificate to which the answer's headers lead, and not by any other
   // certificate.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
@@ -280,7 +285,7 @@ function leaderOf(
   s: TangaroaState,
   { leader }: EntriesBody,
 ): Signed<AppendEntriesStatement> | null {
-  if (leader === null || leader.signer !== candidateOf(s, s.term)) return null;
+  if (leader === null || leader.signer !== designatedLeader(s, s.term)) return null;
   return leader.statement.epoch === s.epoch && leader.statement.term === s.term ? leader : null;
 }
 
@@ -324,7 +329,7 @@ function checkExtendsCommitted(
   if (first === undefined || first.header.parent === committed.hash) return;
   const { index } = first.header;
   const commit = highestProof(proofs, 'commit');
-  if (commit !== undefined && commit.head.index >= index) haltForked(s, commit.certificate ?? null);
+  if (commit !== undefined && commit.head.index >= index) haltOnFork(s, commit.certificate ?? null);
   else if (highestIndex(proofs.filter(({ proof }) => proof !== 'leader')) < index)
-    accuseIfLeader(s, candidateOf(s, s.term), 'its log conflicts with committed entries');
+    accuseIfLeader(s, designatedLeader(s, s.term), 'its log conflicts with committed entries');
 }

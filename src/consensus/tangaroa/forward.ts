@@ -1,12 +1,12 @@
 /** S4: forwards clients' requests to the leader. */
 import type { ClientRequest } from '../model/request.ts';
-import type { ForwardBounds } from '../pool/lanes.ts';
+import type { ForwardBatchLimits } from '../pool/lanes.ts';
 import type { TangaroaState } from './state.ts';
-import { send } from '../effects.ts';
-import { candidateOf } from './term.ts';
+import { emitSend } from '../effects.ts';
+import { designatedLeader } from './term.ts';
 
 /** L2: retries go in small batches, because the leader may have the requests already, and decoding costs time. */
-export const FORWARD_RETRY_BOUNDS: ForwardBounds = { requests: 64, bytes: 65_536 };
+export const FORWARD_RETRY_LIMITS: ForwardBatchLimits = { requests: 64, bytes: 65_536 };
 
 /**
  * Forwards waiting requests to the leader, once its election is verified. Each request is forwarded at once, again to
@@ -14,12 +14,12 @@ export const FORWARD_RETRY_BOUNDS: ForwardBounds = { requests: 64, bytes: 65_536
  */
 export function forwardPendingRequests(s: TangaroaState): void {
   if (!s.forwarding || !s.leader.proven) return;
-  const leader = candidateOf(s, s.term);
+  const leader = designatedLeader(s, s.term);
   if (leader === s.self) return;
   const fresh = s.pool.nextForward(s.leader.provenAtMs - 1, s.now.monotonicMs);
   const requests = fresh.length > 0 ? fresh : overdue(s);
   s.forwarding = requests.length > 0;
-  if (s.forwarding) send(s, leader, s.deps.signBody({ kind: 'forward', body: { requests } }));
+  if (s.forwarding) emitSend(s, leader, s.deps.signBody({ kind: 'forward', body: { requests } }));
 }
 
 /**
@@ -30,9 +30,9 @@ function overdue(s: TangaroaState): readonly ClientRequest[] {
   const { monotonicMs } = s.now;
   if (monotonicMs < s.repeatAtMs) return [];
   const retryMs = s.configuration.parameters.electionTimeoutMs / 2;
-  const waiting = s.pool.nextForward(monotonicMs - retryMs, monotonicMs, FORWARD_RETRY_BOUNDS);
+  const waiting = s.pool.nextForward(monotonicMs - retryMs, monotonicMs, FORWARD_RETRY_LIMITS);
   const size = waiting.reduce((sum, { bytes }) => sum + bytes.length, 0);
   if (waiting.length > 0)
-    s.repeatAtMs = monotonicMs + retryMs * Math.max(1, size / FORWARD_RETRY_BOUNDS.bytes);
+    s.repeatAtMs = monotonicMs + retryMs * Math.max(1, size / FORWARD_RETRY_LIMITS.bytes);
   return waiting;
 }

@@ -12,20 +12,20 @@ import type {
   PeerMessage,
 } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
-import { isNewLeaderResponse, isBeyondIndexLimit } from './append.ts';
-import { isRelevantEntries } from './fetch.ts';
-import { hasEnoughEvidence, isUsefulEvidence, wouldConvict } from './evidence.ts';
+import { showsLeaderProgress, isResponseTooFarAhead } from './append.ts';
+import { isRelevantFetchAnswer } from './fetch.ts';
+import { hasEnoughEvidence, isUsefulEvidence, revealsEquivocation } from './evidence.ts';
 import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts';
-import { isRelevantSilent } from './standby.ts';
+import { isRelevantSilenceReport } from './standby.ts';
 import type { TangaroaState } from './state.ts';
-import { isRelevantReady } from './change.ts';
-import { isActionDue } from './state.ts';
+import { isRelevantReadyMessage } from './change.ts';
+import { isPeerActionAllowed } from './state.ts';
 import { termRequestedBy } from './suspicion.ts';
 import {
   electionBaseKey,
-  candidateOf,
+  designatedLeader,
   isFromEarlierTerm,
-  isWrongCandidate,
+  isFromWrongLeader,
   termProofsIn,
   provenTerm,
 } from './term.ts';
@@ -37,16 +37,18 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   // M5: the content of a message from another epoch is ignored. The message only prompts this node to send or request
   // an epoch proof, at a limited rate.
   if ('epoch' in statement && statement.epoch !== s.epoch)
-    return isActionDue(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
+    return isPeerActionAllowed(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
   if (isUsefulForRollbackCheck(s, message, from)) return true;
   if ('term' in statement) {
     if (isFromEarlierTerm(s, statement)) return mayAnswerStale(s, signer, from);
-    if (isWrongCandidate(s, signer, statement)) return false;
+    if (isFromWrongLeader(s, signer, statement)) return false;
     // M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
     // rate-limited request for one, because that term's designated leader could send such messages indefinitely.
     if (statement.term > s.term)
       return (
-        message.kind !== 'append-entries' || bringsProof(s, message) || isActionDue(s, 'ask', from)
+        message.kind !== 'append-entries' ||
+        bringsProof(s, message) ||
+        isPeerActionAllowed(s, 'ask', from)
       );
   }
   switch (message.kind) {
@@ -79,15 +81,15 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return index > committed.index || (index === committed.index && epoch === s.epoch);
     }
     case 'ready':
-      return signer === from && isRelevantReady(s, signer);
+      return signer === from && isRelevantReadyMessage(s, signer);
     case 'silent':
-      return isRelevantSilent(s, message, from);
+      return isRelevantSilenceReport(s, message, from);
     case 'forward-change':
-      return candidateOf(s, s.term) === s.self && s.pendingChange === null;
+      return designatedLeader(s, s.term) === s.self && s.pendingChange === null;
     case 'forward':
       return isRelevantForward(s, message, from);
     case 'entries':
-      return isRelevantEntries(s, message, from);
+      return isRelevantFetchAnswer(s, message, from);
     case 'proof':
       return bringsProof(s, message);
     case 'evidence':
@@ -102,7 +104,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
  * that replayed it.
  */
 function mayAnswerStale(s: TangaroaState, signer: NodeId, from: NodeId): boolean {
-  return signer === from && isActionDue(s, 'prove', from);
+  return signer === from && isPeerActionAllowed(s, 'prove', from);
 }
 
 /** M4, N6: whether a proof in the message shows a later term, this term's leader, or a higher commit index. */
@@ -120,7 +122,7 @@ function bringsProof(s: TangaroaState, message: PeerMessage): boolean {
 function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
   const { sequence, head } = message.signed.statement;
   const isNew = sequence > s.leader.sequence || !s.chain.holds(head);
-  return isNew || bringsProof(s, message) || wouldConvict(s, message);
+  return isNew || bringsProof(s, message) || revealsEquivocation(s, message);
 }
 
 /**
@@ -133,12 +135,12 @@ function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): b
   const { accepted, prepared } = statement;
   const preparedIndex = s.best.rank.term === s.term ? s.best.rank.index : 0;
   const isAbove = accepted.index > preparedIndex || prepared.index > s.chain.committed.index;
-  const isTimely = !isBeyondIndexLimit(s, statement) || isActionDue(s, 'hint', signer);
+  const isTimely = !isResponseTooFarAhead(s, statement) || isPeerActionAllowed(s, 'hint', signer);
   return (
     (isAbove && isTimely && !s.tally.covers(message.signed)) ||
-    isNewLeaderResponse(s, message.signed) ||
+    showsLeaderProgress(s, message.signed) ||
     ((isOffChain(s, accepted) || isOffChain(s, prepared)) && !hasEnoughEvidence(s, signer)) ||
-    wouldConvict(s, message)
+    revealsEquivocation(s, message)
   );
 }
 
@@ -152,7 +154,7 @@ function isOffChain(s: TangaroaState, { index, hash }: Position): boolean {
  * by size. This bounds the work of verifying requests that are then dropped.
  */
 function isRelevantForward(s: TangaroaState, { body }: ForwardMessage, from: NodeId): boolean {
-  if (candidateOf(s, s.term) !== s.self) return false;
+  if (designatedLeader(s, s.term) !== s.self) return false;
   const fresh = body.requests.filter((request) => s.pool.isNew(request));
   const bytes = fresh.reduce((sum, request) => sum + request.bytes.length, 0);
   return bytes > 0 && 2 * s.pool.acceptableBytes(from, fresh) >= bytes;

@@ -1,14 +1,14 @@
 /** The state of a node when it starts: new, or restored from its store (D1, E6, V3). */
 import type { CoreDeps, CurrentTime } from '../core.ts';
-import type { AcceptedRecord, RecoveredState } from '../model/record.ts';
+import type { AcceptedPositionRecord, RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
 import { CoreState } from '../effects.ts';
 import type { ElectionBase } from '../model/certificate.ts';
 import { electionBaseOf, certifiedPosition } from '../model/certificate.ts';
-import { candidateOrder } from '../model/configuration.ts';
+import { leaderRotation } from '../model/configuration.ts';
 import { positionOf } from '../model/entry.ts';
 import type { LogIndex, Term } from '../model/ids.ts';
-import { acceptCertified } from './accept.ts';
+import { acceptCertifiedPosition } from './accept.ts';
 import { EntryTree } from './chain.ts';
 import { createResponseHistory } from './rollback.ts';
 import type { TangaroaState } from './state.ts';
@@ -38,7 +38,7 @@ export function createTangaroaState(
     ...new TermState({ configuration, now }),
     epoch,
     firstTerm,
-    order: candidateOrder(configuration),
+    order: leaderRotation(configuration),
     genesis,
     deps,
     history: createResponseHistory(options, recovered, now),
@@ -63,7 +63,7 @@ export function createTangaroaState(
   // shows that it committed.
   const { committed } = s.chain;
   if (s.chain.headerAt(committed.index)?.header.term === s.term) {
-    acceptCertified(s, committed);
+    acceptCertifiedPosition(s, committed);
     s.leader.proven = true;
   }
   // E5: restores the proof of the leader's election from the term's first entry, because the term record may lack it.
@@ -72,7 +72,10 @@ export function createTangaroaState(
   return s;
 }
 
-function restoreAcceptance(s: TangaroaState, { position, silentUpTo }: AcceptedRecord): void {
+function restoreAcceptance(
+  s: TangaroaState,
+  { position, silentUpTo }: AcceptedPositionRecord,
+): void {
   s.leader.proven = true;
   s.acceptance.silentUpTo = silentUpTo;
   if (s.chain.isCommitted(position) === false && !s.chain.follow(position)) {
@@ -86,5 +89,5 @@ function restoreAcceptance(s: TangaroaState, { position, silentUpTo }: AcceptedR
   s.acceptance.accepted.push({ ticket: 0, position });
   if (s.best.rank.term !== s.term) return;
   s.acceptance.prepared.push({ ticket: 0, position: s.best.position });
-  acceptCertified(s, s.best.position);
+  acceptCertifiedPosition(s, s.best.position);
 }

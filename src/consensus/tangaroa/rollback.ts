@@ -4,7 +4,7 @@
  * Response, and does not remember signing it, knows that it has lost data.
  */
 import type { Effect, CurrentTime } from '../core.ts';
-import { halt, send } from '../effects.ts';
+import { haltCore, emitSend } from '../effects.ts';
 import type { CoreOptions } from '../effects.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage } from '../model/message.ts';
@@ -14,7 +14,7 @@ import type { RecoveredState } from '../model/record.ts';
 import type { Verified } from '../model/verified.ts';
 import { ResponseHistory, isLaterResponse } from './response-history.ts';
 import type { TangaroaState } from './state.ts';
-import { isActionDue, recordAction } from './state.ts';
+import { isPeerActionAllowed, recordPeerAction } from './state.ts';
 import { signResponse } from './term.ts';
 
 /** Returns null if rollback detection is off. */
@@ -52,8 +52,11 @@ export function isUsefulForRollbackCheck(
   if (s.history === null || message.kind !== 'append-entries-response') return false;
   const { signer } = message.signed;
   const known = s.history.highestBySigner.get(signer);
-  if (known === undefined || isLaterResponse(message, known)) return isActionDue(s, 'keep', signer);
-  return signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from);
+  if (known === undefined || isLaterResponse(message, known))
+    return isPeerActionAllowed(s, 'keep', signer);
+  return (
+    signer === from && isLaterResponse(known, message) && isPeerActionAllowed(s, 'remind', from)
+  );
 }
 
 /** Keeps a voter's Response, or sends the voter a higher Response that it signed before. */
@@ -67,10 +70,14 @@ export function checkVoterForRollback(
   const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known)) {
     s.history.highestBySigner.set(signer, message);
-    recordAction(s, 'keep', signer);
-  } else if (signer === from && isLaterResponse(known, message) && isActionDue(s, 'remind', from)) {
-    recordAction(s, 'remind', from);
-    send(s, from, known);
+    recordPeerAction(s, 'keep', signer);
+  } else if (
+    signer === from &&
+    isLaterResponse(known, message) &&
+    isPeerActionAllowed(s, 'remind', from)
+  ) {
+    recordPeerAction(s, 'remind', from);
+    emitSend(s, from, known);
   }
 }
 
@@ -84,7 +91,7 @@ export function haltOnRollback(s: TangaroaState, message: Verified<PeerMessage>)
   const text =
     `Other nodes have its signature for entry ${accepted.index} in term ${term}, but its log does not contain that entry: its data directory ` +
     'was restored from an old copy, or another process has its key. This node would contradict its own promises.';
-  halt(s, 'restored-copy', text, [message]);
+  haltCore(s, 'restored-copy', text, [message]);
 }
 
 /**
@@ -116,7 +123,10 @@ export function isAwaitingRollbackCheck({ history }: TangaroaState): boolean {
  * During the rollback check after a start, drops the messages that would bind this node. Those that still matter
  * afterwards are repeated (M3).
  */
-export function withholdPromises(s: TangaroaState, effects: readonly Effect[]): readonly Effect[] {
+export function filterDuringRollbackCheck(
+  s: TangaroaState,
+  effects: readonly Effect[],
+): readonly Effect[] {
   if (!isAwaitingRollbackCheck(s)) return effects;
   return effects.filter(
     (effect) => effect.type !== 'send' || !BINDING.includes(effect.message.kind),

@@ -4,17 +4,17 @@
  * time in which voters prepare and execute an entry.
  */
 import { limits } from '../../base/limits.ts';
-import { report } from '../effects.ts';
-import { tickMsOf } from '../model/configuration.ts';
+import { emitReport } from '../effects.ts';
+import { tickIntervalMs } from '../model/configuration.ts';
 import type { Hash, NodeId } from '../model/ids.ts';
 import { blockingSetValue, isBlockingSet, quorumValue } from '../model/quorum.ts';
 import type { SlowLeaderCause, SlowLeaderReport } from '../model/slowness.ts';
 import { describeSlowLeader, SLOW_LEADER_CAUSES } from '../model/slowness.ts';
 import type { TangaroaState } from './state.ts';
-import { knownCommitIndex, LeaderDelayStats, withBackoff } from './state.ts';
+import { knownCommitIndex, LeaderDelayStats, timeoutWithBackoff } from './state.ts';
 
 /** The voter uses the median time of this many consensus rounds, because a faulty leader can prolong some of them. */
-export const ROUND_SAMPLES = 9;
+export const ROUND_TIME_SAMPLES = 9;
 /**
  * The leader's delays may reach this multiple of (consensus round + round trip to a quorum). With a factor of two or
  * more, every voter finds at least the most centrally located voter fast enough.
@@ -45,7 +45,14 @@ export function quorumRoundTripMs({ self, activity, configuration }: TangaroaSta
  * prepared, plus the time from its commit until it is executed. The time from prepared to committed is left out,
  * because voters may defer their Responses (N3). Called after every input.
  */
-export function measureRound({ timing, chain, now, best, term, applied }: TangaroaState): void {
+export function measureConsensusRound({
+  timing,
+  chain,
+  now,
+  best,
+  term,
+  applied,
+}: TangaroaState): void {
   const head = chain.path.at(-1)?.header.index ?? 0;
   if (timing.round === null && head > timing.roundsUpTo)
     timing.round = { index: head, ms: 0, sinceMs: null };
@@ -55,7 +62,7 @@ export function measureRound({ timing, chain, now, best, term, applied }: Tangar
   const isPrepared = best.rank.term === term && best.rank.index >= round.index;
   round.sinceMs = isPrepared && chain.committed.index < round.index ? null : now.monotonicMs;
   if (applied < round.index) return;
-  timing.roundsMs = [...timing.roundsMs.slice(1 - ROUND_SAMPLES), round.ms];
+  timing.roundsMs = [...timing.roundsMs.slice(1 - ROUND_TIME_SAMPLES), round.ms];
   timing.roundsUpTo = chain.head.index;
   timing.round = null;
 }
@@ -80,7 +87,7 @@ export function isLeaderSlow(
   recover(s, passedMs, longest.ms > allowedMs / 2);
   // The threshold is the request timeout with S3's backoff. So a slow leader is suspected no sooner than one that
   // ignores a request, and S5 cannot harm liveness.
-  const isFull = timing.debtMs >= withBackoff(s, parameters.requestTimeoutMs);
+  const isFull = timing.debtMs >= timeoutWithBackoff(s, parameters.requestTimeoutMs);
   if (isLate && isFull && timing.slowness === null) {
     const times = { tookMs: Math.round(longest.ms), allowedMs: Math.round(allowedMs) };
     const cause = SLOW_LEADER_CAUSES.reduce((a, b) => (lateMs[b] > lateMs[a] ? b : a));
@@ -93,7 +100,9 @@ export function isLeaderSlow(
 function limitMs(s: TangaroaState): number {
   const sorted = s.timing.roundsMs.toSorted((a, b) => a - b);
   const withoutLeaderMs = (sorted[sorted.length >> 1] ?? 0) + quorumRoundTripMs(s);
-  return (tickMsOf(s.configuration.parameters) + TOLERANCE * withoutLeaderMs) * 2 ** s.slowTerms;
+  return (
+    (tickIntervalMs(s.configuration.parameters) + TOLERANCE * withoutLeaderMs) * 2 ** s.slowTerms
+  );
 }
 
 /** The longest of the leader's three delays: ping, disk and ordering. */
@@ -105,7 +114,7 @@ function longestWait(
   const responseMs = responseWaitMs(s);
   // Subtracts one tick, for which the leader may hold requests back to batch them (N1).
   const orderingMs =
-    (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickMsOf(s.configuration.parameters);
+    (hasUnreadFrames ? 0 : orderingWaitMs(s)) - tickIntervalMs(s.configuration.parameters);
   s.timing.isRequestWaiting = orderingMs > 0;
   const pingMs = s.activity.get(leader)?.roundTripMs ?? 0;
   if (isLagging(s)) return { cause: 'ping', ms: 0 };
@@ -162,7 +171,7 @@ function isBusy({ timing: { sinceDebt }, now, configuration }: TangaroaState): b
 function noteSlowness(s: TangaroaState, slowness: SlowLeaderReport): void {
   s.timing.slowness = slowness;
   const text = `leader ${slowness.leader} is slow: ${describeSlowLeader(slowness)}`;
-  report(s, 'warn', 'slow-leader', text, { ...slowness });
+  emitReport(s, 'warn', 'slow-leader', text, { ...slowness });
 }
 
 /** Halves a doubled latency limit once the leader has stayed within the lower limit for long enough. */

@@ -4,7 +4,7 @@ import type { EpochProof } from '../model/certificate.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { Entry } from '../model/entry.ts';
 import { endsEpoch, positionOf } from '../model/entry.ts';
-import { report, store } from '../effects.ts';
+import { emitReport, emitStore } from '../effects.ts';
 import type { PendingCommit, TangaroaState } from './state.ts';
 
 /**
@@ -45,10 +45,13 @@ export function endEpoch(s: TangaroaState, end: Entry, one: PendingCommit): bool
   s.effects.push({ type: 'apply', entries: committed });
   s.chain.follow(s.chain.committed);
   const dropped = s.chain.prune([]).map((position) => ({ type: 'drop', position }) as const);
-  store(s, [{ type: 'epoch', proof }, ...dropped]);
+  emitStore(s, [{ type: 'epoch', proof }, ...dropped]);
   const epoch = s.epoch + 1;
   const { index } = end.header;
-  report(s, 'info', 'entered-epoch', `entered epoch ${epoch} at entry ${index}`, { epoch, index });
+  emitReport(s, 'info', 'entered-epoch', `entered epoch ${epoch} at entry ${index}`, {
+    epoch,
+    index,
+  });
   s.effects.push({
     type: 'succeed',
     proof,

@@ -1,18 +1,18 @@
 /** Section 4: suspicion. Voters sign requests for a new term with another leader, and nodes count them. */
 import { limits } from '../../base/limits.ts';
 import { REDIAL_BACKOFF } from '../../base/redial.ts';
-import { bySigner } from '../model/certificate.ts';
-import { tickMsOf } from '../model/configuration.ts';
+import { compareBySigner } from '../model/certificate.ts';
+import { tickIntervalMs } from '../model/configuration.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { SuspectMessage, TransferLeadership } from '../model/message.ts';
 import { blockingSetValue } from '../model/quorum.ts';
 import type { SuspectReason } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import type { TangaroaState } from './state.ts';
-import { report, send } from '../effects.ts';
+import { emitReport, emitSend } from '../effects.ts';
 import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
-import { knownCommitIndex, withBackoff, oldestPendingSinceMs } from './state.ts';
-import { candidateOf, applyTermProof, sendTermProof } from './term.ts';
+import { knownCommitIndex, timeoutWithBackoff, oldestPendingSinceMs } from './state.ts';
+import { designatedLeader, applyTermProof, sendTermProof } from './term.ts';
 
 /** The round trips that a new link takes: TCP, TLS, WebSocket and the handshake (L1). */
 const DIAL_ROUND_TRIPS = 5;
@@ -33,12 +33,12 @@ export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectRea
   s.suspects.set(s.self, message);
   s.suspectsChanged = true;
   // The certificate in the message must be durable before the message is sent.
-  send(s, 'all', message, s.ticket);
+  emitSend(s, 'all', message, s.ticket);
   // Logs no warning in a new cluster. Its nodes start one after the other, so the first leader is often not running
   // yet.
   const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
   const level = reason === 'resigned' || isNew ? 'info' : 'warn';
-  report(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
+  emitReport(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
 }
 
 export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
@@ -50,9 +50,9 @@ export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
  * against a node, or the node signed something invalid.
  */
 export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string): void {
-  if (culprit !== candidateOf(s, s.term)) return;
+  if (culprit !== designatedLeader(s, s.term)) return;
   const text = `${culprit} broke the protocol under its own signature: ${reason}`;
-  report(s, 'error', 'rogue', text, { culprit, term: s.term });
+  emitReport(s, 'error', 'rogue', text, { culprit, term: s.term });
   suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
@@ -76,7 +76,7 @@ export function enterRequestedTerm(s: TangaroaState): boolean {
   s.suspectsChanged = false;
   const wanted = blockingSetValue(s.configuration.voters, (id) => termRequestedBy(s, id));
   suspectLeader(s, wanted as Term, 'joined');
-  const suspects = [...s.suspects.values()].map(({ signed }) => signed).sort(bySigner);
+  const suspects = [...s.suspects.values()].map(({ signed }) => signed).sort(compareBySigner);
   const before = s.term;
   applyTermProof(s, { type: 'suspicion', certificate: { suspects } });
   return s.term > before;
@@ -94,7 +94,7 @@ export function onTransferLeadership(
   const { wanted } = message.signed.statement;
   if (wanted === s.term + 1) return suspectLeader(s, wanted, 'resigned');
   if (wanted <= s.term || wanted >= s.term + s.order.length) return;
-  const stableMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
+  const stableMs = timeoutWithBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const isStable = s.now.monotonicMs - s.enteredAtMs >= stableMs && overdueSinceMs(s) === null;
   // S5: the leader must also have no accumulated delay. Otherwise two slow leaders could keep handing over to each
   // other before either is late long enough to be suspected.
@@ -106,12 +106,12 @@ export function onTransferLeadership(
  * (E6) and at shutdown.
  */
 export function resignTerm(s: TangaroaState): void {
-  if (!s.isVoter || s.transfer !== null || candidateOf(s, s.term) !== s.self) return;
+  if (!s.isVoter || s.transfer !== null || designatedLeader(s, s.term) !== s.self) return;
   const wanted = (s.term + 1) as Term;
   if (wanted > limits.termMax) return;
   const statement = { kind: 'transfer-leadership', epoch: s.epoch, term: s.term, wanted } as const;
   s.transfer = { kind: 'transfer-leadership', signed: s.deps.sign(statement) };
-  send(s, 'all', s.transfer, s.termTicket);
+  emitSend(s, 'all', s.transfer, s.termTicket);
   suspectLeader(s, wanted, 'resigned');
 }
 
@@ -121,7 +121,9 @@ export function resignTerm(s: TangaroaState): void {
 function isSilent(s: TangaroaState): boolean {
   if (s.role.type === 'leader') return false;
   const since = s.leader.proven ? Math.max(s.leader.freshAtMs, s.enteredAtMs) : s.enteredAtMs;
-  return s.now.monotonicMs - since >= withBackoff(s, s.configuration.parameters.electionTimeoutMs);
+  return (
+    s.now.monotonicMs - since >= timeoutWithBackoff(s, s.configuration.parameters.electionTimeoutMs)
+  );
 }
 
 /**
@@ -129,7 +131,7 @@ function isSilent(s: TangaroaState): boolean {
  * while this node has no links to a quorum.
  */
 function isUnlinked(s: TangaroaState, passedMs: number): boolean {
-  const link = s.activity.get(candidateOf(s, s.term));
+  const link = s.activity.get(designatedLeader(s, s.term));
   if (link?.connected !== false || link.lastHeardMs === null) {
     s.unlinkedMs = null;
     return false;
@@ -139,7 +141,7 @@ function isUnlinked(s: TangaroaState, passedMs: number): boolean {
     s.configuration.parameters.heartbeatIntervalMs,
     2 * REDIAL_BACKOFF.minMs,
   );
-  return s.unlinkedMs >= withBackoff(s, pauseMs + DIAL_ROUND_TRIPS * quorumRoundTripMs(s));
+  return s.unlinkedMs >= timeoutWithBackoff(s, pauseMs + DIAL_ROUND_TRIPS * quorumRoundTripMs(s));
 }
 
 /**
@@ -149,7 +151,7 @@ function isUnlinked(s: TangaroaState, passedMs: number): boolean {
 function overdueSinceMs(s: TangaroaState): number | null {
   const oldest = oldestPendingSinceMs(s);
   if (oldest === null) return null;
-  const timeoutMs = withBackoff(s, s.configuration.parameters.requestTimeoutMs);
+  const timeoutMs = timeoutWithBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const sinceMs = Math.max(oldest, s.enteredAtMs) + timeoutMs;
   return s.now.monotonicMs >= sinceMs ? sinceMs : null;
 }
@@ -174,14 +176,17 @@ export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean):
   const next = (s.term + 1) as Term;
   // If this process was paused, the pause counts as only one tick, because the node could neither dial nor read during
   // it.
-  const passedMs = Math.min(s.now.monotonicMs - s.tickedAtMs, tickMsOf(s.configuration.parameters));
+  const passedMs = Math.min(
+    s.now.monotonicMs - s.tickedAtMs,
+    tickIntervalMs(s.configuration.parameters),
+  );
   s.tickedAtMs = s.now.monotonicMs;
   const silent = isSilent(s);
   if (isUnlinked(s, passedMs) || silent) suspectLeader(s, next, 'silent');
   const stalled = isStalled(s);
   s.wasStalled ||= stalled;
   // S5: a slow leader is also reported as `stalled`. A new reason would make nodes of earlier releases close the link.
-  const slow = isLeaderSlow(s, candidateOf(s, s.term), { passedMs, hasUnreadFrames });
+  const slow = isLeaderSlow(s, designatedLeader(s, s.term), { passedMs, hasUnreadFrames });
   if (stalled || slow) suspectLeader(s, next, 'stalled');
   reduceBackoff(s, silent || overdueSinceMs(s) !== null);
 }
@@ -193,7 +198,7 @@ export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean):
 function reduceBackoff(s: TangaroaState, overdue: boolean): void {
   if (overdue) s.stableSinceMs = s.now.monotonicMs;
   const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;
-  const stableMs = 4 * withBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
+  const stableMs = 4 * timeoutWithBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
   if (s.backoff === 0 || s.now.monotonicMs - s.stableSinceMs < stableMs) return;
   s.backoff--;
   s.stableSinceMs = s.now.monotonicMs;

@@ -10,12 +10,12 @@ import { faultsTolerated, quorumValue } from '../model/quorum.ts';
 import type { Position, CertificateRank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import type { TangaroaState } from './state.ts';
-import { report, send, store } from '../effects.ts';
+import { emitReport, emitSend, emitStore } from '../effects.ts';
 import { endLeaderTiming } from './slow-leader.ts';
 import {
   dropUnneededEntries,
-  isActionDue,
-  recordAction,
+  isPeerActionAllowed,
+  recordPeerAction,
   TermState,
   oldestPendingSinceMs,
 } from './state.ts';
@@ -24,7 +24,7 @@ import {
  * E1: the only node that may lead a term, whether or not it has been elected yet. The voters take turns in a fixed
  * order.
  */
-export function candidateOf(s: TangaroaState, term: Term): NodeId {
+export function designatedLeader(s: TangaroaState, term: Term): NodeId {
   const turn = (term - s.firstTerm) % s.order.length;
   const candidate = s.order[turn];
   assert(candidate !== undefined, 'a term of this epoch is at least its firstTerm');
@@ -144,14 +144,14 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
     s.pool.dropForeign();
     if (s.pendingChange?.sinceMs === null) s.pendingChange = null;
   }
-  const candidate = candidateOf(s, term);
+  const candidate = designatedLeader(s, term);
   const detail = { term, candidate, proof: proof.type };
-  report(s, 'info', 'entered-term', `entered term ${term} (${proof.type})`, detail);
+  emitReport(s, 'info', 'entered-term', `entered term ${term} (${proof.type})`, detail);
 }
 
 /** Stores the new term. If this node is the term's designated leader, it becomes a candidate. */
 export function openTerm(s: TangaroaState): void {
-  if (s.isVoter && candidateOf(s, s.term) === s.self)
+  if (s.isVoter && designatedLeader(s, s.term) === s.self)
     s.role = {
       type: 'candidate',
       base: s.best,
@@ -160,7 +160,7 @@ export function openTerm(s: TangaroaState): void {
       refusals: new Map(),
     };
   const { epoch, term, proof, lock } = s;
-  s.termTicket = store(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
+  s.termTicket = emitStore(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
 }
 
 /** M3: the highest term in which this node knows that an entry was committed. */
@@ -184,7 +184,7 @@ function hasServed(s: TangaroaState): boolean {
   return oldestMs === null || s.now.monotonicMs - oldestMs < requestTimeoutMs;
 }
 
-export type TermStatement = Extract<NodeStatement, { readonly term: Term }>;
+export type StatementWithTerm = Extract<NodeStatement, { readonly term: Term }>;
 
 const CANDIDATE_ONLY: readonly string[] = ['append-entries', 'request-vote', 'transfer-leadership'];
 
@@ -192,31 +192,31 @@ const CANDIDATE_ONLY: readonly string[] = ['append-entries', 'request-vote', 'tr
  * E1: whether a statement that only its term's designated leader may sign was signed by another node. Always false for
  * past terms.
  */
-export function isWrongCandidate(
+export function isFromWrongLeader(
   s: TangaroaState,
   signer: NodeId,
-  { kind, term }: TermStatement,
+  { kind, term }: StatementWithTerm,
 ): boolean {
-  return term >= s.term && CANDIDATE_ONLY.includes(kind) && signer !== candidateOf(s, term);
+  return term >= s.term && CANDIDATE_ONLY.includes(kind) && signer !== designatedLeader(s, term);
 }
 
 /** M5: whether the sender is in an earlier term. This node then sends it the proof of the present one. */
-export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: TermStatement): boolean {
+export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: StatementWithTerm): boolean {
   return epoch === s.epoch && term < s.term;
 }
 
 /** M5: sends a peer the proof of this node's term, at most once per heartbeat interval. */
 export function sendTermProof(s: TangaroaState, peer: NodeId): void {
-  if (peer === s.self || !isActionDue(s, 'prove', peer)) return;
-  recordAction(s, 'prove', peer);
+  if (peer === s.self || !isPeerActionAllowed(s, 'prove', peer)) return;
+  recordPeerAction(s, 'prove', peer);
   const body = { term: s.proof, commit: s.newestCommit };
-  send(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
+  emitSend(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
 }
 
 /** M3: sends the newest Response again, unchanged, if there is one. */
-export function repeatResponse(s: TangaroaState, to: NodeId | 'all'): void {
+export function resendLastResponse(s: TangaroaState, to: NodeId | 'all'): void {
   const { response } = s.acceptance;
-  if (response !== null) send(s, to, response, s.termTicket);
+  if (response !== null) emitSend(s, to, response, s.termTicket);
 }
 
 export function signResponse(

@@ -6,7 +6,7 @@ import {
   type EtcdServices,
 } from './calls.ts';
 import { EtcdError, etcdError } from './errors.ts';
-import { etcdMemberId, type ResponseHeaders } from './headers.ts';
+import { etcdMemberId, type ResponseHeaderBuilder } from './headers.ts';
 import type { InboundProto, OutboundProto } from './messages/types.ts';
 import type { ClusterMember, EtcdNodeStatus, EtcdBackend, Endpoint } from './ports.ts';
 import type { EtcdStateReader } from './state/state-reader.ts';
@@ -30,7 +30,7 @@ const NO_ALARMS = 'etcdserver: alarms cannot be raised here';
 
 export interface AdministrationDeps {
   readonly state: EtcdStateReader;
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
   readonly node: EtcdBackend;
   readonly clusterName: string;
   readonly own: string;
@@ -38,7 +38,7 @@ export interface AdministrationDeps {
   readonly time: ServerClock;
 }
 
-export function administrationServices(deps: AdministrationDeps): EtcdServices {
+export function createAdminServices(deps: AdministrationDeps): EtcdServices {
   const header = async (
     freshness: ReadFreshness = 'known',
   ): Promise<OutboundProto<'HeaderResponse'>> => {

@@ -10,7 +10,7 @@ import { AccessControl, type CertificateRoleLookup } from './net/access.ts';
 import { JsonGateway } from './net/gateway.ts';
 import { Http1Server } from './net/http1.ts';
 import { Http2Server } from './net/http2.ts';
-import { LeaderGuard } from './net/leader-guard.ts';
+import { RequireLeaderGuard } from './net/leader-guard.ts';
 import { openEtcdListener } from './net/listener.ts';
 import { createStatusPages } from './net/pages.ts';
 import { WebSocketGateway } from './net/web-sockets.ts';
@@ -30,7 +30,7 @@ const END_MS = 1_000;
 /** A connection whose certificate belongs to no known client is closed after this time. */
 const UNAUTHENTICATED_LINGER_MS = 2_000;
 
-export interface ServerTls {
+export interface EtcdServerTlsOptions {
   /**
    * Sets a server's certificate and the certificate authorities that it trusts for clients, now and whenever they
    * change.
@@ -47,7 +47,7 @@ export interface ServerTls {
 export interface EtcdServerOptions extends Omit<EtcdServiceOptions, 'time'> {
   /** W14: all endpoints except loopback addresses must use TLS. */
   readonly listen: readonly Endpoint[];
-  readonly tls?: ServerTls | null;
+  readonly tls?: EtcdServerTlsOptions | null;
 }
 
 export interface EtcdServer {
@@ -84,7 +84,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     roleOf: tls?.roleOf ?? null,
     mayUseLease: (usage, lease) => mayUseLeaseId(lease, usage, state),
   });
-  const guard = new LeaderGuard(committed);
+  const guard = new RequireLeaderGuard(committed);
   const calls = new ActiveCalls();
   const { hasAuthority = true } = tls ?? {};
   const gateway = new JsonGateway(methods, {

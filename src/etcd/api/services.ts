@@ -1,10 +1,10 @@
 /** The services of an etcd server. They take decoded requests, and know neither connections nor formats. */
 import type { Role } from '../../base/role.ts';
 import type { Sealer } from '../../client/sealing/sealer.ts';
-import { administrationServices } from './administration.ts';
+import { createAdminServices } from './administration.ts';
 import type { EtcdServices } from './calls.ts';
 import { HistoryCompactor } from './compaction.ts';
-import { ResponseHeaders } from './headers.ts';
+import { ResponseHeaderBuilder } from './headers.ts';
 import { KeyValueService } from './kv/calls.ts';
 import { LeaseService } from './lease/calls.ts';
 import { LeaseExpirer } from './lease/expirer.ts';
@@ -14,9 +14,9 @@ import { LockElectionService } from './recipes/calls.ts';
 import { CommandProposer } from './state/proposer.ts';
 import { CommitIndexReader } from './state/commit-index.ts';
 import { EtcdStateReader } from './state/state-reader.ts';
-import { ValueSealing } from './state/sealing.ts';
+import { EtcdValueSealer } from './state/sealing.ts';
 import type { ServerClock } from './state/clock.ts';
-import { watchService } from './watch/calls.ts';
+import { createWatchService } from './watch/calls.ts';
 import { WatchHub } from './watch/hub.ts';
 
 export interface EtcdServiceOptions {
@@ -49,10 +49,10 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
   const { node, own, ownRole, members, log, time, cluster: clusterName } = options;
   const pools = new MemoryPools(time);
   const committed = new CommitIndexReader(options.client, time);
-  const sealing = new ValueSealing(options.sealer ?? null);
+  const sealing = new EtcdValueSealer(options.sealer ?? null);
   const state = new EtcdStateReader(node, committed, pools.answers, time, sealing);
   const cluster = new CommandProposer(options.client, state, time);
-  const headers = new ResponseHeaders(state, clusterName, own);
+  const headers = new ResponseHeaderBuilder(state, clusterName, own);
   const hub = new WatchHub({ state, headers, time, log });
   const countdown = new LeaseExpirer({ state, cluster, time, log, own, ownRole });
   const compaction = new HistoryCompactor({ state, cluster, time, log, ownRole });
@@ -61,10 +61,10 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
     services: {
       KV: new KeyValueService({ state, cluster, headers, compaction }),
       Lease: new LeaseService({ state, cluster, headers, time, countdown }),
-      Watch: watchService({ state, headers, time, hub }),
+      Watch: createWatchService({ state, headers, time, hub }),
       Lock: recipes,
       Election: recipes,
-      ...administrationServices({ state, headers, time, own, node, members, clusterName }),
+      ...createAdminServices({ state, headers, time, own, node, members, clusterName }),
     },
     state,
     committed,

@@ -4,24 +4,29 @@
  * mixes data of several revisions.
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
-import type { VoterResult } from '../../client/reads/polls.ts';
-import { agreeingAnswers } from '../../client/reads/voter-answers.ts';
+import type { VoterQueryResult } from '../../client/reads/polls.ts';
+import { findAgreeingAnswers } from '../../client/reads/voter-answers.ts';
 import {
-  answerBytesAfterState,
+  stripRevisionState,
   type EtcdAnswer,
   type RangeQuery,
   type RevisionState,
 } from '../machine/query.ts';
-import { endOfRevision, isEarlierWrite, requiredRevision, type WriteId } from '../machine/write.ts';
+import {
+  endOfRevision,
+  isEarlierWrite,
+  revisionRequiredFor,
+  type WriteId,
+} from '../machine/write.ts';
 import {
   decodeVoterAnswers,
   highestProvenValue,
   longestAgreedPrefix,
-  type AnswerOfType,
-  type UnverifiedAnswer,
+  type EtcdAnswerOfType,
+  type SingleNodeAnswer,
 } from './claims.ts';
 
-export interface ProvenState extends RevisionState {
+export interface ProvenRevisionState extends RevisionState {
   /**
    * A log index that at least one honest node has applied. Nodes that have applied it usually have reached this
    * revision, too.
@@ -33,7 +38,10 @@ export interface ProvenState extends RevisionState {
  * Returns the highest revision that f+1 nodes claim to have reached, so that an honest node has reached it. Returns
  * null unless f+1 nodes also claim no later revision, which ensures that it is not older than every honest answer.
  */
-export function agreedState(results: readonly VoterResult[], faults: number): ProvenState | null {
+export function agreedRevision(
+  results: readonly VoterQueryResult[],
+  faults: number,
+): ProvenRevisionState | null {
   const claims = decodeVoterAnswers(results);
   const reached = (of: keyof RevisionState | 'applied'): number =>
     highestProvenValue(
@@ -48,11 +56,11 @@ export function agreedState(results: readonly VoterResult[], faults: number): Pr
 }
 
 /** Like `agreedRevision`, but also ensures that faulty nodes cannot make `compacted` or `swept` too low. */
-export function agreedFullState(
-  results: readonly VoterResult[],
+export function agreedRevisionState(
+  results: readonly VoterQueryResult[],
   faults: number,
-): ProvenState | null {
-  const state = agreedState(results, faults);
+): ProvenRevisionState | null {
+  const state = agreedRevision(results, faults);
   if (state === null) return null;
   const claims = decodeVoterAnswers(results);
   const isRecent = (of: keyof RevisionState): boolean => countUpTo(state[of], claims, of) > faults;
@@ -72,10 +80,10 @@ function countUpTo(
  * way.
  */
 export function agreedCurrentAnswer(
-  results: readonly VoterResult[],
+  results: readonly VoterQueryResult[],
   faults: number,
 ): EtcdAnswer | null {
-  const [same] = agreeingAnswers(decodeVoterAnswers(results), faults, (a, b) =>
+  const [same] = findAgreeingAnswers(decodeVoterAnswers(results), faults, (a, b) =>
     equalBytes(a.bytes, b.bytes),
   );
   return same?.answer ?? null;
@@ -87,31 +95,31 @@ export function agreedCurrentAnswer(
  */
 export function agreedWrites(
   ids: readonly WriteId[],
-  results: readonly VoterResult[],
+  results: readonly VoterQueryResult[],
   faults: number,
 ): EtcdAnswer | null {
   const needed = Math.max(0, ...ids.map(({ revision }) => revision));
   const claims = decodeVoterAnswers(results).filter(({ revision }) => revision >= needed);
-  return agreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
+  return findAgreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
 }
 
-function hasSameContent(a: UnverifiedAnswer, b: UnverifiedAnswer): boolean {
+function hasSameContent(a: SingleNodeAnswer, b: SingleNodeAnswer): boolean {
   return (
     a.bytes[0] === b.bytes[0] &&
-    equalBytes(answerBytesAfterState(a.bytes), answerBytesAfterState(b.bytes))
+    equalBytes(stripRevisionState(a.bytes), stripRevisionState(b.bytes))
   );
 }
 
 /** A single key, at the latest revision for which f+1 answers agree on it. */
-export function agreedKey(
-  results: readonly VoterResult[],
+export function agreedKeyValue(
+  results: readonly VoterQueryResult[],
   faults: number,
-): AnswerOfType<'range'> | null {
+): EtcdAnswerOfType<'range'> | null {
   const claims = decodeVoterAnswers(results);
   for (const { revision } of claims.toSorted((a, b) => b.revision - a.revision)) {
     if (countUpTo(revision, claims, 'revision') <= faults) return null;
     const shown = claims.filter((claim) => showsKeyAt(revision, claim));
-    const answer = agreeingAnswers(shown, faults, hasSameContent)[0]?.answer;
+    const answer = findAgreeingAnswers(shown, faults, hasSameContent)[0]?.answer;
     if (answer?.type === 'range') return { ...answer, revision };
   }
   return null;
@@ -121,7 +129,7 @@ export function agreedKey(
  * Whether this answer gives the key's value at `revision`. An answer from a later revision does, too, if the key was
  * not written after `revision`.
  */
-function showsKeyAt(revision: number, { revision: newest, answer }: UnverifiedAnswer): boolean {
+function showsKeyAt(revision: number, { revision: newest, answer }: SingleNodeAnswer): boolean {
   if (newest <= revision) return newest === revision;
   return answer?.type === 'range' && answer.writes.some((write) => write.revision <= revision);
 }
@@ -134,13 +142,13 @@ function showsKeyAt(revision: number, { revision: newest, answer }: UnverifiedAn
  */
 export function agreedRange(
   { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
-  results: readonly VoterResult[],
+  results: readonly VoterQueryResult[],
   faults: number,
-): AnswerOfType<'range'> | 'apart' | null {
+): EtcdAnswerOfType<'range'> | 'apart' | null {
   const claims = decodeVoterAnswers(results).filter(
-    ({ revision }) => revision >= requiredRevision(at),
+    ({ revision }) => revision >= revisionRequiredFor(at),
   );
-  const same = agreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
+  const same = findAgreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
   if (same?.type === 'range') return same;
   if (claims.length <= 2 * faults) return null;
   const answers = claims.flatMap(({ answer }) => {
@@ -169,9 +177,9 @@ function byEnd(a: Uint8Array | null, b: Uint8Array | null): number {
 }
 
 function truncatePage(
-  answer: AnswerOfType<'range'>,
+  answer: EtcdAnswerOfType<'range'>,
   end: Uint8Array | null,
-): AnswerOfType<'range'> | null {
+): EtcdAnswerOfType<'range'> | null {
   const order = byEnd(answer.next, end);
   if (order === 0) return answer;
   if (order > 0 || end === null || answer.count !== answer.writes.length) return null;
@@ -181,7 +189,7 @@ function truncatePage(
 
 /** A part of the history on which f+1 nodes agree. */
 export interface AgreedHistory {
-  readonly history: AnswerOfType<'history'>;
+  readonly history: EtcdAnswerOfType<'history'>;
   /**
    * The log index up to which the history contains all writes. Null if the answers prove no such index, because some
    * nodes are ahead.
@@ -198,7 +206,7 @@ const NEARBY = 16;
  * prefix short.
  */
 export function agreedHistory(
-  results: readonly VoterResult[],
+  results: readonly VoterQueryResult[],
   faults: number,
 ): AgreedHistory | null {
   const claims = decodeVoterAnswers(results);
@@ -227,14 +235,14 @@ export function agreedHistory(
  * The id of the first write that this page of history does not cover. It is never beyond the end of the answer's
  * revision.
  */
-export function historyPageEnd({ next, revision }: AnswerOfType<'history'>): WriteId {
+export function historyPageEnd({ next, revision }: EtcdAnswerOfType<'history'>): WriteId {
   return next !== null && next.revision <= revision ? next : endOfRevision(revision);
 }
 
 function truncateHistory(
-  answer: AnswerOfType<'history'>,
+  answer: EtcdAnswerOfType<'history'>,
   end: WriteId,
-): AnswerOfType<'history'> | null {
+): EtcdAnswerOfType<'history'> | null {
   if (isEarlierWrite(historyPageEnd(answer), end)) return null;
   const isWhole = end.place === 0;
   return {

@@ -1,19 +1,22 @@
 /** Decodes the answers of individual nodes, up to f of which may lie, and finds what f+1 answers have in common. */
 import { equalBytes } from '../../base/bytes.ts';
 import { ByteWriter } from '../../base/writer.ts';
-import type { VoterResult } from '../../client/reads/polls.ts';
-import { agreeingAnswers } from '../../client/reads/voter-answers.ts';
+import type { VoterQueryResult } from '../../client/reads/polls.ts';
+import { findAgreeingAnswers } from '../../client/reads/voter-answers.ts';
 import {
-  decodeAnswer,
+  decodeEtcdAnswer,
   decodeRevisionState,
   etcdAnswerWriter,
   type EtcdAnswer,
   type RevisionState,
 } from '../machine/query.ts';
 
-export type AnswerOfType<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
+export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
+  EtcdAnswer,
+  { readonly type: T }
+>;
 
-export class UnverifiedAnswer implements RevisionState {
+export class SingleNodeAnswer implements RevisionState {
   readonly applied: number;
   readonly bytes: Uint8Array;
   readonly revision: number;
@@ -32,26 +35,28 @@ export class UnverifiedAnswer implements RevisionState {
   /** Decoded lazily, because an answer may be a megabyte long; null if it is malformed. */
   get answer(): EtcdAnswer | null {
     if (this.#answer === undefined) {
-      const decoded = decodeAnswer(this.bytes);
+      const decoded = decodeEtcdAnswer(this.bytes);
       this.#answer = decoded.ok ? decoded.value : null;
     }
     return this.#answer;
   }
 }
 
-export function decodeVoterAnswers(results: readonly VoterResult[]): readonly UnverifiedAnswer[] {
+export function decodeVoterAnswers(
+  results: readonly VoterQueryResult[],
+): readonly SingleNodeAnswer[] {
   return results.flatMap(({ applied, result }) => {
     const state = result.type === 'answer' ? decodeRevisionState(result.bytes) : null;
     if (result.type !== 'answer' || state?.ok !== true) return [];
-    return [new UnverifiedAnswer(applied, result.bytes, state.value)];
+    return [new SingleNodeAnswer(applied, result.bytes, state.value)];
   });
 }
 
-export type NodeRefusal = Exclude<VoterResult['result'], { readonly type: 'answer' }>;
+export type NodeRefusal = Exclude<VoterQueryResult['result'], { readonly type: 'answer' }>;
 
 /** A refusal that f+1 nodes gave; null if there is none. Refusals with the code `except` do not count. */
 export function agreedRefusal(
-  results: readonly VoterResult[],
+  results: readonly VoterQueryResult[],
   faults: number,
   except: string | null,
 ): NodeRefusal | null {
@@ -59,7 +64,8 @@ export function agreedRefusal(
     result.type === 'answer' || result.code === except ? [] : [result],
   );
   return (
-    agreeingAnswers(refusals, faults, (a, b) => a.type === b.type && a.code === b.code)[0] ?? null
+    findAgreeingAnswers(refusals, faults, (a, b) => a.type === b.type && a.code === b.code)[0] ??
+    null
   );
 }
 
@@ -86,7 +92,7 @@ export function longestAgreedPrefix<A extends EtcdAnswer, End>(
       const one = truncate(answer, end);
       return one === null ? [] : [{ one, bytes: ByteWriter.toBytes(etcdAnswerWriter(one)) }];
     });
-    const [same] = agreeingAnswers(prefixes, faults, (a, b) => equalBytes(a.bytes, b.bytes));
+    const [same] = findAgreeingAnswers(prefixes, faults, (a, b) => equalBytes(a.bytes, b.bytes));
     if (same !== undefined) return same.one;
   }
   return null;

@@ -4,27 +4,32 @@ import { TangaroaError } from '../../client/errors.ts';
 import { clientError } from '../../client/explain.ts';
 import type { QuorumPoll } from '../../client/reads/polls.ts';
 import {
-  decodeAnswer,
-  encodeQuery,
+  decodeEtcdAnswer,
+  encodeEtcdQuery,
   type EtcdAnswer,
   type EtcdDataQuery,
   type RangeQuery,
   type RevisionState,
 } from '../machine/query.ts';
-import { endOfRevision, isEarlierWrite, requiredRevision, type WriteId } from '../machine/write.ts';
+import {
+  endOfRevision,
+  isEarlierWrite,
+  revisionRequiredFor,
+  type WriteId,
+} from '../machine/write.ts';
 import { Rejected } from '../../machine/api.ts';
 import {
   historyPageEnd,
   agreedHistory,
-  agreedKey,
+  agreedKeyValue,
   agreedCurrentAnswer,
   agreedRange,
-  agreedState,
-  agreedFullState,
+  agreedRevision,
+  agreedRevisionState,
   agreedWrites,
-  type ProvenState,
+  type ProvenRevisionState,
 } from './agreement.ts';
-import { agreedRefusal, type AnswerOfType } from './claims.ts';
+import { agreedRefusal, type EtcdAnswerOfType } from './claims.ts';
 
 const TIMEOUT_MS = 7_000;
 /** The maximum number of attempts at a read whose revision keeps being compacted. */
@@ -43,18 +48,18 @@ export interface QuorumStateReaderDeps {
 
 export class QuorumStateReader {
   readonly #deps: QuorumStateReaderDeps;
-  #known: ProvenState = { revision: 0, compacted: 0, swept: 0, index: 0 };
+  #known: ProvenRevisionState = { revision: 0, compacted: 0, swept: 0, index: 0 };
 
   constructor(deps: QuorumStateReaderDeps) {
     this.#deps = deps;
   }
 
   /** The newest state that this gateway has learned of. No later answer is older. */
-  get known(): ProvenState {
+  get known(): ProvenRevisionState {
     return this.#known;
   }
 
-  learn({ revision = 0, compacted = 0, swept = 0, index = 0 }: Partial<ProvenState>): void {
+  learn({ revision = 0, compacted = 0, swept = 0, index = 0 }: Partial<ProvenRevisionState>): void {
     const known = this.#known;
     this.#known = {
       revision: Math.max(known.revision, revision),
@@ -86,7 +91,7 @@ export class QuorumStateReader {
         return found === null ? this.#ordered(query) : { ...found, ...stateOf(this.#known) };
       }
       case 'state': {
-        const found = await this.poll(query, since, this.#notOlder(agreedFullState));
+        const found = await this.poll(query, since, this.#notOlder(agreedRevisionState));
         return found === null ? this.#ordered(query) : { type: 'state', ...stateOf(found) };
       }
       default:
@@ -118,16 +123,16 @@ export class QuorumStateReader {
     isLongPoll: boolean = false,
   ): Promise<T | null> {
     const isNamed = query.type === 'range' && query.at !== null;
-    const isKnown = !isNamed || requiredRevision(query.at) <= this.#known.revision;
+    const isKnown = !isNamed || revisionRequiredFor(query.at) <= this.#known.revision;
     const found = await this.#deps.polls.ask({
-      query: encodeQuery(query),
+      query: encodeEtcdQuery(query),
       since,
       isPatient: isLongPoll,
       judge: (results, faults) => {
         // If the cluster is known to have reached the revision, `future-revision` only shows that a node is behind, so
         // it does not count as a refusal.
         const refusal = agreedRefusal(results, faults, isKnown ? 'future-revision' : null);
-        const state = agreedState(results, faults);
+        const state = agreedRevision(results, faults);
         if (refusal !== null) return { refusal, state, found: null };
         const isNew = since !== null || state !== null;
         const proven = isNew ? judge(results, faults) : null;
@@ -148,7 +153,7 @@ export class QuorumStateReader {
       // A range read is expensive, and is wasted if the nodes are at different revisions. So a small query first
       // chooses the revision.
       const found = query.keys.isRange
-        ? await this.poll({ type: 'state' }, since, this.#notOlder(agreedState))
+        ? await this.poll({ type: 'state' }, since, this.#notOlder(agreedRevision))
         : await this.poll(query, since, this.#notOlder(agreedKeyOrState));
       if (found === null) break;
       if ('type' in found) return found;
@@ -164,20 +169,20 @@ export class QuorumStateReader {
     return this.#ordered(query);
   }
 
-  async #at(query: PinnedQuery, since: number | null): Promise<AnswerOfType<'range'>> {
+  async #at(query: PinnedQuery, since: number | null): Promise<EtcdAnswerOfType<'range'>> {
     // For a revision that this gateway does not know yet, it asks for the newest state, because the cluster may have
     // reached that revision.
-    const from = requiredRevision(query.at) > this.#known.revision ? null : since;
+    const from = revisionRequiredFor(query.at) > this.#known.revision ? null : since;
     const found = await this.poll(query, from, (...results) => agreedRange(query, ...results));
     if (found === 'apart') return this.#counted(query);
-    return found ?? ((await this.#ordered(query)) as AnswerOfType<'range'>);
+    return found ?? ((await this.#ordered(query)) as EtcdAnswerOfType<'range'>);
   }
 
   /**
    * Handles a counting query whose counts cannot be compared, because the nodes counted up to different keys. It asks
    * the nodes to list the keys instead.
    */
-  async #counted(query: PinnedQuery): Promise<AnswerOfType<'range'>> {
+  async #counted(query: PinnedQuery): Promise<EtcdAnswerOfType<'range'>> {
     const { index } = this.#known;
     if (query.limit > 0) return this.#at({ ...query, isCounting: false }, index);
     const all = { limit: LIMIT_MAX, withValues: false, isCounting: false };
@@ -186,7 +191,7 @@ export class QuorumStateReader {
 
   /** Reads the history from the write `query.from` on. The cluster must already have made that write. */
   async #history(query: EtcdDataQuery & { readonly type: 'history' }): Promise<EtcdAnswer> {
-    const judge: Judge<AnswerOfType<'history'>> = (...results) => {
+    const judge: Judge<EtcdAnswerOfType<'history'>> = (...results) => {
       const history = agreedHistory(...results)?.history ?? null;
       return history !== null && isEarlierWrite(query.from, historyPageEnd(history))
         ? history
@@ -213,8 +218,8 @@ export class QuorumStateReader {
   async #ordered(query: EtcdDataQuery): Promise<EtcdAnswer> {
     try {
       const options = { timeoutMs: TIMEOUT_MS };
-      const { index, result } = await this.#deps.polls.ordered(encodeQuery(query), options);
-      const decoded = decodeAnswer(result);
+      const { index, result } = await this.#deps.polls.ordered(encodeEtcdQuery(query), options);
+      const decoded = decodeEtcdAnswer(result);
       if (!decoded.ok)
         throw clientError('incompatible', `no answer of the service: ${decoded.reason}`);
       this.learn({ ...stateOf(decoded.value), index: Number(index) });
@@ -235,8 +240,8 @@ function stateOf({ revision, compacted, swept }: RevisionState): RevisionState {
  * If the nodes disagree on a key that changes constantly, this falls back to an agreed revision, at which the key can
  * then be read.
  */
-const agreedKeyOrState: Judge<EtcdAnswer | ProvenState> = (results, faults) =>
-  agreedKey(results, faults) ?? agreedState(results, faults);
+const agreedKeyOrState: Judge<EtcdAnswer | ProvenRevisionState> = (results, faults) =>
+  agreedKeyValue(results, faults) ?? agreedRevision(results, faults);
 
 function isCompacted(error: unknown): boolean {
   return error instanceof Rejected && error.code === 'compacted';

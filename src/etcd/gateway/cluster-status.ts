@@ -10,7 +10,7 @@ import {
   confirmedCommitIndex,
   confirmedLeadership,
   quorumSizeOfView,
-  highestConfirmed,
+  highestConfirmedValue,
 } from '../../monitoring/health/cluster-view.ts';
 
 /** How long a status is cached, because each node builds a new report for each query. */
@@ -56,7 +56,7 @@ export class ClusterStatusCache {
     const isLed =
       configuration.voters.filter((id) => view.reports.has(id)).length >= quorumSizeOfView(view);
     const quota = configuration.limits.find(({ prefix }) => prefix === '')?.bytes ?? 0;
-    const used = highestConfirmed(
+    const used = highestConfirmedValue(
       view,
       ({ space }) => space?.find(({ prefix }) => prefix === '')?.used ?? 0,
     );
@@ -64,7 +64,7 @@ export class ClusterStatusCache {
       leader: isLed ? leader : null,
       committed: confirmedCommitIndex(view),
       quota,
-      stateBytes: quota > 0 ? used : highestConfirmed(view, ({ disk }) => disk?.state ?? 0),
+      stateBytes: quota > 0 ? used : highestConfirmedValue(view, ({ disk }) => disk?.state ?? 0),
       isFull: quota > 0 && isSpaceLimitFull(used, quota),
       // Always false, because a gateway has no state of its own that could differ from the quorum's.
       isWrong: false,

@@ -15,13 +15,13 @@ export interface GatewayFiles extends Omit<GatewayOptions, 'listen'> {
   readonly keepEpochs: (epochs: readonly EpochProof[]) => Promise<void>;
 }
 
-export interface GatewayRunDeps {
+export interface GatewaySupervisorDeps {
   readonly read: () => Promise<GatewayFiles>;
   readonly log: Log;
 }
 
-export class GatewayRun {
-  readonly #deps: GatewayRunDeps;
+export class GatewaySupervisor {
+  readonly #deps: GatewaySupervisorDeps;
   /** Rejects when the gateway cannot go on. */
   readonly failed: Promise<never>;
   #fail: (error: unknown) => void = () => undefined;
@@ -31,7 +31,7 @@ export class GatewayRun {
   readonly #timer: NodeJS.Timeout;
   #lastWarning = '';
 
-  private constructor(gateway: Gateway, clusterId: string, deps: GatewayRunDeps) {
+  private constructor(gateway: Gateway, clusterId: string, deps: GatewaySupervisorDeps) {
     this.#deps = deps;
     this.#gateway = gateway;
     this.#clusterId = clusterId;
@@ -44,9 +44,16 @@ export class GatewayRun {
   }
 
   /** @throws TangaroaError, ListenError, TlsError, and what `read` throws */
-  static async start(listen: readonly string[], deps: GatewayRunDeps): Promise<GatewayRun> {
+  static async start(
+    listen: readonly string[],
+    deps: GatewaySupervisorDeps,
+  ): Promise<GatewaySupervisor> {
     const files = await deps.read();
-    return new GatewayRun(await open(files, listen, deps.log), files.genesis.clusterId, deps);
+    return new GatewaySupervisor(
+      await open(files, listen, deps.log),
+      files.genesis.clusterId,
+      deps,
+    );
   }
 
   #watch(gateway: Gateway): void {

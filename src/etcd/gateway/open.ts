@@ -13,7 +13,7 @@ import {
   type NodeClientOptions,
 } from '../../network/client-transport.ts';
 import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
-import { RELEASE_TEXT } from '../../platform/release.ts';
+import { RELEASE_BANNER } from '../../platform/release.ts';
 import type { Log } from '../../replica/ports.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import { createClientTlsReloader } from '../../network/tls/renewal.ts';
@@ -78,7 +78,7 @@ export async function openGateway(
   { listen, readTls, ...options }: GatewayOptions,
   { log, onConfiguration }: GatewayDeps,
 ): Promise<Gateway> {
-  log('info', 'starting', `the gateway starts: ${RELEASE_TEXT}`);
+  log('info', 'starting', `the gateway starts: ${RELEASE_BANNER}`);
   checkCluster(options.genesis);
   const addresses = parseLoopbackAddresses(listen);
   const tls = createClientTlsReloader(await readTls(), readTls, nodeClientDeps, log);

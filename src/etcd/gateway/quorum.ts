@@ -2,10 +2,10 @@
 import type { TangaroaClient } from '../../client/client.ts';
 import { describeMissing, TangaroaError } from '../../client/errors.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { encodeQuery } from '../machine/query.ts';
+import { encodeEtcdQuery } from '../machine/query.ts';
 import type { Log } from '../../replica/ports.ts';
 
-const NOTHING = encodeQuery({ type: 'nothing' });
+const NOTHING = encodeEtcdQuery({ type: 'nothing' });
 const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;

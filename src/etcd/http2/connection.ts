@@ -4,19 +4,19 @@ import { limits } from '../../base/limits.ts';
 import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
 import {
   unpaddedPayload,
-  FRAME_FLAG,
-  FrameReader,
-  FrameWriter,
+  HTTP2_FRAME_FLAG,
+  Http2FrameReader,
+  Http2FrameWriter,
   HTTP2_SETTING,
-  FRAME_TYPE,
+  HTTP2_FRAME_TYPE,
   UINT31_MAX,
 } from './frames.ts';
 import type { Http2Frame } from './frames.ts';
-import { HpackDecoder, type HeaderBlock } from './hpack.ts';
-import { OutgoingResponse, StreamScheduler, INITIAL_WINDOW_BYTES } from './outgoing.ts';
+import { HpackDecoder, type DecodedHeaderBlock } from './hpack.ts';
+import { OutgoingResponse, Http2SendScheduler, HTTP2_INITIAL_WINDOW_BYTES } from './outgoing.ts';
 import { checkTrailers, parseRequestHeaders, type Http2Headers } from './request.ts';
 import { parseHttp2Settings } from './settings.ts';
-import { ServerStream } from './stream.ts';
+import { Http2Stream } from './stream.ts';
 
 /**
  * The flow control window for all streams together. The server replenishes it without waiting for streams to consume
@@ -38,9 +38,9 @@ const HEADERS_STEP_COST = 16;
 export interface Http2ConnectionOptions {
   readonly streamsMax: number;
   /** Starts to answer a request. */
-  readonly serve: (stream: ServerStream, headers: Http2Headers) => void;
+  readonly serve: (stream: Http2Stream, headers: Http2Headers) => void;
   /** Answers a request whose headers exceed `limits.http2HeadersBytesMax`. `headers` holds only those that fit. */
-  readonly refuse: (stream: ServerStream, headers: Http2Headers) => void;
+  readonly refuse: (stream: Http2Stream, headers: Http2Headers) => void;
 }
 
 export interface Http2Transport {
@@ -62,11 +62,11 @@ interface PartialHeaderBlock {
 export class Http2Connection {
   readonly #options: Http2ConnectionOptions;
   readonly #transport: Http2Transport;
-  readonly #reader = new FrameReader();
+  readonly #reader = new Http2FrameReader();
   readonly #headers = new HpackDecoder();
-  readonly #writer = new FrameWriter();
-  readonly #sender: StreamScheduler;
-  readonly #streams = new Map<number, ServerStream>();
+  readonly #writer = new Http2FrameWriter();
+  readonly #sender: Http2SendScheduler;
+  readonly #streams = new Map<number, Http2Stream>();
   readonly #controlFrameLimit = new TokenBucket({
     max: limits.http2IdleFramesPerSecond,
     perSecond: limits.http2IdleFramesPerSecond,
@@ -86,7 +86,7 @@ export class Http2Connection {
   constructor(options: Http2ConnectionOptions, transport: Http2Transport) {
     this.#options = options;
     this.#transport = transport;
-    this.#sender = new StreamScheduler(this.#writer, {
+    this.#sender = new Http2SendScheduler(this.#writer, {
       backlog: () => transport.backlog(),
       onSent: ({ id }) => this.#onSent(id),
     });
@@ -95,9 +95,9 @@ export class Http2Connection {
       [HTTP2_SETTING.headersBytesMax, limits.http2HeadersBytesMax],
     ]);
     this.#writer.numbers(
-      FRAME_TYPE.windowUpdate,
+      HTTP2_FRAME_TYPE.windowUpdate,
       0,
-      CONNECTION_WINDOW_BYTES - INITIAL_WINDOW_BYTES,
+      CONNECTION_WINDOW_BYTES - HTTP2_INITIAL_WINDOW_BYTES,
     );
     transport.wake();
   }
@@ -122,7 +122,7 @@ export class Http2Connection {
       }
     } catch (error) {
       if (!(error instanceof Http2Failure)) throw error;
-      this.#writer.numbers(FRAME_TYPE.goAway, 0, this.#newest, error.code);
+      this.#writer.numbers(HTTP2_FRAME_TYPE.goAway, 0, this.#newest, error.code);
       this.#transport.end();
       this.lost();
       return error;
@@ -144,8 +144,8 @@ export class Http2Connection {
   leave(): void {
     if (this.#isLeaving || this.#isClosing || this.#isOver) return;
     this.#isLeaving = true;
-    this.#writer.numbers(FRAME_TYPE.goAway, 0, UINT31_MAX, HTTP2_ERROR_CODE.noError);
-    this.#writer.numbers(FRAME_TYPE.ping, 0, 0, 0);
+    this.#writer.numbers(HTTP2_FRAME_TYPE.goAway, 0, UINT31_MAX, HTTP2_ERROR_CODE.noError);
+    this.#writer.numbers(HTTP2_FRAME_TYPE.ping, 0, 0, 0);
     this.#wake();
   }
 
@@ -153,27 +153,28 @@ export class Http2Connection {
   close(): void {
     if (this.#isClosing || this.#isOver) return;
     this.#isClosing = true;
-    this.#writer.numbers(FRAME_TYPE.goAway, 0, this.#newest, HTTP2_ERROR_CODE.noError);
+    this.#writer.numbers(HTTP2_FRAME_TYPE.goAway, 0, this.#newest, HTTP2_ERROR_CODE.noError);
     this.#wake();
     this.#endIfDone();
   }
 
   // Schedules the stream's pending output. Only `Http2Stream` calls `send`, `reset` and `refill`.
 
-  send({ outgoing }: ServerStream): void {
+  send({ outgoing }: Http2Stream): void {
     this.#sender.send(outgoing);
     this.#wake();
   }
 
-  reset(stream: ServerStream, code: number): void {
+  reset(stream: Http2Stream, code: number): void {
     this.#abandon(stream.id, code, stream.hasEnded);
     this.#close(stream);
     this.#wake();
   }
 
-  refill(stream: ServerStream): void {
-    if (stream.isPaused || stream.hasEnded || stream.received < INITIAL_WINDOW_BYTES / 2) return;
-    this.#writer.numbers(FRAME_TYPE.windowUpdate, stream.id, stream.received);
+  refill(stream: Http2Stream): void {
+    if (stream.isPaused || stream.hasEnded || stream.received < HTTP2_INITIAL_WINDOW_BYTES / 2)
+      return;
+    this.#writer.numbers(HTTP2_FRAME_TYPE.windowUpdate, stream.id, stream.received);
     stream.received = 0;
     this.#wake();
   }
@@ -188,7 +189,7 @@ export class Http2Connection {
     this.#transport.end();
   }
 
-  #close(stream: ServerStream): void {
+  #close(stream: Http2Stream): void {
     this.#streams.delete(stream.id);
     stream.isClosed = true;
     this.#sender.drop(stream.outgoing);
@@ -197,14 +198,14 @@ export class Http2Connection {
   }
 
   #onSent(id: number): void {
-    const stream = this.#streams.get(id) as ServerStream;
+    const stream = this.#streams.get(id) as Http2Stream;
     // Notifies the client that the server will not read the rest of the request.
     if (!stream.hasEnded) this.#abandon(id, HTTP2_ERROR_CODE.noError);
     this.#close(stream);
   }
 
   #abandon(id: number, code: number, isComplete = false): void {
-    this.#writer.numbers(FRAME_TYPE.reset, id, code);
+    this.#writer.numbers(HTTP2_FRAME_TYPE.reset, id, code);
     if (isComplete) return;
     this.#abandoned.add(id);
     const [oldest] = this.#abandoned;
@@ -225,25 +226,25 @@ export class Http2Connection {
 
   #dispatch(frame: Http2Frame): void {
     const { type, stream: id } = frame;
-    if (!this.#hasSettings && type !== FRAME_TYPE.settings)
+    if (!this.#hasSettings && type !== HTTP2_FRAME_TYPE.settings)
       throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'the first frame has no settings');
     const expected = this.#block?.first.stream ?? null;
-    if (expected !== (type === FRAME_TYPE.continuation ? id : null))
+    if (expected !== (type === HTTP2_FRAME_TYPE.continuation ? id : null))
       throw new Http2Failure(
         HTTP2_ERROR_CODE.protocol,
         'headers are interrupted, or continue without a start',
       );
     switch (type) {
-      case FRAME_TYPE.data:
+      case HTTP2_FRAME_TYPE.data:
         return this.#onData(frame, this.#findStream(id));
-      case FRAME_TYPE.headers:
+      case HTTP2_FRAME_TYPE.headers:
         if (id % 2 === 0)
           throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} is not a client's`);
         this.#block = { first: frame, bytes: 0 };
         return this.#onBlock(frame, unpaddedPayload(frame));
-      case FRAME_TYPE.continuation:
+      case HTTP2_FRAME_TYPE.continuation:
         return this.#onBlock(frame, frame.payload);
-      case FRAME_TYPE.windowUpdate:
+      case HTTP2_FRAME_TYPE.windowUpdate:
         return this.#onWindowUpdate(frame);
       default:
         return this.#onControlFrame(frame);
@@ -251,27 +252,31 @@ export class Http2Connection {
   }
 
   /** Null if the stream has ended. @throws Http2Failure if it has not begun */
-  #findStream(id: number): ServerStream | null {
+  #findStream(id: number): Http2Stream | null {
     if (id === 0 || id > this.#newest)
       throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} has not begun`);
     return this.#streams.get(id) ?? null;
   }
 
-  #onData(frame: Http2Frame, stream: ServerStream | null): void {
+  #onData(frame: Http2Frame, stream: Http2Stream | null): void {
     const { length } = frame.payload;
     this.#window -= length;
     if (this.#window < 0)
       throw new Http2Failure(HTTP2_ERROR_CODE.flowControl, 'the window is exceeded');
     if (this.#window < CONNECTION_WINDOW_BYTES / 2) {
-      this.#writer.numbers(FRAME_TYPE.windowUpdate, 0, CONNECTION_WINDOW_BYTES - this.#window);
+      this.#writer.numbers(
+        HTTP2_FRAME_TYPE.windowUpdate,
+        0,
+        CONNECTION_WINDOW_BYTES - this.#window,
+      );
       this.#window = CONNECTION_WINDOW_BYTES;
     }
-    const isLast = (frame.flags & FRAME_FLAG.endStream) !== 0;
+    const isLast = (frame.flags & HTTP2_FRAME_FLAG.endStream) !== 0;
     if (length === 0 && !isLast) this.#spend(1);
     if (stream === null || stream.hasEnded) return this.#onFrameAfterEnd(frame, isLast);
     const content = unpaddedPayload(frame);
     stream.received += length;
-    if (stream.received > INITIAL_WINDOW_BYTES)
+    if (stream.received > HTTP2_INITIAL_WINDOW_BYTES)
       throw new Http2Failure(
         HTTP2_ERROR_CODE.flowControl,
         'the window of a stream is exceeded',
@@ -290,7 +295,7 @@ export class Http2Connection {
     if (isLast) this.#abandoned.delete(stream);
   }
 
-  #onEnd(stream: ServerStream): void {
+  #onEnd(stream: Http2Stream): void {
     if (stream.expectedBytes !== null && stream.expectedBytes !== 0)
       throw new Http2Failure(
         HTTP2_ERROR_CODE.protocol,
@@ -309,7 +314,7 @@ export class Http2Connection {
         HTTP2_ERROR_CODE.enhanceYourCalm,
         'the headers of a request have no end',
       );
-    const isLast = (flags & FRAME_FLAG.endHeaders) !== 0;
+    const isLast = (flags & HTTP2_FRAME_FLAG.endHeaders) !== 0;
     if (!isLast && part.length < HEADERS_STEP_BYTES) this.#spend(HEADERS_STEP_COST);
     const read = this.#headers.read(part, isLast);
     if (read === null) return;
@@ -317,9 +322,9 @@ export class Http2Connection {
     this.#onHeaders(block.first, read);
   }
 
-  #onHeaders(first: Http2Frame, { headers, isTooLong }: HeaderBlock): void {
+  #onHeaders(first: Http2Frame, { headers, isTooLong }: DecodedHeaderBlock): void {
     const { stream: id, flags } = first;
-    const isLast = (flags & FRAME_FLAG.endStream) !== 0;
+    const isLast = (flags & HTTP2_FRAME_FLAG.endStream) !== 0;
     const present = this.#streams.get(id);
     if (present !== undefined && !present.hasEnded) {
       if (!isLast)
@@ -338,7 +343,7 @@ export class Http2Connection {
         id,
       );
     const request = isTooLong ? new Map(headers) : parseRequestHeaders(headers, id);
-    const stream = new ServerStream(new OutgoingResponse(id), this);
+    const stream = new Http2Stream(new OutgoingResponse(id), this);
     const length = request.get('content-length');
     if (length !== undefined) stream.expectedBytes = Number(length);
     this.#streams.set(id, stream);
@@ -365,39 +370,39 @@ export class Http2Connection {
 
   #onControlFrame({ type, flags, stream: id, payload }: Http2Frame): void {
     this.#spend(1);
-    const isAck = (flags & FRAME_FLAG.ack) !== 0;
+    const isAck = (flags & HTTP2_FRAME_FLAG.ack) !== 0;
     const mustHave = (isRight: boolean, code: number): void => {
       if (!isRight) throw new Http2Failure(code, `a frame of type ${type} is malformed`);
     };
-    if (type === FRAME_TYPE.priority) {
+    if (type === HTTP2_FRAME_TYPE.priority) {
       mustHave(id !== 0, HTTP2_ERROR_CODE.protocol);
       if (payload.length !== 5)
         throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'no priority', id);
-    } else if (type === FRAME_TYPE.reset) {
+    } else if (type === HTTP2_FRAME_TYPE.reset) {
       mustHave(payload.length === 4, HTTP2_ERROR_CODE.frameSize);
       const stream = this.#findStream(id);
       this.#abandoned.delete(id);
       if (stream !== null) this.#close(stream);
-    } else if (type === FRAME_TYPE.settings) {
+    } else if (type === HTTP2_FRAME_TYPE.settings) {
       mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
       mustHave(
         payload.length % 6 === 0 && !(isAck && payload.length > 0),
         HTTP2_ERROR_CODE.frameSize,
       );
       if (!isAck) this.#onSettings(payload);
-    } else if (type === FRAME_TYPE.ping) {
+    } else if (type === HTTP2_FRAME_TYPE.ping) {
       mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
       mustHave(payload.length === 8, HTTP2_ERROR_CODE.frameSize);
       // The server's only PING follows its GOAWAY, so this acknowledgement shows that the client has received the
       // GOAWAY.
       if (isAck && this.#isLeaving) this.close();
       if (isAck) return;
-      this.#writer.begin(FRAME_TYPE.ping, FRAME_FLAG.ack, 0, payload.length);
+      this.#writer.begin(HTTP2_FRAME_TYPE.ping, HTTP2_FRAME_FLAG.ack, 0, payload.length);
       this.#writer.put(payload);
-    } else if (type === FRAME_TYPE.goAway) {
+    } else if (type === HTTP2_FRAME_TYPE.goAway) {
       mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
     } else {
-      mustHave(type !== FRAME_TYPE.pushPromise, HTTP2_ERROR_CODE.protocol);
+      mustHave(type !== HTTP2_FRAME_TYPE.pushPromise, HTTP2_ERROR_CODE.protocol);
     }
   }
 
@@ -405,7 +410,7 @@ export class Http2Connection {
     this.#hasSettings = true;
     const settings = parseHttp2Settings(payload);
     const window = settings.get(HTTP2_SETTING.initialWindow);
-    this.#writer.begin(FRAME_TYPE.settings, FRAME_FLAG.ack, 0, 0);
+    this.#writer.begin(HTTP2_FRAME_TYPE.settings, HTTP2_FRAME_FLAG.ack, 0, 0);
     if (settings.has(HTTP2_SETTING.headerTableBytes)) this.#writer.owesTableSize = true;
     if (window === undefined) return;
     // Counts one frame per stream against the rate limit, because this setting changes the window of every stream.

@@ -1,8 +1,8 @@
 /** The frames of HTTP/2 as bytes (RFC 9113, sections 4 and 6). */
 import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
-import { ZERO_TABLE_SIZE_UPDATE } from './hpack.ts';
+import { HPACK_ZERO_TABLE_SIZE } from './hpack.ts';
 
-export const FRAME_TYPE = {
+export const HTTP2_FRAME_TYPE = {
   data: 0,
   headers: 1,
   priority: 2,
@@ -15,7 +15,13 @@ export const FRAME_TYPE = {
   continuation: 9,
 } as const;
 
-export const FRAME_FLAG = { ack: 1, endStream: 1, endHeaders: 4, padded: 8, priority: 32 } as const;
+export const HTTP2_FRAME_FLAG = {
+  ack: 1,
+  endStream: 1,
+  endHeaders: 4,
+  padded: 8,
+  priority: 32,
+} as const;
 
 export const HTTP2_SETTING = {
   headerTableBytes: 1,
@@ -29,7 +35,7 @@ export const HTTP2_SETTING = {
 export const HTTP2_PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const HEAD_BYTES = 9;
 /** The largest payload that every peer has to accept. It is also the largest that this server accepts. */
-export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
+export const HTTP2_PAYLOAD_BYTES_MAX = 16_384;
 /** Stream ids and window sizes have 31 bits, because the top bit is reserved. */
 export const UINT31_MAX = 0x7fff_ffff;
 const NO_BYTES: Buffer = Buffer.alloc(0);
@@ -45,18 +51,18 @@ export interface Http2Frame {
 export function unpaddedPayload({ type, flags, payload }: Http2Frame): Buffer {
   let from = 0;
   let end = payload.length;
-  if ((flags & FRAME_FLAG.padded) !== 0) {
+  if ((flags & HTTP2_FRAME_FLAG.padded) !== 0) {
     from = 1;
     end -= payload[0] ?? 0;
   }
-  if (type === FRAME_TYPE.headers && (flags & FRAME_FLAG.priority) !== 0) from += 5;
+  if (type === HTTP2_FRAME_TYPE.headers && (flags & HTTP2_FRAME_FLAG.priority) !== 0) from += 5;
   if (end < from)
     throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'a frame has more padding than payload');
   return payload.subarray(from, end);
 }
 
 /** Splits a peer's bytes into frames, regardless of chunk boundaries. */
-export class FrameReader {
+export class Http2FrameReader {
   #partialFrame: Buffer = NO_BYTES;
   #hasPreface: boolean;
 
@@ -82,7 +88,7 @@ export class FrameReader {
     }
     while (bytes.length - at >= HEAD_BYTES) {
       const length = bytes.readUIntBE(at, 3);
-      if (length > FRAME_PAYLOAD_BYTES_MAX)
+      if (length > HTTP2_PAYLOAD_BYTES_MAX)
         throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'a frame is too large');
       const from = at + HEAD_BYTES;
       if (bytes.length < from + length) break;
@@ -97,7 +103,7 @@ export class FrameReader {
 }
 
 /** Collects frames, so that all frames of one event loop turn are sent with one write. */
-export class FrameWriter {
+export class Http2FrameWriter {
   #bytes: Buffer = NO_BYTES;
   /** How many bytes were written since the last `take`. */
   length = 0;
@@ -147,7 +153,7 @@ export class FrameWriter {
   }
 
   settings(settings: readonly (readonly [id: number, value: number])[]): void {
-    this.begin(FRAME_TYPE.settings, 0, 0, 6 * settings.length);
+    this.begin(HTTP2_FRAME_TYPE.settings, 0, 0, 6 * settings.length);
     for (const [id, value] of settings) {
       this.length = this.#bytes.writeUInt16BE(id, this.length);
       this.length = this.#bytes.writeUInt32BE(value, this.length);
@@ -156,13 +162,13 @@ export class FrameWriter {
 
   /** Writes a block of headers, in as many frames as it needs. */
   headers(stream: number, headers: Buffer, flags: number): void {
-    const block = this.owesTableSize ? Buffer.concat([ZERO_TABLE_SIZE_UPDATE, headers]) : headers;
+    const block = this.owesTableSize ? Buffer.concat([HPACK_ZERO_TABLE_SIZE, headers]) : headers;
     this.owesTableSize = false;
-    for (let at = 0; at === 0 || at < block.length; at += FRAME_PAYLOAD_BYTES_MAX) {
-      const payload = block.subarray(at, at + FRAME_PAYLOAD_BYTES_MAX);
-      const end = at + FRAME_PAYLOAD_BYTES_MAX >= block.length ? FRAME_FLAG.endHeaders : 0;
-      if (at === 0) this.begin(FRAME_TYPE.headers, flags | end, stream, payload.length);
-      else this.begin(FRAME_TYPE.continuation, end, stream, payload.length);
+    for (let at = 0; at === 0 || at < block.length; at += HTTP2_PAYLOAD_BYTES_MAX) {
+      const payload = block.subarray(at, at + HTTP2_PAYLOAD_BYTES_MAX);
+      const end = at + HTTP2_PAYLOAD_BYTES_MAX >= block.length ? HTTP2_FRAME_FLAG.endHeaders : 0;
+      if (at === 0) this.begin(HTTP2_FRAME_TYPE.headers, flags | end, stream, payload.length);
+      else this.begin(HTTP2_FRAME_TYPE.continuation, end, stream, payload.length);
       this.put(payload);
     }
   }

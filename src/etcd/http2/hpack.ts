@@ -38,7 +38,7 @@ function corrupt(text: string): Http2Failure {
   return new Http2Failure(HTTP2_ERROR_CODE.compression, text);
 }
 
-export interface HeaderBlock {
+export interface DecodedHeaderBlock {
   readonly headers: readonly Header[];
   /** Whether the block exceeds `limits.http2HeadersBytesMax`, so that some of its headers were dropped. */
   readonly isTooLong: boolean;
@@ -86,9 +86,9 @@ export class HpackDecoder {
   #isTooLong = false;
 
   /** Reads the next part of a block, and returns the whole block after its last part. @throws Http2Failure */
-  read(part: Buffer, isLast?: true): HeaderBlock;
-  read(part: Buffer, isLast: boolean): HeaderBlock | null;
-  read(part: Buffer, isLast = true): HeaderBlock | null {
+  read(part: Buffer, isLast?: true): DecodedHeaderBlock;
+  read(part: Buffer, isLast: boolean): DecodedHeaderBlock | null;
+  read(part: Buffer, isLast = true): DecodedHeaderBlock | null {
     this.#part = this.#part.length === 0 ? part : Buffer.concat([this.#part, part]);
     const done = this.#advance(isLast);
     // The unread rest is copied, because it would otherwise keep the connection's whole read buffer in memory.
@@ -225,10 +225,10 @@ function sizeOf([name, value]: Header): number {
 }
 
 /** A dynamic table size update to 0, because this side's encoder uses no table (RFC 7541, section 4.2). */
-export const ZERO_TABLE_SIZE_UPDATE: Buffer = Buffer.of(0x20);
+export const HPACK_ZERO_TABLE_SIZE: Buffer = Buffer.of(0x20);
 
 /** Encodes headers without a dynamic table. So a block can be encoded once and sent on any connection. */
-export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {
+export function encodeHpackHeaders(headers: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(
     Object.entries(headers).flatMap(([name, value]) => {
       const same = STATIC.findIndex((entry) => entry[0] === name && entry[1] === value);

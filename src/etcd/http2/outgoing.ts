@@ -1,9 +1,14 @@
 /** Sends the responses of streams, as far as flow control and the transport allow. */
 import { limits } from '../../base/limits.ts';
-import { FRAME_FLAG, FRAME_PAYLOAD_BYTES_MAX, FRAME_TYPE, type FrameWriter } from './frames.ts';
+import {
+  HTTP2_FRAME_FLAG,
+  HTTP2_PAYLOAD_BYTES_MAX,
+  HTTP2_FRAME_TYPE,
+  type Http2FrameWriter,
+} from './frames.ts';
 
 /** The initial window of RFC 9113, section 6.9.2, until a peer sets another one. */
-export const INITIAL_WINDOW_BYTES = 65_535;
+export const HTTP2_INITIAL_WINDOW_BYTES = 65_535;
 
 /** The part of an answer that is still to be sent: headers, a body and trailers. Each of them may be missing. */
 export class OutgoingResponse {
@@ -43,7 +48,7 @@ export class OutgoingResponse {
     this.#taken.push({ left: this.bytes, taken });
   }
 
-  moveBodyTo(length: number, writer: FrameWriter): void {
+  moveBodyTo(length: number, writer: Http2FrameWriter): void {
     let left = length;
     while (left > 0) {
       const piece = this.#pieces[this.#at] as Uint8Array;
@@ -78,20 +83,20 @@ export class OutgoingResponse {
   }
 }
 
-export class StreamScheduler {
-  readonly writer: FrameWriter;
+export class Http2SendScheduler {
+  readonly writer: Http2FrameWriter;
   readonly #transportBacklog: () => number;
   readonly #onSent: (stream: OutgoingResponse) => void;
   /** The connection's flow control window: how many more bytes the peer accepts on all streams together. */
-  window: number = INITIAL_WINDOW_BYTES;
-  initialWindow: number = INITIAL_WINDOW_BYTES;
+  window: number = HTTP2_INITIAL_WINDOW_BYTES;
+  initialWindow: number = HTTP2_INITIAL_WINDOW_BYTES;
   /** Streams that can send now, in round-robin order. */
   readonly #ready = new Set<OutgoingResponse>();
   /** Streams that are blocked only by the connection's flow control window. */
   readonly #starved = new Set<OutgoingResponse>();
 
   constructor(
-    writer: FrameWriter,
+    writer: Http2FrameWriter,
     deps: { readonly backlog: () => number; readonly onSent: (stream: OutgoingResponse) => void },
   ) {
     this.writer = writer;
@@ -133,13 +138,13 @@ export class StreamScheduler {
     const isShort = stream.isLast && stream.trailers === null;
     if (stream.headers !== null) {
       const isAll = isShort && stream.bytes === 0;
-      writer.headers(stream.id, stream.headers, isAll ? FRAME_FLAG.endStream : 0);
+      writer.headers(stream.id, stream.headers, isAll ? HTTP2_FRAME_FLAG.endStream : 0);
       stream.headers = null;
       if (isAll) return this.#onSent(stream);
     }
     if (stream.bytes > 0) {
       const own = this.windowOf(stream);
-      const length = Math.min(stream.bytes, FRAME_PAYLOAD_BYTES_MAX, own, this.window);
+      const length = Math.min(stream.bytes, HTTP2_PAYLOAD_BYTES_MAX, own, this.window);
       if (length <= 0) {
         if (own > 0) this.#starved.add(stream);
         return undefined;
@@ -147,15 +152,20 @@ export class StreamScheduler {
       this.window -= length;
       stream.windowChange -= length;
       const isAll = isShort && length === stream.bytes;
-      writer.begin(FRAME_TYPE.data, isAll ? FRAME_FLAG.endStream : 0, stream.id, length);
+      writer.begin(
+        HTTP2_FRAME_TYPE.data,
+        isAll ? HTTP2_FRAME_FLAG.endStream : 0,
+        stream.id,
+        length,
+      );
       stream.moveBodyTo(length, writer);
       if (isAll) return this.#onSent(stream);
     }
     if (stream.bytes > 0) this.#ready.add(stream);
     else if (stream.isLast) {
       if (stream.trailers === null)
-        writer.begin(FRAME_TYPE.data, FRAME_FLAG.endStream, stream.id, 0);
-      else writer.headers(stream.id, stream.trailers, FRAME_FLAG.endStream);
+        writer.begin(HTTP2_FRAME_TYPE.data, HTTP2_FRAME_FLAG.endStream, stream.id, 0);
+      else writer.headers(stream.id, stream.trailers, HTTP2_FRAME_FLAG.endStream);
       this.#onSent(stream);
     }
     return undefined;

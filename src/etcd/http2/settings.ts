@@ -1,13 +1,13 @@
 /** Reads the settings that a client sends (RFC 9113, section 6.5.2). */
 import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
-import { FRAME_PAYLOAD_BYTES_MAX, HTTP2_SETTING, UINT31_MAX } from './frames.ts';
+import { HTTP2_PAYLOAD_BYTES_MAX, HTTP2_SETTING, UINT31_MAX } from './frames.ts';
 
 const RANGES: ReadonlyMap<number, readonly [least: number, most: number, code: number]> = new Map([
   [HTTP2_SETTING.enablePush, [0, 1, HTTP2_ERROR_CODE.protocol]],
   [HTTP2_SETTING.initialWindow, [0, UINT31_MAX, HTTP2_ERROR_CODE.flowControl]],
   [
     HTTP2_SETTING.payloadBytesMax,
-    [FRAME_PAYLOAD_BYTES_MAX, 2 ** 24 - 1, HTTP2_ERROR_CODE.protocol],
+    [HTTP2_PAYLOAD_BYTES_MAX, 2 ** 24 - 1, HTTP2_ERROR_CODE.protocol],
   ],
 ]);
 

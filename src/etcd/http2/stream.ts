@@ -2,32 +2,32 @@
 import { HTTP2_ERROR_CODE } from './failure.ts';
 import type { OutgoingResponse } from './outgoing.ts';
 
-export interface StreamReceiver {
+export interface Http2StreamListener {
   onData(chunk: Buffer): void;
   onEnd(): void;
   /** The stream is over: the answer is sent, the client has cancelled the stream, or the connection is lost. */
   onClose(): void;
 }
 
-export interface StreamConnection {
-  send(stream: ServerStream): void;
-  reset(stream: ServerStream, code: number): void;
+export interface Http2StreamOwner {
+  send(stream: Http2Stream): void;
+  reset(stream: Http2Stream, code: number): void;
   /** Reopens the client's flow control window by the bytes that it has sent. */
-  refill(stream: ServerStream): void;
+  refill(stream: Http2Stream): void;
 }
 
-const NO_RECEIVER: StreamReceiver = {
+const NO_RECEIVER: Http2StreamListener = {
   onData: () => undefined,
   onEnd: () => undefined,
   onClose: () => undefined,
 };
 
-export class ServerStream {
+export class Http2Stream {
   readonly id: number;
-  readonly #link: StreamConnection;
+  readonly #link: Http2StreamOwner;
   /** Internal to the HTTP/2 server, as are the fields below except `receiver` and `isClosed`. */
   readonly outgoing: OutgoingResponse;
-  receiver: StreamReceiver = NO_RECEIVER;
+  receiver: Http2StreamListener = NO_RECEIVER;
   isClosed = false;
   /** Whether the client has sent its whole request. */
   hasEnded = false;
@@ -37,7 +37,7 @@ export class ServerStream {
   /** How many of the bytes that `content-length` announced are still missing; null without that header. */
   expectedBytes: number | null = null;
 
-  constructor(outgoing: OutgoingResponse, link: StreamConnection) {
+  constructor(outgoing: OutgoingResponse, link: Http2StreamOwner) {
     this.id = outgoing.id;
     this.outgoing = outgoing;
     this.#link = link;
@@ -54,7 +54,7 @@ export class ServerStream {
     if (!this.isClosed) this.#link.refill(this);
   }
 
-  /** Sets the headers of the answer, from `encodeHeaders`. They are sent together with the next part of the answer. */
+  /** Sets the headers of the answer, from `encodeHpackHeaders`. They are sent together with the next part of the answer. */
   respond(headers: Buffer): void {
     this.outgoing.headers = headers;
   }

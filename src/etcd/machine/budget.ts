@@ -2,9 +2,9 @@
 import { limits } from '../../base/limits.ts';
 import type { ResultCode } from '../../machine/error-result.ts';
 import type { RawContext, RawQueryContext } from '../../machine/raw.ts';
-import { PIECE_BYTES_MAX, type EtcdCommand } from './command.ts';
+import { TRANSACTION_PIECE_BYTES_MAX, type EtcdCommand } from './command.ts';
 import {
-  type Transaction,
+  type EtcdTransaction,
   TRANSACTION_OPERATIONS_MAX,
   type EtcdFormatVersion,
 } from './transaction-layout.ts';
@@ -26,16 +26,16 @@ function operationsPerCount(format: EtcdFormatVersion): number {
  * Charges the command's cost before it runs. Returns null if the budget allows the command, and otherwise the error
  * code.
  */
-export function chargeCommand(
+export function chargeCommandBudget(
   command: EtcdCommand,
   context: RawContext,
   format: EtcdFormatVersion,
 ): ResultCode | null {
   switch (command.type) {
     case 'transaction':
-      return chargeTransaction(command, context, format);
+      return chargeTransactionBudget(command, context, format);
     case 'assemble':
-      return context.budget.begin(1, command.pieces * valueReadCost(PIECE_BYTES_MAX));
+      return context.budget.begin(1, command.pieces * valueReadCost(TRANSACTION_PIECE_BYTES_MAX));
     case 'delete-some':
     case 'end':
     case 'sweep':
@@ -45,8 +45,8 @@ export function chargeCommand(
   }
 }
 
-export function chargeTransaction(
-  transaction: Transaction,
+export function chargeTransactionBudget(
+  transaction: EtcdTransaction,
   context: RawQueryContext,
   format: EtcdFormatVersion,
 ): ResultCode | null {
@@ -54,14 +54,14 @@ export function chargeTransaction(
   return chargeReads(size, transactionRanges(transaction).length, context);
 }
 
-export function chargeQuery(
+export function chargeQueryBudget(
   query: EtcdQuery,
   context: RawQueryContext,
   format: EtcdFormatVersion,
 ): ResultCode | null {
   if (query.type === 'nothing') return context.budget.begin(1, 0);
   if (query.type !== 'judge') return chargeReads(1, scansOf(query, context), context);
-  return chargeTransaction(query.transaction, context, format);
+  return chargeTransactionBudget(query.transaction, context, format);
 }
 
 /**

@@ -1,14 +1,14 @@
 /** The writes of one command. They all have the command's revision, and are numbered in their order (W2). */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
-import { updateWriteMark } from './past.ts';
+import { updateSparseWriteIndex } from './past.ts';
 import { checkLeaseAccess } from './permission.ts';
 import {
   leaseAttachmentKey,
   findEtcdRecord,
   LEASE_RECORD,
   leaseKey,
-  EMPTY_RECORD,
+  LEASE_ATTACHMENT_VALUE,
   type NewestWrite,
 } from './records.ts';
 import { findNewestWrite, storeRevisionState, storeWrite } from './stored-writes.ts';
@@ -60,7 +60,7 @@ export class RevisionWriter {
     });
     if (present !== null && present.lease !== lease) this.#detach(key, present);
     if (lease !== NO_LEASE && present?.lease !== lease)
-      this.#state.put(leaseAttachmentKey(lease, key), EMPTY_RECORD);
+      this.#state.put(leaseAttachmentKey(lease, key), LEASE_ATTACHMENT_VALUE);
   }
 
   /** Returns false if the key does not exist. */
@@ -83,7 +83,7 @@ export class RevisionWriter {
   #write(write: KeyWrite): void {
     this.#place++;
     storeWrite(this.#state, write);
-    updateWriteMark(this.#state, write.key, write, true);
+    updateSparseWriteIndex(this.#state, write.key, write, true);
   }
 
   #detach(key: Uint8Array, { lease }: NewestWrite): void {

@@ -15,12 +15,12 @@ import {
   type Codec,
   type UnionCodecs,
 } from '../../base/codec.ts';
-import type { WriteFunction } from '../../machine/raw.ts';
+import type { SerializeFunction } from '../../machine/raw.ts';
 import {
   transactionCodec,
   TRANSACTION_OPERATIONS_MAX,
   type EtcdFormatVersion,
-  type Transaction,
+  type EtcdTransaction,
 } from './transaction-layout.ts';
 import { leasePrefixCodec } from './lease.ts';
 import { etcdKeyCodec, keySelectorCodec, NO_LEASE, type KeySelector } from './write.ts';
@@ -36,7 +36,7 @@ export interface LeaseGrantCommand {
 
 /** All commands except `piece` and `assemble`, which carry a transaction that is too large for one request. */
 export type SingleRequestCommand =
-  | Transaction
+  | EtcdTransaction
   /** Deletes as many of the keys as one command may (W5). */
   | { readonly type: 'delete-some'; readonly keys: KeySelector }
   | LeaseGrantCommand
@@ -80,7 +80,7 @@ const COMMAND_CODE = {
 
 /** With pieces of up to `TRANSACTION_PIECE_BYTES_MAX`, this is enough for etcd's largest transaction, 1.5 MiB. */
 export const TRANSACTION_PIECES_MAX = 2;
-export const PIECE_BYTES_MAX = 1_048_576;
+export const TRANSACTION_PIECE_BYTES_MAX = 1_048_576;
 export const LEASE_TTL_MAX = 9_000_000_000;
 
 const lease: Codec<bigint> = withCheck(i64, (id) =>
@@ -129,7 +129,7 @@ const COMMANDS: UnionCodecs<EtcdCommand, 'type', EtcdFormatVersion> = {
   piece: sinceFormatVersion2({
     of: i64,
     place: withCheck(u8, (place) => (place < TRANSACTION_PIECES_MAX ? null : 'too many pieces')),
-    bytes: bytes(PIECE_BYTES_MAX),
+    bytes: bytes(TRANSACTION_PIECE_BYTES_MAX),
     type: constant('piece'),
   }),
   assemble: sinceFormatVersion2({
@@ -148,19 +148,19 @@ const command: Codec<EtcdCommand, EtcdFormatVersion> = union(
   'no command',
 );
 
-export function encodeCommand(one: EtcdCommand): Uint8Array {
+export function encodeEtcdCommand(one: EtcdCommand): Uint8Array {
   return encode(command, one);
 }
 
 /** The result shares memory with `encoded`. Never throws. */
-export function decodeCommand(
+export function decodeEtcdCommand(
   encoded: Uint8Array,
   format: EtcdFormatVersion,
 ): DecodeResult<EtcdCommand> {
   return decode(encoded, (reader) => command.read(reader, format));
 }
 
-export interface CommandResult {
+export interface EtcdCommandResult {
   /** The newest revision after the command. If the command wrote anything, this is the revision of its writes. */
   readonly revision: number;
   /**
@@ -180,17 +180,17 @@ export interface CommandResult {
 
 /** An upper bound for the steps of the largest transaction. */
 const STEPS_MAX = 2 * TRANSACTION_OPERATIONS_MAX;
-const done: Codec<CommandResult> = struct({
+const done: Codec<EtcdCommandResult> = struct({
   revision: u53,
   steps: list(u53, { min: 0, max: STEPS_MAX, what: 'steps' }),
   next: optional(etcdKeyCodec),
 });
 
-export function commandResultWriter(one: CommandResult): WriteFunction {
+export function commandResultWriter(one: EtcdCommandResult): SerializeFunction {
   return (writer) => done.write(writer, one);
 }
 
-export function decodeCommandResult(result: Uint8Array): DecodeResult<CommandResult> {
+export function decodeCommandResult(result: Uint8Array): DecodeResult<EtcdCommandResult> {
   return decode(result, (reader) => done.read(reader, null));
 }
 

@@ -4,16 +4,16 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
-import { updateWriteMark } from './past.ts';
+import { updateSparseWriteIndex } from './past.ts';
 import {
   parseHistoryRecordKey,
-  newestRecordKey,
+  newestWriteRecordKey,
   decodeEtcdRecord,
   encodeEtcdRecord,
-  STATE_RECORD,
-  STATE_KEY,
+  REVISION_STATE_RECORD,
+  REVISION_STATE_KEY,
   recordRangeFrom,
-  WRITE_RECORD,
+  HISTORY_RECORD,
   historyRecordKey,
 } from './records.ts';
 import { findNewestWrite } from './stored-writes.ts';
@@ -23,7 +23,10 @@ import type { KeyWrite, WriteId } from './write.ts';
 export function compactHistory(revision: number, state: RevisionState, store: RawStore): void {
   if (revision > state.revision) throw new Rejected('future-revision', String(state.revision));
   if (revision <= state.compacted) throw new Rejected('compacted', String(state.compacted));
-  store.put(STATE_KEY, encodeEtcdRecord(STATE_RECORD, { ...state, compacted: revision }));
+  store.put(
+    REVISION_STATE_KEY,
+    encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, compacted: revision }),
+  );
 }
 
 /** After this many writes, a sweep stops at the end of the present revision. */
@@ -55,11 +58,11 @@ export async function sweepCompactedWrites(
     reached = revision;
     scanned++;
     bytes += record.length;
-    sweepOne({ ...decodeEtcdRecord(at, WRITE_RECORD, record), revision, place }, state, store);
+    sweepOne({ ...decodeEtcdRecord(at, HISTORY_RECORD, record), revision, place }, state, store);
   }
   store.put(
-    STATE_KEY,
-    encodeEtcdRecord(STATE_RECORD, { ...state, swept: isMore ? reached : compacted }),
+    REVISION_STATE_KEY,
+    encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, swept: isMore ? reached : compacted }),
   );
   return isMore;
 }
@@ -75,10 +78,11 @@ function sweepOne(write: KeyWrite, { compacted, swept }: RevisionState, store: R
   if (write.value !== null || revision === compacted) return;
   deleteWrite(write, key, store);
   const newest = findNewestWrite(store, key);
-  if (newest?.revision === revision && newest.place === place) store.delete(newestRecordKey(key));
+  if (newest?.revision === revision && newest.place === place)
+    store.delete(newestWriteRecordKey(key));
 }
 
 function deleteWrite(id: WriteId, key: Uint8Array, store: RawStore): void {
   store.delete(historyRecordKey(id));
-  updateWriteMark(store, key, id, false);
+  updateSparseWriteIndex(store, key, id, false);
 }

@@ -1,12 +1,12 @@
 /** Lists one page of the keys in a range, at the current or an earlier revision (W3). */
-import type { RawQueryContext, RawReader } from '../../machine/raw.ts';
-import { findVersionBefore, type PastVersion } from './past.ts';
+import type { RawQueryContext, RawStoreReader } from '../../machine/raw.ts';
+import { findVersionBefore, type PastVersionResult } from './past.ts';
 import { PageBudget } from './page-budget.ts';
 import type { EtcdAnswer, RangeQuery, RevisionState } from './query.ts';
 import {
-  parseNewestRecordKey,
+  parseNewestWriteRecordKey,
   NEWEST_WRITE_RECORD,
-  newestRecordRange,
+  newestWriteRecordRange,
   decodeEtcdRecord,
   type NewestWrite,
 } from './records.ts';
@@ -58,13 +58,13 @@ export class RangePageBuilder {
     start,
     end,
   }: KeySelector & { readonly isRange: true }): Promise<PageEnd | null> {
-    const range = newestRecordRange(start, end);
+    const range = newestWriteRecordRange(start, end);
     /** Searches for old versions run concurrently, because each of them waits for a storage thread. */
     const searching: VersionSearch[] = [];
     try {
       for await (const [at, record] of this.#context.state.scan(range.start, range.end)) {
         const [key, newest] = [
-          parseNewestRecordKey(at),
+          parseNewestWriteRecordKey(at),
           decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record),
         ];
         if (this.#isFull) return (await this.#addAll(searching)) ?? { next: key, resume: null };
@@ -99,7 +99,7 @@ export class RangePageBuilder {
     return this.#budget.isExhausted || !(this.#isBelowLimit || this.#query.isCounting);
   }
 
-  #findBefore(key: Uint8Array, newest: NewestWrite): Result<PastVersion> {
+  #findBefore(key: Uint8Array, newest: NewestWrite): Result<PastVersionResult> {
     const search = { context: this.#context, budget: this.#budget };
     const past = findVersionBefore(this.#at, key, newest, this.#resume, search);
     this.#resume = null;
@@ -110,7 +110,7 @@ export class RangePageBuilder {
   async #addAll(searching: VersionSearch[]): Promise<PageEnd | null> {
     const found = await Promise.allSettled(searching.map(({ past }) => past));
     for (const [at, { key, newest }] of searching.splice(0).entries()) {
-      const past = found[at] as PromiseSettledResult<PastVersion>;
+      const past = found[at] as PromiseSettledResult<PastVersionResult>;
       if (past.status === 'rejected') throw past.reason;
       const ended = this.#add(key, newest, past.value);
       if (ended !== null) return ended;
@@ -119,7 +119,7 @@ export class RangePageBuilder {
   }
 
   /** Adds a key. Returns where to continue if the page is full, and otherwise null. */
-  #add(key: Uint8Array, newest: NewestWrite, past: PastVersion): PageEnd | null {
+  #add(key: Uint8Array, newest: NewestWrite, past: PastVersionResult): PageEnd | null {
     if (!this.#isBelowLimit && !this.#query.isCounting) return { next: key, resume: null };
     if (past.type === 'more') return { next: key, resume: past.from };
     if (past.type === 'none') return null;
@@ -139,7 +139,7 @@ export class RangePageBuilder {
 interface VersionSearch {
   readonly key: Uint8Array;
   readonly newest: NewestWrite;
-  readonly past: Promise<PastVersion>;
+  readonly past: Promise<PastVersionResult>;
 }
 
 /**
@@ -153,7 +153,7 @@ function writeOf(
   key: Uint8Array,
   newest: NewestWrite,
   withValue: boolean,
-  state: RawReader,
+  state: RawStoreReader,
   budget: PageBudget,
 ): KeyWrite {
   const { revision, place, created, version, lease } = newest;

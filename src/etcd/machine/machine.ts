@@ -6,9 +6,9 @@ import { concatBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import {
-  decodeFramedCommand,
-  encodeFramedAnswer,
-  encodeFramedResult,
+  decodeCustomMachineCommand,
+  encodeCustomMachineAnswer,
+  encodeCustomMachineResult,
 } from '../../machine/frame.ts';
 import {
   ReadBudgetExhausted,
@@ -17,23 +17,23 @@ import {
   type RawMachine,
   type RawQueryContext,
   type RecordSize,
-  type WriteFunction,
+  type SerializeFunction,
 } from '../../machine/raw.ts';
-import { chargeCommand, chargeQuery, chargeTransaction } from './budget.ts';
+import { chargeCommandBudget, chargeQueryBudget, chargeTransactionBudget } from './budget.ts';
 import { RevisionWriter } from './change.ts';
 import {
-  decodeCommand,
+  decodeEtcdCommand,
   commandResultWriter,
   type EtcdCommand,
-  type CommandResult,
+  type EtcdCommandResult,
 } from './command.ts';
-import type { Transaction, EtcdFormatVersion } from './transaction-layout.ts';
+import type { EtcdTransaction, EtcdFormatVersion } from './transaction-layout.ts';
 import { compactHistory, sweepCompactedWrites } from './compaction.ts';
 import { endLease, applyLeaseGrant, applyLeaseRenewal } from './leases.ts';
 import { writesKeyTwice } from './overlap.ts';
 import { writesUnsealedValue, permitsQuery, permitsCommand } from './permission.ts';
 import {
-  decodeQuery,
+  decodeEtcdQuery,
   etcdAnswerWriter,
   type EtcdAnswer,
   type EtcdDataQuery,
@@ -53,19 +53,19 @@ import {
   answerWritesQuery,
 } from './reads.ts';
 import {
-  stateKeyWriter,
+  revisionStateKeyWriter,
   INITIAL_REVISION_STATE,
   ETCD_FORMAT_NAME,
   findEtcdRecord,
   LEASE_RECORD,
-  PIECE_RECORD,
-  pieceKey,
+  TRANSACTION_PIECE_RECORD,
+  transactionPieceKey,
   decodeEtcdRecord,
   encodeEtcdRecord,
   RECORD_PREFIX,
-  STATE_RECORD,
-  STATE_KEY,
-  WRITE_RECORD,
+  REVISION_STATE_RECORD,
+  REVISION_STATE_KEY,
+  HISTORY_RECORD,
 } from './records.ts';
 import { branchOutcomes, resolveBranches, runTransaction } from './transaction.ts';
 import type { KeySelector } from './write.ts';
@@ -86,20 +86,20 @@ class EtcdMachine implements RawMachine {
   }
 
   #stateOf({ state }: RawQueryContext): RevisionState {
-    const record = state.find(stateKeyWriter);
+    const record = state.find(revisionStateKeyWriter);
     if (record !== this.#record) this.#state = stateFrom(record);
     this.#record = record;
     return this.#state;
   }
 
   apply(bytes: Uint8Array, context: RawContext): Result<Uint8Array> {
-    const framed = decodeFramedCommand(bytes);
+    const framed = decodeCustomMachineCommand(bytes);
     if (framed.ok && framed.value.type === 'query') return this.query(bytes, context);
-    const command = framed.ok ? decodeCommand(framed.value.body, this.#format) : framed;
+    const command = framed.ok ? decodeEtcdCommand(framed.value.body, this.#format) : framed;
     if (!command.ok) return encodeError('invalid-command');
     // P2: the client's role must permit the command.
     if (!permitsCommand(context.client.role, command.value)) return encodeError('forbidden');
-    const refusal = chargeCommand(command.value, context, this.#format);
+    const refusal = chargeCommandBudget(command.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
     return encodeOutcome(
       () => execute(command.value, this.#stateOf(context), context, this.#format),
@@ -109,12 +109,12 @@ class EtcdMachine implements RawMachine {
   }
 
   query(bytes: Uint8Array, context: RawQueryContext): Result<Uint8Array> {
-    const framed = decodeFramedCommand(bytes);
-    const query = framed.ok ? decodeQuery(framed.value.body, this.#format) : framed;
+    const framed = decodeCustomMachineCommand(bytes);
+    const query = framed.ok ? decodeEtcdQuery(framed.value.body, this.#format) : framed;
     if (!query.ok) return encodeError('invalid-query');
     const isOrdered = context.findMark === null;
     if (!permitsQuery(context.client.role, query.value, isOrdered)) return encodeError('forbidden');
-    const refusal = chargeQuery(query.value, context, this.#format);
+    const refusal = chargeQueryBudget(query.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
     return encodeOutcome(
       () =>
@@ -133,15 +133,15 @@ class EtcdMachine implements RawMachine {
  */
 function encodeOutcome<T>(
   work: () => Result<T>,
-  written: (done: T) => WriteFunction,
+  written: (done: T) => SerializeFunction,
   undo: () => void,
 ): Result<Uint8Array> {
-  const answer = (done: T): Uint8Array => encodeFramedAnswer(written(done));
+  const answer = (done: T): Uint8Array => encodeCustomMachineAnswer(written(done));
   const refuse = (error: unknown): Uint8Array => {
     undo();
     if (error instanceof ReadBudgetExhausted) return encodeError('busy');
     if (!(error instanceof Rejected)) throw error;
-    return encodeFramedResult({ type: 'rejected', code: error.code, text: error.message });
+    return encodeCustomMachineResult({ type: 'rejected', code: error.code, text: error.message });
   };
   try {
     const done = work();
@@ -156,7 +156,7 @@ function execute(
   state: RevisionState,
   context: RawContext,
   format: EtcdFormatVersion,
-): Result<CommandResult> {
+): Result<EtcdCommandResult> {
   const change = new RevisionWriter(context.state, state, context.client.role);
   switch (command.type) {
     case 'piece':
@@ -165,8 +165,8 @@ function execute(
     case 'assemble': {
       const whole = assembleTransaction(command, context);
       if (!permitsCommand(context.client.role, whole)) throw new Rejected('forbidden');
-      const refusal = chargeTransaction(whole, context, format);
-      if (refusal === 'busy') throw new ReadBudgetExhausted(STATE_KEY);
+      const refusal = chargeTransactionBudget(whole, context, format);
+      if (refusal === 'busy') throw new ReadBudgetExhausted(REVISION_STATE_KEY);
       if (refusal !== null) throw new Rejected(refusal);
       return execute(whole, state, context, format);
     }
@@ -198,13 +198,13 @@ function execute(
   }
 }
 
-function finishCommand(change: RevisionWriter, steps: readonly number[]): CommandResult {
+function finishCommand(change: RevisionWriter, steps: readonly number[]): EtcdCommandResult {
   change.end();
   return { revision: change.revision, steps, next: null };
 }
 
 function withRanges<T>(
-  transaction: Transaction,
+  transaction: EtcdTransaction,
   context: RawQueryContext,
   work: (ranges: PrefetchedRanges) => T,
 ): Result<T> {
@@ -220,7 +220,7 @@ async function deleteSome(
   keys: KeySelector,
   context: RawContext,
   change: RevisionWriter,
-): Promise<CommandResult> {
+): Promise<EtcdCommandResult> {
   if (!keys.isRange) return finishCommand(change, [change.delete(keys.key) ? 1 : 0]);
   const { found, next } = await scanExistingKeys(keys, context, RECORD_READS_MAX);
   for (const { key } of found) change.delete(key);
@@ -230,11 +230,11 @@ async function deleteSome(
 function stateFrom(record: Uint8Array | null): RevisionState {
   return record === null
     ? INITIAL_REVISION_STATE
-    : decodeEtcdRecord(STATE_KEY, STATE_RECORD, record);
+    : decodeEtcdRecord(REVISION_STATE_KEY, REVISION_STATE_RECORD, record);
 }
 
 export function readRevisionState({ state }: Pick<RawQueryContext, 'state'>): RevisionState {
-  return stateFrom(state.find(stateKeyWriter));
+  return stateFrom(state.find(revisionStateKeyWriter));
 }
 
 /**
@@ -248,7 +248,7 @@ export function answerLocalQuery(
   format: EtcdFormatVersion,
   state: RevisionState,
 ): Result<EtcdAnswer> {
-  const refusal = chargeQuery(query, context, format);
+  const refusal = chargeQueryBudget(query, context, format);
   if (refusal !== null) throw new Rejected(refusal);
   return answerQuery(query, context, state);
 }
@@ -290,7 +290,7 @@ export function etcdMachine(format: EtcdFormatVersion): RawMachine {
  */
 function sizeOf(at: Uint8Array, record: Uint8Array): RecordSize | null {
   if (at[0] === RECORD_PREFIX.write) {
-    const { key, value } = decodeEtcdRecord(at, WRITE_RECORD, record);
+    const { key, value } = decodeEtcdRecord(at, HISTORY_RECORD, record);
     return value === null
       ? null
       : { key, bytes: key.length + value.length + RECORD_OVERHEAD_BYTES };
@@ -310,23 +310,26 @@ function storeTransactionPiece(
   { of, place, bytes }: Of<'piece'>,
   { state, client }: RawContext,
 ): void {
-  state.put(pieceKey(client.id, place), encodeEtcdRecord(PIECE_RECORD, { of, bytes }));
+  state.put(
+    transactionPieceKey(client.id, place),
+    encodeEtcdRecord(TRANSACTION_PIECE_RECORD, { of, bytes }),
+  );
 }
 
 function assembleTransaction(
   { of, pieces }: Of<'assemble'>,
   { state, client }: RawContext,
-): Transaction {
+): EtcdTransaction {
   const parts: Uint8Array[] = [];
   for (let place = 0; place < pieces; place++) {
-    const at = pieceKey(client.id, place);
-    const piece = findEtcdRecord(state, at, PIECE_RECORD);
+    const at = transactionPieceKey(client.id, place);
+    const piece = findEtcdRecord(state, at, TRANSACTION_PIECE_RECORD);
     // The piece is missing, or another process with the same client key has overwritten it.
     if (piece?.of !== of) throw new Rejected('pieces-missing');
     parts.push(piece.bytes);
     state.delete(at);
   }
-  const whole = decodeCommand(concatBytes(...parts), 2);
+  const whole = decodeEtcdCommand(concatBytes(...parts), 2);
   if (!whole.ok || whole.value.type !== 'transaction') throw new Rejected('no-transaction');
   return whole.value;
 }

@@ -1,14 +1,14 @@
 /** Bounds the work and size of one page of an answer, so that other clients do not wait long. */
 import { limits } from '../../base/limits.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
-import { chargeLookup, RECORD_READS_MAX, valueReadCost } from './ranges.ts';
+import { chargeLookupBudget, RECORD_READS_MAX, valueReadCost } from './ranges.ts';
 import type { KeyWrite } from './write.ts';
 
 /**
  * The bytes that each write adds to an answer, besides its key and value. `ANSWER_BYTES` is the fixed overhead of the
  * answer, including its continuation key.
  */
-export const WRITE_OVERHEAD_BYTES = 64;
+export const ANSWER_BYTES_PER_WRITE = 64;
 const ANSWER_BYTES = 64 + limits.keyBytesMax;
 /**
  * Looking up a record delays the node's other work more than reading it in a scan, so a lookup counts as several reads.
@@ -40,14 +40,14 @@ export class PageBudget {
   lookUp(valueBytes: number): void {
     const reads = LOOKUP_READS + valueReadCost(valueBytes);
     this.#reads -= reads;
-    chargeLookup(reads, this.#context);
+    chargeLookupBudget(reads, this.#context);
   }
 
   /** Charges a search in the sparse index of writes (`past.ts`), which costs as much as starting a scan. */
   seek(): void {
     const { scanReads } = this.#context;
     this.#reads -= scanReads;
-    chargeLookup(scanReads, this.#context);
+    chargeLookupBudget(scanReads, this.#context);
   }
 
   /** Returns false if the bytes do not fit into the page. */
@@ -61,6 +61,6 @@ export class PageBudget {
   }
 
   takeWrite({ key, value }: KeyWrite): boolean {
-    return this.take(key.length + (value?.length ?? 0) + WRITE_OVERHEAD_BYTES);
+    return this.take(key.length + (value?.length ?? 0) + ANSWER_BYTES_PER_WRITE);
   }
 }

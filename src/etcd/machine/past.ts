@@ -33,7 +33,7 @@ function markOf(key: Uint8Array, id: WriteId): Uint8Array {
  * Adds a write to the sparse index when it is made (`isSet`), and removes it when its record is deleted. Most writes
  * are not indexed.
  */
-export function updateWriteMark(
+export function updateSparseWriteIndex(
   state: RawStore,
   key: Uint8Array,
   id: WriteId,
@@ -42,7 +42,7 @@ export function updateWriteMark(
   if (isMarked(id)) state.mark(markOf(key, id), isSet);
 }
 
-export type PastVersion =
+export type PastVersionResult =
   | { readonly type: 'none' }
   /** `write` is null if the newest write to the key is the answer. */
   | { readonly type: 'found'; readonly write: KeyWrite | null }
@@ -64,7 +64,7 @@ export function findVersionBefore(
   newest: NewestWrite,
   resume: WriteId | null,
   search: Search,
-): PastVersion | Promise<PastVersion> {
+): PastVersionResult | Promise<PastVersionResult> {
   const { context, budget } = search;
   budget.read();
   if (isEarlierWrite(newest, at))
@@ -106,7 +106,7 @@ function goBack(
   from: WriteId,
   steps: number,
   { context, budget }: Search,
-): PastVersion {
+): PastVersionResult {
   let id: WriteId | null = from;
   for (let step = 0; id !== null; step++) {
     if (budget.isExhausted || step === steps) return { type: 'more', from: id };

@@ -4,10 +4,10 @@
  */
 import {
   type AccessMode,
-  hasDuty,
-  isPlainRole,
+  roleHasDuty,
+  isBasicClientRole,
   isRole,
-  keysUnder,
+  prefixInterval,
   mayAccess,
   singleKeyRange,
   type AccessedRange,
@@ -16,14 +16,14 @@ import {
 import { findUnsealedValue, type WrittenValue } from '../../base/sealed-prefixes.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { EtcdCommand } from './command.ts';
-import type { EtcdOperation, Transaction } from './transaction-layout.ts';
+import type { EtcdOperation, EtcdTransaction } from './transaction-layout.ts';
 import type { StoredLease } from './lease.ts';
 import type { EtcdQuery } from './query.ts';
 import type { KeySelector } from './write.ts';
 
 /** Describes access to all keys, which a command or query needs if it names no specific keys. */
 export function accessToAllKeys(access: AccessMode): AccessedRange {
-  return { access, ...keysUnder('') };
+  return { access, ...prefixInterval('') };
 }
 
 export function accessToKeys(access: AccessMode, keys: KeySelector): AccessedRange {
@@ -36,7 +36,7 @@ export function accessToKeys(access: AccessMode, keys: KeySelector): AccessedRan
  * Lists the accesses of both branches, including nested transactions, because a client's rights must not depend on
  * which branch runs.
  */
-export function transactionAccesses(transaction: Transaction): readonly AccessedRange[] {
+export function transactionAccesses(transaction: EtcdTransaction): readonly AccessedRange[] {
   return [
     ...transaction.compares.map(({ keys }) => accessToKeys('read', keys)),
     ...[...transaction.then, ...transaction.else].flatMap(touchedByOne),
@@ -44,12 +44,15 @@ export function transactionAccesses(transaction: Transaction): readonly Accessed
 }
 
 /** Q4: whether a transaction may write a plaintext value below a sealed prefix. */
-export function writesUnsealedValue(transaction: Transaction, sealed: readonly string[]): boolean {
+export function writesUnsealedValue(
+  transaction: EtcdTransaction,
+  sealed: readonly string[],
+): boolean {
   return findUnsealedValue(() => writtenBy(transaction), sealed) !== null;
 }
 
 /** The values that the puts in all branches write. A put that keeps the current value is left out. */
-function writtenBy({ then, else: otherwise }: Transaction): readonly WrittenValue[] {
+function writtenBy({ then, else: otherwise }: EtcdTransaction): readonly WrittenValue[] {
   return [...then, ...otherwise].flatMap((operation) => {
     if (operation.type === 'transaction') return writtenBy(operation);
     const { key, value } = operation.type === 'put' ? operation : { key: null, value: null };
@@ -71,7 +74,7 @@ export function permitsAccesses(role: string, touched: readonly AccessedRange[])
  * P4: compaction affects the old values of all keys, so it needs the `compactor` duty or the right to write all keys.
  */
 export function mayCompact(role: string): boolean {
-  return hasDuty(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
+  return roleHasDuty(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
 }
 
 /** Whether the role permits the command. Rights to a specific lease are checked later, when the lease is looked up. */
@@ -103,7 +106,7 @@ export function permitsCommand(role: string, command: EtcdCommand): boolean {
  * ordered query (W7).
  */
 export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean): boolean {
-  if (isPlainRole(role)) return true;
+  if (isBasicClientRole(role)) return true;
   if (!isRole(role)) return false;
   switch (query.type) {
     case 'nothing':
@@ -123,7 +126,9 @@ export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean)
 
 /** P2: returns a predicate for the keys that this role may see in the history and in lists of writes. */
 export function readableKeyFilter(role: string): (key: Uint8Array) => boolean {
-  return isPlainRole(role) ? () => true : (key) => mayAccess(role, 'read', singleKeyRange(key));
+  return isBasicClientRole(role)
+    ? () => true
+    : (key) => mayAccess(role, 'read', singleKeyRange(key));
 }
 
 type LeaseScope = Pick<StoredLease, 'prefix'>;
@@ -134,7 +139,7 @@ export function mayUseLease(
   access: AccessMode,
   { prefix = '' }: LeaseScope,
 ): boolean {
-  return mayAccess(role, access, keysUnder(prefix));
+  return mayAccess(role, access, prefixInterval(prefix));
 }
 
 /** @throws Rejected */

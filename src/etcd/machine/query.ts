@@ -15,9 +15,9 @@ import {
   type UnionCodecs,
 } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
-import type { WriteFunction } from '../../machine/raw.ts';
+import type { SerializeFunction } from '../../machine/raw.ts';
 import {
-  type Transaction,
+  type EtcdTransaction,
   transactionCodec,
   type EtcdFormatVersion,
 } from './transaction-layout.ts';
@@ -42,7 +42,7 @@ export type EtcdQuery =
   | { readonly type: 'history'; readonly from: WriteId }
   | { readonly type: 'writes'; readonly ids: readonly WriteId[] }
   /** Asks which branches a transaction without writes would take now. */
-  | { readonly type: 'judge'; readonly transaction: Transaction }
+  | { readonly type: 'judge'; readonly transaction: EtcdTransaction }
   /** Asks for the leases from the id `from` on, ordered by their ids as unsigned numbers. */
   | { readonly type: 'leases'; readonly from: bigint }
   /** Asks for a lease, and for its keys starting at `from`. */
@@ -76,7 +76,7 @@ export interface RevisionState {
   readonly swept: number;
 }
 
-export interface Lease extends StoredLease {
+export interface EtcdLease extends StoredLease {
   readonly lease: bigint;
 }
 
@@ -110,10 +110,14 @@ export type EtcdAnswer = RevisionState &
      */
     | { readonly type: 'writes'; readonly writes: readonly (KeyWrite | null)[] }
     | { readonly type: 'judge'; readonly steps: readonly number[] }
-    | { readonly type: 'leases'; readonly leases: readonly Lease[]; readonly next: bigint | null }
+    | {
+        readonly type: 'leases';
+        readonly leases: readonly EtcdLease[];
+        readonly next: bigint | null;
+      }
     | {
         readonly type: 'lease';
-        readonly found: Lease | null;
+        readonly found: EtcdLease | null;
         readonly keys: readonly Uint8Array[];
         readonly next: Uint8Array | null;
       }
@@ -159,12 +163,15 @@ const query: Codec<EtcdQuery, EtcdFormatVersion> = union<EtcdQuery, 'type', Etcd
   'no query',
 );
 
-export function encodeQuery(one: EtcdQuery): Uint8Array {
+export function encodeEtcdQuery(one: EtcdQuery): Uint8Array {
   return encode(query, one);
 }
 
 /** The result shares memory with `body`. Never throws. */
-export function decodeQuery(body: Uint8Array, format: EtcdFormatVersion): DecodeResult<EtcdQuery> {
+export function decodeEtcdQuery(
+  body: Uint8Array,
+  format: EtcdFormatVersion,
+): DecodeResult<EtcdQuery> {
   return decode(body, (reader) => query.read(reader, format));
 }
 
@@ -177,7 +184,7 @@ function many<T>(item: Codec<T>, what: string): Codec<readonly T[]> {
 }
 
 const stateFields = { revision: u53, compacted: u53, swept: u53 };
-const leaseLayout: Codec<Lease> = {
+const leaseLayout: Codec<EtcdLease> = {
   write: (writer, one) => storedLeaseCodec.write(writer.i64(one.lease), one),
   read: (reader, context) => ({ lease: reader.i64(), ...storedLeaseCodec.read(reader, context) }),
 };
@@ -230,16 +237,16 @@ export function decodeRevisionState(encoded: Uint8Array): DecodeResult<RevisionS
   return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
 }
 
-export function answerBytesAfterState(encoded: Uint8Array): Uint8Array {
+export function stripRevisionState(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }
 
 /** Writes an answer. Null stands for the empty answer to the query `nothing`. */
-export function etcdAnswerWriter(one: EtcdAnswer | null): WriteFunction {
+export function etcdAnswerWriter(one: EtcdAnswer | null): SerializeFunction {
   return (writer) => (one === null ? writer : answer.write(writer, one));
 }
 
 /** The result shares memory with `bytes`. Never throws. */
-export function decodeAnswer(bytes: Uint8Array): DecodeResult<EtcdAnswer> {
+export function decodeEtcdAnswer(bytes: Uint8Array): DecodeResult<EtcdAnswer> {
   return decode(bytes, (reader) => answer.read(reader, null));
 }

@@ -5,13 +5,13 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import { ReadBudgetExhausted, type RawQueryContext } from '../../machine/raw.ts';
-import type { Transaction } from './transaction-layout.ts';
+import type { EtcdTransaction } from './transaction-layout.ts';
 import {
-  parseNewestRecordKey,
+  parseNewestWriteRecordKey,
   NEWEST_WRITE_RECORD,
-  newestRecordRange,
+  newestWriteRecordRange,
   decodeEtcdRecord,
-  STATE_KEY,
+  REVISION_STATE_KEY,
   type NewestWrite,
 } from './records.ts';
 import { findNewestWrite, readLiveWrite } from './stored-writes.ts';
@@ -41,8 +41,11 @@ export function valueReadCost(valueBytes: number): number {
  * Charges the reads of a single-record lookup. Scans need no such call, because the store charges their rows. @throws
  * ReadBudgetExhausted
  */
-export function chargeLookup(reads: number, { budget }: Pick<RawQueryContext, 'budget'>): void {
-  if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(STATE_KEY);
+export function chargeLookupBudget(
+  reads: number,
+  { budget }: Pick<RawQueryContext, 'budget'>,
+): void {
+  if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(REVISION_STATE_KEY);
 }
 
 export interface ExistingKey {
@@ -50,7 +53,7 @@ export interface ExistingKey {
   readonly newest: NewestWrite;
 }
 
-export interface KeyPage {
+export interface ExistingKeyPage {
   readonly found: readonly ExistingKey[];
   /** The key to continue from, or null at the end. */
   readonly next: Uint8Array | null;
@@ -64,13 +67,13 @@ export async function scanExistingKeys(
   context: Pick<RawQueryContext, 'state'>,
   readsMax: number,
   changesMax: number = CHANGED_KEYS_MAX,
-): Promise<KeyPage & { readonly reads: number }> {
-  const { start, end } = newestRecordRange(range.start, range.end);
+): Promise<ExistingKeyPage & { readonly reads: number }> {
+  const { start, end } = newestWriteRecordRange(range.start, range.end);
   const found: ExistingKey[] = [];
   let reads = 0;
   let bytes = 0;
   for await (const [at, record] of context.state.scan(start, end)) {
-    const key = parseNewestRecordKey(at);
+    const key = parseNewestWriteRecordKey(at);
     const newest = decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record);
     bytes += newest.bytes;
     const isFull = found.length === changesMax || (bytes > CHANGED_BYTES_MAX && found.length > 0);
@@ -83,12 +86,12 @@ export async function scanExistingKeys(
 
 export class PrefetchedRanges {
   readonly #context: RawQueryContext;
-  readonly #pages: ReadonlyMap<KeySelector, KeyPage>;
+  readonly #pages: ReadonlyMap<KeySelector, ExistingKeyPage>;
   #readsLeft: number;
 
   constructor(
     context: RawQueryContext,
-    pages: ReadonlyMap<KeySelector, KeyPage> = new Map(),
+    pages: ReadonlyMap<KeySelector, ExistingKeyPage> = new Map(),
     left: number = RECORD_READS_MAX,
   ) {
     this.#context = context;
@@ -100,7 +103,7 @@ export class PrefetchedRanges {
     ranges: readonly KeySelector[],
     context: RawQueryContext,
   ): Promise<PrefetchedRanges> {
-    const pages = new Map<KeySelector, KeyPage>();
+    const pages = new Map<KeySelector, ExistingKeyPage>();
     let left = RECORD_READS_MAX;
     for (const range of ranges) {
       if (!range.isRange) continue;
@@ -126,14 +129,14 @@ export class PrefetchedRanges {
     const reads = valueReadCost(newest.bytes);
     this.#readsLeft -= reads;
     if (this.#readsLeft < 0) throw new Rejected('too-many-operations');
-    chargeLookup(reads, this.#context);
+    chargeLookupBudget(reads, this.#context);
     return readLiveWrite(this.#context.state, newest).value;
   }
 }
 
 /** All ranges in a transaction, including those of nested transactions and of both branches. */
 export function transactionRanges(
-  transaction: Transaction,
+  transaction: EtcdTransaction,
   found: KeySelector[] = [],
 ): readonly KeySelector[] {
   for (const { keys } of transaction.compares) if (keys.isRange) found.push(keys);

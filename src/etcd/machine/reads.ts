@@ -6,7 +6,7 @@ import { Rejected } from '../../machine/api.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
 import { RangePageBuilder } from './listing.ts';
 import { checkLeaseAccess, mayUseLease, readableKeyFilter } from './permission.ts';
-import { PageBudget, WRITE_OVERHEAD_BYTES } from './page-budget.ts';
+import { PageBudget, ANSWER_BYTES_PER_WRITE } from './page-budget.ts';
 import type { EtcdAnswer, EtcdQuery, RangeQuery, RevisionState } from './query.ts';
 import {
   leaseAttachmentRange,
@@ -18,7 +18,7 @@ import {
   parseLeaseKey,
   decodeEtcdRecord,
   recordRangeFrom,
-  WRITE_RECORD,
+  HISTORY_RECORD,
   historyRecordKey,
 } from './records.ts';
 import { findNewestWrite, findWrite } from './stored-writes.ts';
@@ -66,7 +66,7 @@ export async function answerHistoryQuery(
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
     const id = parseHistoryRecordKey(at);
     const write: KeyWrite = {
-      ...decodeEtcdRecord(at, WRITE_RECORD, record),
+      ...decodeEtcdRecord(at, HISTORY_RECORD, record),
       revision: id.revision,
       place: id.place,
     };
@@ -107,7 +107,7 @@ export async function answerLeasesQuery(
   const first = leaseKey(from);
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
     const lease = parseLeaseKey(at);
-    if (budget.isExhausted || !budget.take(WRITE_OVERHEAD_BYTES))
+    if (budget.isExhausted || !budget.take(ANSWER_BYTES_PER_WRITE))
       return { type: 'leases', ...state, leases, next: lease };
     budget.read();
     const stored = decodeEtcdRecord(at, LEASE_RECORD, record);
@@ -131,7 +131,7 @@ export async function answerLeaseQuery(
   for await (const [at] of context.state.scan(start, end)) {
     const key = parseLeaseAttachmentKey(at);
     if (!mayAccess(role, 'read', singleKeyRange(key))) throw new Rejected('forbidden');
-    if (budget.isExhausted || !budget.take(key.length + WRITE_OVERHEAD_BYTES))
+    if (budget.isExhausted || !budget.take(key.length + ANSWER_BYTES_PER_WRITE))
       return { type: 'lease', ...state, found, keys, next: key };
     budget.read();
     keys.push(key);

@@ -18,10 +18,10 @@ import { ByteWriter } from '../../base/writer.ts';
 import {
   DamagedState,
   type KeyRange,
-  type RawReader,
-  type WriteFunction,
+  type RawStoreReader,
+  type SerializeFunction,
 } from '../../machine/raw.ts';
-import { PIECE_BYTES_MAX } from './command.ts';
+import { TRANSACTION_PIECE_BYTES_MAX } from './command.ts';
 import { storedLeaseCodec, type StoredLease } from './lease.ts';
 import type { RevisionState } from './query.ts';
 import {
@@ -51,7 +51,7 @@ interface Layout<T> {
   readonly codec: Codec<T>;
 }
 
-export const STATE_RECORD: Layout<RevisionState> = {
+export const REVISION_STATE_RECORD: Layout<RevisionState> = {
   name: 'revision',
   codec: struct({ revision: u53, compacted: u53, swept: u53 }),
 };
@@ -88,7 +88,7 @@ export const NEWEST_WRITE_RECORD: Layout<NewestWrite> = {
 /** A write without its id, which is stored in the record's key instead. */
 type StoredWrite = Omit<KeyWrite, keyof WriteId>;
 
-export const WRITE_RECORD: Layout<StoredWrite> = {
+export const HISTORY_RECORD: Layout<StoredWrite> = {
   name: 'write',
   codec: struct({
     key: etcdKeyCodec,
@@ -108,12 +108,12 @@ export interface TransactionPiece {
   readonly bytes: Uint8Array;
 }
 
-export const PIECE_RECORD: Layout<TransactionPiece> = {
+export const TRANSACTION_PIECE_RECORD: Layout<TransactionPiece> = {
   name: 'piece of a transaction',
-  codec: struct({ of: i64, bytes: bytes(PIECE_BYTES_MAX) }),
+  codec: struct({ of: i64, bytes: bytes(TRANSACTION_PIECE_BYTES_MAX) }),
 };
 
-export function pieceKey(client: string, place: number): Uint8Array {
+export function transactionPieceKey(client: string, place: number): Uint8Array {
   return new ByteWriter(34).u8(RECORD_PREFIX.piece).hex(client).u8(place).finish();
 }
 
@@ -121,17 +121,17 @@ export function pieceKey(client: string, place: number): Uint8Array {
  * The value of the record that attaches a key to a lease. It is empty, because the record's key contains both the lease
  * and the key.
  */
-export const EMPTY_RECORD: Uint8Array = new Uint8Array();
+export const LEASE_ATTACHMENT_VALUE: Uint8Array = new Uint8Array();
 
-export const STATE_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
+export const REVISION_STATE_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
 
-export const stateKeyWriter: WriteFunction = (writer) => writer.u8(RECORD_PREFIX.state);
-export const newestKeyWriter =
-  (of: Uint8Array): WriteFunction =>
+export const revisionStateKeyWriter: SerializeFunction = (writer) => writer.u8(RECORD_PREFIX.state);
+export const newestWriteKeyWriter =
+  (of: Uint8Array): SerializeFunction =>
   (writer) =>
     writer.u8(RECORD_PREFIX.key).raw(of);
 export const historyKeyWriter =
-  ({ revision, place }: WriteId): WriteFunction =>
+  ({ revision, place }: WriteId): SerializeFunction =>
   (writer) =>
     writer.u8(RECORD_PREFIX.write).u53(revision).u32(place);
 
@@ -139,8 +139,8 @@ export const historyKeyWriter =
  * The key of the record that holds the newest write to the etcd key `of`. With an empty `of`, it is the lower bound of
  * all such records.
  */
-export function newestRecordKey(of: Uint8Array): Uint8Array {
-  return ByteWriter.toBytes(newestKeyWriter(of));
+export function newestWriteRecordKey(of: Uint8Array): Uint8Array {
+  return ByteWriter.toBytes(newestWriteKeyWriter(of));
 }
 
 export function historyRecordKey(id: WriteId): Uint8Array {
@@ -165,13 +165,13 @@ export function recordRangeFrom(record: Uint8Array): KeyRange {
   return { start: record, end: Uint8Array.of((record[0] as number) + 1) };
 }
 
-export function newestRecordRange(start: Uint8Array, end: Uint8Array | null): KeyRange {
+export function newestWriteRecordRange(start: Uint8Array, end: Uint8Array | null): KeyRange {
   return end === null
-    ? recordRangeFrom(newestRecordKey(start))
-    : { start: newestRecordKey(start), end: newestRecordKey(end) };
+    ? recordRangeFrom(newestWriteRecordKey(start))
+    : { start: newestWriteRecordKey(start), end: newestWriteRecordKey(end) };
 }
 
-export function parseNewestRecordKey(record: Uint8Array): Uint8Array {
+export function parseNewestWriteRecordKey(record: Uint8Array): Uint8Array {
   return record.subarray(1);
 }
 
@@ -189,7 +189,7 @@ export function parseLeaseAttachmentKey(record: Uint8Array): Uint8Array {
 
 /** @throws DamagedState */
 export function decodeEtcdRecord<T>(
-  at: Uint8Array | WriteFunction,
+  at: Uint8Array | SerializeFunction,
   { name, codec }: Layout<T>,
   record: Uint8Array,
 ): T {
@@ -199,7 +199,11 @@ export function decodeEtcdRecord<T>(
   throw new DamagedState(`record of a ${name} (${toHex(named)})`, decoded.reason);
 }
 
-export function findEtcdRecord<T>(state: RawReader, at: Uint8Array, layout: Layout<T>): T | null {
+export function findEtcdRecord<T>(
+  state: RawStoreReader,
+  at: Uint8Array,
+  layout: Layout<T>,
+): T | null {
   const record = state.get(at);
   return record === null ? null : decodeEtcdRecord(at, layout, record);
 }

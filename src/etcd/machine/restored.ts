@@ -7,8 +7,8 @@ import {
   INITIAL_REVISION_STATE,
   decodeEtcdRecord,
   encodeEtcdRecord,
-  STATE_RECORD,
-  STATE_KEY,
+  REVISION_STATE_RECORD,
+  REVISION_STATE_KEY,
 } from './records.ts';
 
 /** An upper bound for the revisions that a cluster creates in a millisecond. */
@@ -25,7 +25,9 @@ const REVISIONS_MIN = 1_000_000_000;
  */
 export function bumpRestoredRevision(record: Uint8Array | null, elapsedMs: number): Uint8Array {
   const state =
-    record === null ? INITIAL_REVISION_STATE : decodeEtcdRecord(STATE_KEY, STATE_RECORD, record);
+    record === null
+      ? INITIAL_REVISION_STATE
+      : decodeEtcdRecord(REVISION_STATE_KEY, REVISION_STATE_RECORD, record);
   const revision = state.revision + REVISIONS_MIN + REVISIONS_PER_MS * elapsedMs;
-  return encodeEtcdRecord(STATE_RECORD, { ...state, revision, compacted: revision });
+  return encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, revision, compacted: revision });
 }

@@ -2,23 +2,23 @@
  * Reads and writes the records that every put needs. The code encodes them directly into the store, and avoids object
  * spreads, which take a microsecond each.
  */
-import { DamagedState, type RawReader, type RawStore } from '../../machine/raw.ts';
+import { DamagedState, type RawStoreReader, type RawStore } from '../../machine/raw.ts';
 import type { RevisionState } from './query.ts';
 import {
-  newestKeyWriter,
-  stateKeyWriter,
+  newestWriteKeyWriter,
+  revisionStateKeyWriter,
   historyKeyWriter,
   NEWEST_WRITE_RECORD,
   decodeEtcdRecord,
-  STATE_RECORD,
-  WRITE_RECORD,
+  REVISION_STATE_RECORD,
+  HISTORY_RECORD,
   type NewestWrite,
 } from './records.ts';
 import type { KeyWrite, WriteId } from './write.ts';
 
 /** The newest write to a key; null if there never was one, or if the key's deletion was compacted. */
-export function findNewestWrite(state: RawReader, key: Uint8Array): NewestWrite | null {
-  const at = newestKeyWriter(key);
+export function findNewestWrite(state: RawStoreReader, key: Uint8Array): NewestWrite | null {
+  const at = newestWriteKeyWriter(key);
   const record = state.find(at);
   return record === null ? null : decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record);
 }
@@ -26,28 +26,28 @@ export function findNewestWrite(state: RawReader, key: Uint8Array): NewestWrite 
 type PresentWrite = KeyWrite & { readonly value: Uint8Array };
 
 /** The newest write to an existing key. @throws DamagedState if it has no value */
-export function readLiveWrite(state: RawReader, id: WriteId): PresentWrite {
+export function readLiveWrite(state: RawStoreReader, id: WriteId): PresentWrite {
   const write = findWrite(state, id);
   if (write !== null && write.value !== null) return write as PresentWrite;
   throw new DamagedState(`write ${id.revision}.${id.place}`, 'its key exists, and it has no value');
 }
 
 /** Null if the write was compacted. */
-export function findWrite(state: RawReader, id: WriteId): KeyWrite | null {
+export function findWrite(state: RawStoreReader, id: WriteId): KeyWrite | null {
   const at = historyKeyWriter(id);
   const record = state.find(at);
   if (record === null) return null;
   const { revision, place } = id;
   const { key, value, created, version, lease, previous } = decodeEtcdRecord(
     at,
-    WRITE_RECORD,
+    HISTORY_RECORD,
     record,
   );
   return { revision, place, key, value, created, version, lease, previous };
 }
 
 export function storeRevisionState(store: RawStore, state: RevisionState): void {
-  store.write(stateKeyWriter, (writer) => STATE_RECORD.codec.write(writer, state));
+  store.write(revisionStateKeyWriter, (writer) => REVISION_STATE_RECORD.codec.write(writer, state));
 }
 
 /** Writes the record of a write, and that of the newest write to its key. */
@@ -56,6 +56,8 @@ export function storeWrite(store: RawStore, write: KeyWrite): void {
   const isDeleted = value === null;
   const bytes = isDeleted ? 0 : value.length;
   const newest: NewestWrite = { revision, place, isDeleted, created, version, lease, bytes };
-  store.write(historyKeyWriter(write), (writer) => WRITE_RECORD.codec.write(writer, write));
-  store.write(newestKeyWriter(key), (writer) => NEWEST_WRITE_RECORD.codec.write(writer, newest));
+  store.write(historyKeyWriter(write), (writer) => HISTORY_RECORD.codec.write(writer, write));
+  store.write(newestWriteKeyWriter(key), (writer) =>
+    NEWEST_WRITE_RECORD.codec.write(writer, newest),
+  );
 }

@@ -50,14 +50,14 @@ export interface DeleteOperation {
  * transactions, are evaluated before the first write (W2). There are no reads here: the server answers them from the
  * history (W10).
  */
-export interface Transaction {
+export interface EtcdTransaction {
   readonly type: 'transaction';
   readonly compares: readonly EtcdCompare[];
   readonly then: readonly EtcdOperation[];
   readonly else: readonly EtcdOperation[];
 }
 
-export type EtcdOperation = PutOperation | DeleteOperation | Transaction;
+export type EtcdOperation = PutOperation | DeleteOperation | EtcdTransaction;
 
 /**
  * Determines which commands the etcd state machine accepts. The genesis fixes it (`edition`), because all nodes must
@@ -103,7 +103,7 @@ function some<T, C>(item: Codec<T, C>, what: string): Codec<readonly T[], C> {
 }
 
 /** The codec's context is the number of nesting levels that are still allowed. */
-const transaction: Codec<Transaction, number> = {
+const transaction: Codec<EtcdTransaction, number> = {
   write: (writer, one) => body.write(writer, one),
   read: (reader, depth) => {
     if (depth < 0) throw new DecodeError('too many transactions within each other');
@@ -130,14 +130,14 @@ const operations: Codec<readonly EtcdOperation[], number> = some(
   'operations',
 );
 
-const body: Codec<Transaction, number> = struct<Transaction, number>({
+const body: Codec<EtcdTransaction, number> = struct<EtcdTransaction, number>({
   type: constant('transaction'),
   compares: some(compare, 'compares'),
   then: operations,
   else: operations,
 });
 
-export const transactionCodec: Codec<Transaction, EtcdFormatVersion> = {
+export const transactionCodec: Codec<EtcdTransaction, EtcdFormatVersion> = {
   write: (writer, one) => transaction.write(writer, one),
   read: (reader, format) => transaction.read(reader, DEPTH_MAX[format]),
 };

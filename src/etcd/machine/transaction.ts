@@ -8,7 +8,7 @@ import type {
   EtcdOperation,
   PutOperation,
   CompareRelation,
-  Transaction,
+  EtcdTransaction,
   EtcdFormatVersion,
 } from './transaction-layout.ts';
 import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX, type PrefetchedRanges } from './ranges.ts';
@@ -28,7 +28,7 @@ interface KeyLookup<N extends ComparedFields> {
 }
 
 export function resolveBranches<N extends ComparedFields>(
-  transaction: Transaction,
+  transaction: EtcdTransaction,
   ranges: KeyLookup<N>,
 ): ResolvedTransaction {
   const isHeld = transaction.compares.every((compare) => holds(compare, ranges));
@@ -144,7 +144,7 @@ function putsIn(
 }
 
 /** The number of compares and operations in both branches, because all of them are examined. */
-export function transactionSize({ compares, then, else: otherwise }: Transaction): number {
+export function transactionSize({ compares, then, else: otherwise }: EtcdTransaction): number {
   let size = 1 + compares.length;
   for (const branch of [then, otherwise])
     for (const operation of branch)

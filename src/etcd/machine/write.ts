@@ -55,7 +55,7 @@ export function endOfRevision(revision: number): WriteId {
 }
 
 /** The revision that a state must have reached to contain everything before this write. */
-export function requiredRevision({ revision, place }: WriteId): number {
+export function revisionRequiredFor({ revision, place }: WriteId): number {
   return place === 0 ? revision - 1 : revision;
 }
 

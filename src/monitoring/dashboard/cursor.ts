@@ -17,12 +17,12 @@ let drawn: PlotData = { axis: { fromMs: 0, toMs: 1 }, samples: [] };
 let selected: PerformanceSample | undefined;
 
 /** Called when the plots have been redrawn. */
-export function updateCursor(next: PlotData): void {
+export function updatePlotCursor(next: PlotData): void {
   drawn = next;
   show(selected);
 }
 
-export function installCursor(): void {
+export function installPlotCursor(): void {
   const plots = elementById('plots');
   plots.addEventListener('pointermove', ({ clientX }) => {
     const { left, width } = plots.getBoundingClientRect();

@@ -1,6 +1,6 @@
 /** Evidence, explained for readers who see it for the first time (docs/operations.md). */
 import type { EvidenceOverview, ClusterOverview } from '../health/overview.ts';
-import { el } from './elements.ts';
+import { htmlElement } from './elements.ts';
 
 const SHOWN_PER_CULPRIT = 3;
 
@@ -10,7 +10,9 @@ const MEANING =
 export function renderEvidence({ evidence }: ClusterOverview): readonly Node[] {
   const culprits = [...new Set(evidence.map(({ culprit }) => culprit))].sort();
   if (culprits.length === 0)
-    return [el('p', { class: 'quiet' }, 'No node is known to have signed contradictions.')];
+    return [
+      htmlElement('p', { class: 'quiet' }, 'No node is known to have signed contradictions.'),
+    ];
   return culprits.map((culprit) =>
     renderCulprit(
       culprit,
@@ -23,19 +25,26 @@ function renderCulprit(culprit: string, pieces: readonly EvidenceOverview[]): HT
   const first = pieces[0]?.id.slice(0, 8) ?? '';
   const items = pieces
     .slice(0, SHOWN_PER_CULPRIT)
-    .map(({ id, text }) => el('li', {}, `${text}. `, el('code', {}, id.slice(0, 8))));
+    .map(({ id, text }) =>
+      htmlElement('li', {}, `${text}. `, htmlElement('code', {}, id.slice(0, 8))),
+    );
   const more = pieces.length - items.length;
-  return el(
+  return htmlElement(
     'article',
     {},
-    el('h3', {}, `${culprit} contradicted itself under its own signature`),
-    el('ul', {}, ...items, ...(more > 0 ? [el('li', {}, `and ${more} more`)] : [])),
-    el('p', {}, MEANING),
-    el(
+    htmlElement('h3', {}, `${culprit} contradicted itself under its own signature`),
+    htmlElement(
+      'ul',
+      {},
+      ...items,
+      ...(more > 0 ? [htmlElement('li', {}, `and ${more} more`)] : []),
+    ),
+    htmlElement('p', {}, MEANING),
+    htmlElement(
       'p',
       {},
       'Stop the node, find out which it is, and let it return only under a new key. See both statements with ',
-      el('code', {}, `tangaroa evidence show ${first} --explain`),
+      htmlElement('code', {}, `tangaroa evidence show ${first} --explain`),
     ),
   );
 }

@@ -3,13 +3,13 @@
  */
 import { groupDigits, formatBytes } from '../../base/text.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { updateCursor, installCursor } from './cursor.ts';
-import { el, elementById, renderIfChanged } from './elements.ts';
+import { updatePlotCursor, installPlotCursor } from './cursor.ts';
+import { htmlElement, elementById, renderIfChanged } from './elements.ts';
 import { renderEvidence } from './evidence.ts';
 import { renderClients, renderEvents } from './events.ts';
 import { renderMembers } from './members.ts';
 import { renderPlots } from './plot.ts';
-import type { NodeHistory } from './reigns.ts';
+import type { DashboardHistory } from './reigns.ts';
 import { renderLeaderTimeline } from './terms.ts';
 import { timeAxisFor, formatTimeOfDay } from './time-axis.ts';
 import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './verdict.ts';
@@ -22,12 +22,12 @@ const SAMPLES_MAX = 900;
 const EVENTS_MAX = 1_000;
 
 /** The node's history from before the page was opened, and everything that it has reported since. */
-let known: NodeHistory = { samples: [], events: [] };
+let known: DashboardHistory = { samples: [], events: [] };
 /** When the node last answered, by its own clock. */
 let answeredMs: number | null = null;
 let dashboards: ClusterOverview['dashboards'] = [];
 
-interface HistoryResponse extends NodeHistory {
+interface HistoryResponse extends DashboardHistory {
   readonly status: ClusterOverview | { readonly state: 'opening'; readonly node: string };
 }
 
@@ -43,13 +43,13 @@ function showConnectionStatus(text: string): void {
   const links = text === '' ? [] : dashboards;
   renderIfChanged('connection', [text, links], () => [
     text,
-    ...links.flatMap(({ node, url }) => [' ', el('a', { href: url }, node)]),
+    ...links.flatMap(({ node, url }) => [' ', htmlElement('a', { href: url }, node)]),
   ]);
   document.body.classList.toggle('stale', text !== '');
 }
 
 /** Appends `past`, the samples and events that the node has recorded after the page's last sample. */
-function remember(past: NodeHistory): void {
+function remember(past: DashboardHistory): void {
   const lastMs = known.samples.at(-1)?.timeMs ?? 0;
   const events = known.events.filter(({ timeMs }) => timeMs <= lastMs);
   known = {
@@ -87,7 +87,7 @@ function draw(overview: ClusterOverview): void {
     renderLeaderTimeline(known, axis, names),
     ...renderPlots(samples, axis),
   ]);
-  updateCursor({ axis, samples });
+  updatePlotCursor({ axis, samples });
   const [from, to] = [formatTimeOfDay(axis.fromMs), formatTimeOfDay(axis.toMs)];
   renderIfChanged('from', from, () => [from]);
   renderIfChanged('to', to, () => [to]);
@@ -130,7 +130,7 @@ async function run(): Promise<void> {
 }
 
 elementById('starting').remove();
-installCursor();
+installPlotCursor();
 document.addEventListener('visibilitychange', () => {
   if (!document.hidden && next !== undefined) void run();
 });

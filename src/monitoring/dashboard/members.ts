@@ -1,7 +1,7 @@
 /** The table of the cluster's nodes. */
 import { formatAge, groupDigits } from '../../base/text.ts';
 import type { MemberOverview, ClusterOverview } from '../health/overview.ts';
-import { el } from './elements.ts';
+import { htmlElement } from './elements.ts';
 
 const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as const;
 
@@ -14,14 +14,14 @@ export function renderMembers(overview: ClusterOverview): HTMLElement {
     ...overview.members.map((each) => each.prepared ?? 0),
   );
   const titles = COLUMNS.map((title) =>
-    el('th', { scope: 'col', class: title.toLowerCase() }, title),
+    htmlElement('th', { scope: 'col', class: title.toLowerCase() }, title),
   );
   const rows = overview.members.map((member) => renderRow(member, overview, highest));
-  return el(
+  return htmlElement(
     'table',
     { class: 'members' },
-    el('thead', {}, el('tr', {}, ...titles)),
-    el('tbody', {}, ...rows),
+    htmlElement('thead', {}, htmlElement('tr', {}, ...titles)),
+    htmlElement('tbody', {}, ...rows),
   );
 }
 
@@ -37,7 +37,9 @@ function renderRow(
     ...(standing === 'voter' ? [] : [standing]),
     ...(id === node ? ['this node'] : []),
   ];
-  const tags = notes.map((note) => el('span', { class: `tag ${note.split(' ')[0]}` }, note));
+  const tags = notes.map((note) =>
+    htmlElement('span', { class: `tag ${note.split(' ')[0]}` }, note),
+  );
   const behind = accepted === null ? null : Math.max(0, highest - accepted);
   const cells: readonly (readonly (Node | string)[])[] = [
     [id, ...tags],
@@ -46,22 +48,22 @@ function renderRow(
     [behind === null ? '–' : groupDigits(behind)],
     [formatLastHeard(member)],
     [address],
-    [el('code', {}, key.slice(0, 16))],
+    [htmlElement('code', {}, key.slice(0, 16))],
   ];
   const items = cells.map((content, at) => {
     const name = COLUMNS[at] ?? '';
     const attributes = { class: name.toLowerCase(), 'data-title': name };
     return at === 0
-      ? el('th', { ...attributes, scope: 'row' }, ...content)
-      : el('td', attributes, ...content);
+      ? htmlElement('th', { ...attributes, scope: 'row' }, ...content)
+      : htmlElement('td', attributes, ...content);
   });
-  return el('tr', { 'data-state': state }, ...items);
+  return htmlElement('tr', { 'data-state': state }, ...items);
 }
 
 /** Shows the state as a shape, a colour and a word, so that it does not depend on colour alone. */
 function renderState({ state, fault }: MemberOverview): readonly (Node | string)[] {
-  const mark = el('span', { class: `mark ${state}`, 'aria-hidden': 'true' });
-  return [mark, el('span', {}, fault ?? 'up')];
+  const mark = htmlElement('span', { class: `mark ${state}`, 'aria-hidden': 'true' });
+  return [mark, htmlElement('span', {}, fault ?? 'up')];
 }
 
 function formatLastHeard({ heardAgoMs, fault }: MemberOverview): string {

@@ -1,7 +1,7 @@
 /** A plot over time: lines that stretch with the page, and a labelled scale. */
 import { groupDigits } from '../../base/text.ts';
 import type { PerformanceSample } from '../health/history.ts';
-import { el, svgElement } from './elements.ts';
+import { htmlElement, svgElement } from './elements.ts';
 import { positionOnAxis } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
@@ -69,17 +69,17 @@ function renderPlot({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
   const legend = lines.map((line) => {
     const newest = line.points.at(-1)?.value ?? null;
     const text = newest === null ? '–' : `${groupDigits(newest)} ${unit}`;
-    return el('span', { class: line.style }, `${line.name} `, el('b', {}, text));
+    return htmlElement('span', { class: line.style }, `${line.name} `, htmlElement('b', {}, text));
   });
-  return el(
+  return htmlElement(
     'figure',
     {},
-    el('figcaption', {}, el('span', { class: 'title' }, title), ...legend),
-    el(
+    htmlElement('figcaption', {}, htmlElement('span', { class: 'title' }, title), ...legend),
+    htmlElement(
       'div',
       { class: 'canvas' },
       picture,
-      el('span', { class: 'top' }, `${groupDigits(top)} ${unit}`),
+      htmlElement('span', { class: 'top' }, `${groupDigits(top)} ${unit}`),
     ),
   );
 }

@@ -1,11 +1,11 @@
 /** Derives from the recorded events which node was the leader in each period. */
-import type { NumberedEvent } from '../health/events.ts';
+import type { NumberedClusterEvent } from '../health/events.ts';
 import type { PerformanceSample } from '../health/history.ts';
 import type { TimeAxis } from './time-axis.ts';
 
-export interface NodeHistory {
+export interface DashboardHistory {
   readonly samples: readonly PerformanceSample[];
-  readonly events: readonly NumberedEvent[];
+  readonly events: readonly NumberedClusterEvent[];
 }
 
 interface LeaderState {
@@ -20,7 +20,7 @@ export interface LeaderPeriod extends TimeAxis, LeaderState {}
 const UNKNOWN: LeaderState = { term: 0, leader: null, serves: true };
 
 export function findLeaderPeriods(
-  { samples, events }: NodeHistory,
+  { samples, events }: DashboardHistory,
   axis: TimeAxis,
 ): readonly LeaderPeriod[] {
   const changes = events.filter(({ type }) => ['term', 'leader', 'writes'].includes(type));
@@ -43,6 +43,6 @@ export function findLeaderPeriods(
   });
 }
 
-function leaderOf({ leader }: NumberedEvent['detail']): string | null {
+function leaderOf({ leader }: NumberedClusterEvent['detail']): string | null {
   return typeof leader === 'string' ? leader : null;
 }

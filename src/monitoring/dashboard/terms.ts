@@ -1,8 +1,8 @@
 /** The timeline of leaders: a band for each term, and a gap where there was no leader or no write succeeded. */
 import { groupDigits } from '../../base/text.ts';
-import { el } from './elements.ts';
+import { htmlElement } from './elements.ts';
 import { findLeaderPeriods } from './reigns.ts';
-import type { LeaderPeriod, NodeHistory } from './reigns.ts';
+import type { LeaderPeriod, DashboardHistory } from './reigns.ts';
 import { formatTimeOfDay, positionOnAxis } from './time-axis.ts';
 import type { TimeAxis } from './time-axis.ts';
 
@@ -11,7 +11,7 @@ const NAMED_SHARE = 0.12;
 
 /** Renders the timeline of leaders. A leader's position in `members` determines its colour. */
 export function renderLeaderTimeline(
-  past: NodeHistory,
+  past: DashboardHistory,
   axis: TimeAxis,
   members: readonly string[],
 ): HTMLElement {
@@ -19,15 +19,20 @@ export function renderLeaderTimeline(
   const elections = new Set(bands.map(({ term }) => term)).size - 1;
   const changes =
     elections === 1 ? 'one change of term' : `${Math.max(0, elections)} changes of term`;
-  const strip = el(
+  const strip = htmlElement(
     'ol',
     { class: 'bands' },
     ...bands.map((band) => renderBand(band, axis, members)),
   );
-  return el(
+  return htmlElement(
     'figure',
     {},
-    el('figcaption', {}, el('span', { class: 'title' }, 'Leaders'), el('span', {}, changes)),
+    htmlElement(
+      'figcaption',
+      {},
+      htmlElement('span', { class: 'title' }, 'Leaders'),
+      htmlElement('span', {}, changes),
+    ),
     strip,
   );
 }
@@ -41,12 +46,12 @@ function renderBand(band: LeaderPeriod, axis: TimeAxis, members: readonly string
   const text = `${who}, term ${groupDigits(term)}, ${formatTimeOfDay(fromMs)} to ${formatTimeOfDay(toMs)}`;
   const name = to - from < NAMED_SHARE ? '' : `${leader ?? nobody} · term ${groupDigits(term)}`;
   const colour = leader === null ? 'none' : String(members.indexOf(leader) % 6);
-  const item = el(
+  const item = htmlElement(
     'li',
     { title: text, 'data-leader': colour },
-    el('span', { 'aria-hidden': 'true' }, name),
+    htmlElement('span', { 'aria-hidden': 'true' }, name),
   );
-  item.append(el('span', { class: 'unseen' }, text));
+  item.append(htmlElement('span', { class: 'unseen' }, text));
   item.style.left = `${100 * from}%`;
   item.style.width = `${100 * (to - from)}%`;
   return item;

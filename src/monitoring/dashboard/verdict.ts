@@ -1,7 +1,7 @@
 /** Summarizes the health of the cluster in a headline, a few sentences, and a row of markers. */
 import { formatList, formatUsedSpace } from '../../base/text.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { el } from './elements.ts';
+import { htmlElement } from './elements.ts';
 
 export type HealthLevel = 'well' | 'worn' | 'lost';
 
@@ -144,13 +144,13 @@ export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement
   const order = ['up', 'silent', 'faulty'];
   const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
   const marks = sorted.map(({ id, state }) =>
-    el('li', { class: `mark ${state}`, title: `${id} is ${state}` }),
+    htmlElement('li', { class: `mark ${state}`, title: `${id} is ${state}` }),
   );
   const text = `${reserve.healthy} of ${reserve.voters} voters work, ${reserve.quorum} are needed`;
-  return el(
+  return htmlElement(
     'div',
     { class: 'voters' },
-    el('ul', { 'aria-hidden': 'true' }, ...marks),
-    el('span', {}, text),
+    htmlElement('ul', { 'aria-hidden': 'true' }, ...marks),
+    htmlElement('span', {}, text),
   );
 }

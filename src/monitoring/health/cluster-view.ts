@@ -18,7 +18,7 @@ import type { FaultModel } from '../../consensus/model/quorum.ts';
 import type { LinkStatus, StatusReport } from '../../wire/report.ts';
 
 /** The nodes of a cluster, and how many may be faulty. */
-export interface Membership {
+export interface ClusterMembership {
   /** The newest configuration. */
   readonly configuration: Configuration;
   readonly faults: FaultModel;
@@ -28,13 +28,13 @@ export interface Membership {
   readonly replacementOf: (id: NodeId) => NodeId | null;
 }
 
-export interface ClusterView extends Membership {
+export interface ClusterView extends ClusterMembership {
   readonly reports: ReadonlyMap<NodeId, StatusReport>;
   /** Nodes that were asked and did not answer. */
   readonly unanswered: ReadonlyMap<NodeId, NoAnswerReason>;
 }
 
-export function singleNodeView(report: StatusReport, membership: Membership): ClusterView {
+export function singleNodeView(report: StatusReport, membership: ClusterMembership): ClusterView {
   const reports = new Map([[report.core.id as NodeId, report]]);
   return { ...membership, reports, unanswered: new Map() };
 }
@@ -49,10 +49,10 @@ export interface NoAnswerReason {
  * A node is `faulty` if evidence convicts it (V1), or a quorum has declared it dead (G9). It is `silent` if it is down
  * or cut off.
  */
-export type NodeState = 'up' | 'silent' | 'faulty';
+export type NodeHealthState = 'up' | 'silent' | 'faulty';
 
 export interface NodeHealth {
-  readonly state: NodeState;
+  readonly state: NodeHealthState;
   /**
    * The node's fault, as the end of a sentence that begins with its name: `is convicted (7f3a)`. Null if it has none.
    */
@@ -75,7 +75,7 @@ export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
   const epoch = confirmedEpoch(view);
   const isDead =
     deadAfterMs !== null &&
-    isConfirmed(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
+    isClaimConfirmed(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
   // A node with recent contact does not count as dead, although the statements that declared it dead remain valid for a
   // while after its return (G9).
   if (isDead && !hasRecentContact(view, id))
@@ -129,7 +129,7 @@ function countedReports({ configuration, faults, reports }: ClusterView): Cluste
  * Whether enough reports confirm a claim about the node `about`. That node's own report counts only if no other node
  * has reported.
  */
-export function isConfirmed(
+export function isClaimConfirmed(
   view: ClusterView,
   about: NodeId,
   confirms: (report: StatusReport) => boolean,
@@ -149,8 +149,8 @@ function confirmationsNeeded({ configuration, faults }: ClusterView, answers: nu
  * V1: the evidence in a report that concerns the present keys of members. Evidence against a former key does not count,
  * because a thief may have used that key, or the member may have been replaced.
  */
-export function currentEvidence(
-  { keySince }: Pick<Membership, 'keySince'>,
+export function evidenceAgainstCurrentKeys(
+  { keySince }: Pick<ClusterMembership, 'keySince'>,
   { core }: StatusReport,
 ): StatusReport['core']['evidence'] {
   return core.evidence.filter(({ culprit, epoch }) => epoch >= keySince(culprit));
@@ -159,8 +159,8 @@ export function currentEvidence(
 /** Ids of evidence against a node, if enough nodes hold any. */
 export function evidenceAgainst(view: ClusterView, id: NodeId): readonly string[] {
   const heldBy = (report: StatusReport): StatusReport['core']['evidence'] =>
-    currentEvidence(view, report).filter(({ culprit }) => culprit === id);
-  if (!isConfirmed(view, id, (report) => heldBy(report).length > 0)) return [];
+    evidenceAgainstCurrentKeys(view, report).filter(({ culprit }) => culprit === id);
+  if (!isClaimConfirmed(view, id, (report) => heldBy(report).length > 0)) return [];
   const all = [...view.reports.values()].flatMap(heldBy);
   return [...new Set(all.map((each) => each.id))].sort();
 }
@@ -173,11 +173,11 @@ export function isNodeUp(view: ClusterView, id: NodeId): boolean {
   if (view.reports.has(id) || hasRecentContact(view, id)) return true;
   const isRecent = (report: StatusReport): boolean =>
     (linkOutage(report, id)?.forMs ?? Infinity) < GONE_MS;
-  return !view.unanswered.has(id) && isConfirmed(view, id, isRecent);
+  return !view.unanswered.has(id) && isClaimConfirmed(view, id, isRecent);
 }
 
 function hasRecentContact(view: ClusterView, id: NodeId): boolean {
-  return isConfirmed(view, id, (report) => hasLiveLink(report, id));
+  return isClaimConfirmed(view, id, (report) => hasLiveLink(report, id));
 }
 
 export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
@@ -205,7 +205,7 @@ function describeSilence(view: ClusterView, id: NodeId): string {
   // otherwise insert false advice.
   const isAgreed = (text: string): boolean =>
     describeNetworkError(text) !== null ||
-    isConfirmed(view, id, (report) => linkOutage(report, id)?.reason === text);
+    isClaimConfirmed(view, id, (report) => linkOutage(report, id)?.reason === text);
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
   // Uses the shortest outage, because the node that lost its link last has the most recent information.
@@ -222,7 +222,7 @@ function because(reason: string): string {
   return reason === '' ? '' : ` (${describeNetworkError(reason) ?? reason})`;
 }
 
-export interface FaultTolerance {
+export interface RemainingFaultTolerance {
   readonly voters: number;
   readonly quorum: number;
   /** How many voters run and are not known to be faulty. */
@@ -233,7 +233,7 @@ export interface FaultTolerance {
   readonly mayLie: number;
 }
 
-export function remainingTolerance(view: ClusterView): FaultTolerance {
+export function remainingFaultTolerance(view: ClusterView): RemainingFaultTolerance {
   const { voters } = view.configuration;
   const quorum = quorumSizeOfView(view);
   const healthy = voters.filter((id) => nodeHealth(view, id).state === 'up').length;
@@ -256,13 +256,13 @@ export interface Leadership {
 
 /** The newest epoch that f+1 nodes have entered. */
 export function confirmedEpoch(view: ClusterView): number {
-  return highestConfirmed(view, ({ core }) => core.epoch);
+  return highestConfirmedValue(view, ({ core }) => core.epoch);
 }
 
 /** The leader of the newest term that f+1 nodes report. */
 export function confirmedLeadership(view: ClusterView): Leadership {
   const epoch = confirmedEpoch(view);
-  const term = highestConfirmed(view, ({ core }) => (core.epoch < epoch ? 0 : core.term));
+  const term = highestConfirmedValue(view, ({ core }) => (core.epoch < epoch ? 0 : core.term));
   const counted = countedReports(view);
   const named = [...counted.values()].flatMap(({ core }) =>
     core.epoch === epoch && core.term === term && core.leader !== null ? [core.leader] : [],
@@ -280,7 +280,7 @@ export function confirmedLeadership(view: ClusterView): Leadership {
  * The highest value that at least f+1 nodes have reached, so that faulty nodes cannot inflate it. If fewer than f+1
  * nodes answered, this is their lowest value.
  */
-export function highestConfirmed(
+export function highestConfirmedValue(
   view: ClusterView,
   valueOf: (report: StatusReport) => number,
 ): number {
@@ -300,7 +300,7 @@ export function lastContactAgoMs(view: ClusterView, id: NodeId): number | null {
 }
 
 export function confirmedCommitIndex(view: ClusterView): number {
-  return highestConfirmed(view, ({ core }) => core.committed.index);
+  return highestConfirmedValue(view, ({ core }) => core.committed.index);
 }
 
 /** Nodes that report the same state after the same entry. */

@@ -20,7 +20,7 @@ export const DIAGNOSIS_CODES = {
 } as const;
 
 /** An answer of `tangaroa why`. */
-export interface Diagnosis {
+export interface ClusterDiagnosis {
   /** A stable code for programs: a key of `DIAGNOSIS_CODES`, or the code of a refusal. */
   readonly code: string;
   /** A sentence without the final full stop. */

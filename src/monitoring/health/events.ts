@@ -1,6 +1,6 @@
 /** Derives events by comparing two successive views of a cluster, so that each change is reported once. */
 import { groupDigits } from '../../base/text.ts';
-import type { Diagnosis } from './diagnosis.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
 import type { ClusterOverview } from './overview.ts';
 
 /**
@@ -21,7 +21,7 @@ export interface ClusterEvent {
   readonly detail: Readonly<Record<string, string | number | null>>;
 }
 
-export interface NumberedEvent extends ClusterEvent {
+export interface NumberedClusterEvent extends ClusterEvent {
   /** Counts from 1 each time the node starts. */
   readonly number: number;
   /** Milliseconds since 1970. */
@@ -32,7 +32,7 @@ export interface NumberedEvent extends ClusterEvent {
  * Returns the events that lead from `before` to `now`. For the first view, `before` is null, and the events report the
  * leader and all present problems.
  */
-export function eventsBetween(
+export function clusterEventsBetween(
   now: ClusterOverview,
   before: ClusterOverview | null,
 ): readonly ClusterEvent[] {
@@ -69,7 +69,10 @@ export function eventsBetween(
   ];
 }
 
-function writeEvents(now: Diagnosis | null, before: Diagnosis | null): readonly ClusterEvent[] {
+function writeEvents(
+  now: ClusterDiagnosis | null,
+  before: ClusterDiagnosis | null,
+): readonly ClusterEvent[] {
   if ((now === null) === (before === null)) return [];
   const text = now === null ? 'writes succeed again' : `no write succeeds: ${now.text}`;
   return [{ type: 'writes', text, detail: { cause: now?.code ?? null } }];

@@ -3,8 +3,8 @@
  * goes back, so if wrong clocks are corrected, it stands still until they have caught up.
  */
 import { formatAge } from '../../base/text.ts';
-import type { Diagnosis } from './diagnosis.ts';
-import { highestConfirmed } from './cluster-view.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
+import { highestConfirmedValue } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 export interface LogClockSkew {
@@ -15,9 +15,12 @@ export interface LogClockSkew {
 
 /** Null unless f+1 nodes report that the log is further ahead of their clocks than the allowed drift. */
 export function findLogClockSkew(view: ClusterView): LogClockSkew | null {
-  const aheadMs = highestConfirmed(view, ({ core: { timeMs = 0 }, clockMs }) => timeMs - clockMs);
+  const aheadMs = highestConfirmedValue(
+    view,
+    ({ core: { timeMs = 0 }, clockMs }) => timeMs - clockMs,
+  );
   if (aheadMs <= view.configuration.parameters.clockDriftMs) return null;
-  return { aheadMs, untilMs: highestConfirmed(view, ({ core }) => core.timeMs ?? 0) };
+  return { aheadMs, untilMs: highestConfirmedValue(view, ({ core }) => core.timeMs ?? 0) };
 }
 
 export function describeLogClockSkew({ aheadMs, untilMs }: LogClockSkew): string {
@@ -30,7 +33,7 @@ export function describeLogClockSkew({ aheadMs, untilMs }: LogClockSkew): string
 export const LOG_CLOCK_SKEW_ADVICE =
   'if the clocks are right now, wait, or restore a new backup: the new cluster begins at the present time';
 
-export function diagnoseLogClockSkew(view: ClusterView): Diagnosis | null {
+export function diagnoseLogClockSkew(view: ClusterView): ClusterDiagnosis | null {
   const ahead = findLogClockSkew(view);
   if (ahead === null) return null;
   return {

@@ -12,18 +12,18 @@ import type {
   StatusReport,
   SnapshotStatus,
 } from '../../wire/report.ts';
-import type { Diagnosis } from './diagnosis.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
 import {
-  currentEvidence,
+  evidenceAgainstCurrentKeys,
   nodeHealth,
   isNodeUp,
   confirmedLeadership,
-  remainingTolerance,
+  remainingFaultTolerance,
 } from './cluster-view.ts';
-import type { ClusterView, NodeHealth, FaultTolerance } from './cluster-view.ts';
+import type { ClusterView, NodeHealth, RemainingFaultTolerance } from './cluster-view.ts';
 import { describeEquivocation } from './evidence.ts';
 import { findLogClockSkew, describeLogClockSkew, type LogClockSkew } from './log-time.ts';
-import { spaceByPrefix, type PrefixSpace } from './space.ts';
+import { spaceUsageByPrefix, type PrefixSpaceUsage } from './space.ts';
 import { diagnoseStall } from './stalled.ts';
 
 export interface MemberOverview extends NodeHealth {
@@ -75,9 +75,9 @@ export interface ClusterOverview extends ReportedFields {
   readonly clientCertificateEndMs: number | null;
   /** N1: how far the log's timestamps are ahead of this node's clock; null within the allowed drift. */
   readonly logAhead: (LogClockSkew & { readonly text: string }) | null;
-  readonly reserve: FaultTolerance;
+  readonly reserve: RemainingFaultTolerance;
   /** Q1: the limit and the used space of each limited prefix. */
-  readonly space: readonly PrefixSpace[];
+  readonly space: readonly PrefixSpaceUsage[];
   /** Q4: the prefixes below which nodes accept only sealed values. */
   readonly sealed: readonly string[];
   /** The sealed prefixes under which this node's etcd API cannot write, because the node has no sealing key. */
@@ -85,7 +85,7 @@ export interface ClusterOverview extends ReportedFields {
   /** The dashboards that other members have announced. */
   readonly dashboards: readonly { readonly node: NodeId; readonly url: string }[];
   /** Explains why nothing is committed. Null if entries are committed, or can be. */
-  readonly stalled: Diagnosis | null;
+  readonly stalled: ClusterDiagnosis | null;
   /** Reasons why clients should not use this node. Empty if it is ready. */
   readonly notReady: readonly string[];
   readonly members: readonly MemberOverview[];
@@ -138,8 +138,8 @@ export function buildOverview(
     clientCertificateEndMs: report.ownClient?.certificateEndMs ?? null,
     pending: core.pending,
     logAhead: ahead && { ...ahead, text: describeLogClockSkew(ahead) },
-    reserve: remainingTolerance(view),
-    space: spaceByPrefix(view),
+    reserve: remainingFaultTolerance(view),
+    space: spaceUsageByPrefix(view),
     sealed: view.configuration.sealed,
     lacksKeysFor: [],
     dashboards: [],
@@ -154,7 +154,7 @@ export function buildOverview(
       ...nodeHealth(view, id),
       ...positionsOf(report, id),
     })),
-    evidence: currentEvidence(view, report).map((each) => ({
+    evidence: evidenceAgainstCurrentKeys(view, report).map((each) => ({
       ...each,
       text: describeEquivocation(each),
     })),
@@ -205,7 +205,7 @@ function positionsOf(
 function notReadyReasons(
   report: StatusReport,
   view: ClusterView,
-  stalled: Diagnosis | null,
+  stalled: ClusterDiagnosis | null,
 ): readonly string[] {
   const { state, core, applied, snapshots } = report;
   const unserved = describeEtcdOutage(report);

@@ -1,20 +1,20 @@
 /** Explains why nodes refuse a client's requests. C3: each refusal comes from a single node, with a reason. */
-import { patternWarning } from '../../base/prefix.ts';
+import { wildcardWarning } from '../../base/prefix.ts';
 import { permittedPrefixes } from '../../base/role.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
 import type { RefusalSummary } from '../../wire/report.ts';
-import type { Diagnosis } from './diagnosis.ts';
-import { highestConfirmed } from './cluster-view.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
+import { highestConfirmedValue } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { spaceByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
+import { spaceUsageByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
 
 /** Refusals older than this are ignored, because they do not explain present problems. */
 const RECENT_MS = 600_000;
 
 function roleText({ name, role }: ClientRecord): readonly string[] {
   const warnings = permittedPrefixes(role, 'read').flatMap(
-    (prefix) => patternWarning(prefix) ?? [],
+    (prefix) => wildcardWarning(prefix) ?? [],
   );
   return [`${name} has the role ${role}`, ...warnings];
 }
@@ -27,7 +27,7 @@ export function diagnoseRefusals(
   view: ClusterView,
   client: ClientRecord,
   keepsHistory = false,
-): Diagnosis | null {
+): ClusterDiagnosis | null {
   if (client.role === 'reader')
     return {
       code: 'forbidden',
@@ -49,12 +49,12 @@ export function diagnoseRefusals(
   const name = listed?.name ?? last.client;
   const often = count === 1 ? '' : `, the last of ${groupDigits(count)} such refusals`;
   // The detail is shown only if enough nodes report it. A single faulty node could otherwise insert false advice.
-  const isAgreed = highestConfirmed(view, ({ refused }) => Number(refused.some(isSame))) > 0;
+  const isAgreed = highestConfirmedValue(view, ({ refused }) => Number(refused.some(isSame))) > 0;
   const why = isAgreed ? `: ${detail}${often}` : `${often}; --json shows the reason that it gives`;
   const text = `${node} refused a request of ${name} ${formatAge(agoMs)} ago (${code})${why}`;
   const context = [
     ...(code === 'forbidden' && listed !== undefined ? roleText(listed) : []),
-    ...(code === 'no-space' ? spaceByPrefix(view).map(describeSpaceUsed) : []),
+    ...(code === 'no-space' ? spaceUsageByPrefix(view).map(describeSpaceUsed) : []),
   ];
   return { code, text: [text, ...context].join('; '), detail: { refusals } };
 }

@@ -5,7 +5,7 @@ import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import { describeSlowLeader } from '../../consensus/model/slowness.ts';
-import type { Diagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
+import type { ClusterDiagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
 import {
   describeNodeFaults,
   isNodeUp,
@@ -35,7 +35,7 @@ interface NodeLoad {
 }
 
 /** Returns null if nothing is slow. */
-export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Diagnosis | null {
+export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): ClusterDiagnosis | null {
   const { epoch, term, leader } = confirmedLeadership(view);
   const before = confirmedLeadership(earlier);
   if (epoch === before.epoch && term > before.term) {
@@ -52,7 +52,7 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Diagn
   const commitMs = (led && meanMs(led.commits)) ?? Math.min(...means);
   if (means.length === 0 || commitMs < FAST_MS) return null;
   const loads = all.map(({ pace }) => pace);
-  const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): Diagnosis => ({
+  const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): ClusterDiagnosis => ({
     code,
     text: `a request takes ${Math.round(commitMs)} ms${why}`,
     detail: { commitMs: Math.round(commitMs), nodes: loads },
@@ -87,7 +87,7 @@ export function lastSlowLeader({
   reports,
   configuration,
   faults,
-}: ClusterView): (Diagnosis & { readonly detail: { readonly term: number } }) | null {
+}: ClusterView): (ClusterDiagnosis & { readonly detail: { readonly term: number } }) | null {
   const recent = [...reports].flatMap(([voter, { slowLeaders = [] }]) =>
     slowLeaders.flatMap((last) => (last.agoMs < RECENT_MS ? [{ voter, ...last }] : [])),
   );

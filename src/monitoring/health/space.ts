@@ -2,11 +2,11 @@
 import { limits } from '../../base/limits.ts';
 import { shellQuote, formatExactSize, formatUsedSpace } from '../../base/text.ts';
 import { isSpaceLimitFull, type SpaceLimit } from '../../base/space-limit.ts';
-import type { Diagnosis } from './diagnosis.ts';
-import { highestConfirmed } from './cluster-view.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
+import { highestConfirmedValue } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
-export interface PrefixSpace extends SpaceLimit {
+export interface PrefixSpaceUsage extends SpaceLimit {
   /** The used bytes: the highest value that at least f+1 nodes report. */
   readonly used: number;
 }
@@ -19,31 +19,31 @@ const NEARLY_FULL = 0.8;
  */
 const TIGHT = 0.5;
 
-export function spaceByPrefix(view: ClusterView): readonly PrefixSpace[] {
+export function spaceUsageByPrefix(view: ClusterView): readonly PrefixSpaceUsage[] {
   return view.configuration.limits.map((limit) => ({
     ...limit,
-    used: highestConfirmed(
+    used: highestConfirmedValue(
       view,
       ({ space = [] }) => space.find(({ prefix }) => prefix === limit.prefix)?.used ?? 0,
     ),
   }));
 }
 
-export function findNearlyFullPrefixes(view: ClusterView): readonly PrefixSpace[] {
-  return spaceByPrefix(view).filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
+export function findNearlyFullPrefixes(view: ClusterView): readonly PrefixSpaceUsage[] {
+  return spaceUsageByPrefix(view).filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
 }
 
-function nameOf({ prefix }: PrefixSpace): string {
+function nameOf({ prefix }: PrefixSpaceUsage): string {
   return prefix === '' ? 'the cluster' : prefix;
 }
 
 /** For example `acme/ uses 0.2 of 1 KiB`. */
-export function describeSpaceUsed(space: PrefixSpace): string {
+export function describeSpaceUsed(space: PrefixSpaceUsage): string {
   return `${nameOf(space)} uses ${formatUsedSpace(space.used, space.bytes)}`;
 }
 
 /** For example `acme/ is full: 2.0 of 2 GiB`, or `is nearly full`. */
-export function describeFullPrefix(space: PrefixSpace): string {
+export function describeFullPrefix(space: PrefixSpaceUsage): string {
   const { used, bytes } = space;
   return `${nameOf(space)} is ${isSpaceLimitFull(used, bytes) ? 'full' : 'nearly full'}: ${formatUsedSpace(used, bytes)}`;
 }
@@ -52,8 +52,8 @@ export function describeFullPrefix(space: PrefixSpace): string {
  * Explains that writes are refused because a limit is full, and what to do. Null if no limit is close to full.
  * `keepsHistory` says that the service keeps old values, as the etcd service does.
  */
-export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): Diagnosis | null {
-  const full = spaceByPrefix(view).filter(
+export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): ClusterDiagnosis | null {
+  const full = spaceUsageByPrefix(view).filter(
     ({ used, bytes }) =>
       used >= NEARLY_FULL * bytes || (used >= TIGHT * bytes && bytes - used < limits.valueBytesMax),
   );

@@ -6,7 +6,7 @@ import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import type { StatusReport } from '../../wire/report.ts';
-import type { Diagnosis } from './diagnosis.ts';
+import type { ClusterDiagnosis } from './diagnosis.ts';
 import {
   confirmedCommitIndex,
   findDivergedNodes,
@@ -15,12 +15,12 @@ import {
   describeNodeFaults,
   nodeHealth,
   isRepairing,
-  isConfirmed,
+  isClaimConfirmed,
   isNodeUp,
   confirmedLeadership,
   linkOutage,
   quorumSizeOfView,
-  highestConfirmed,
+  highestConfirmedValue,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
@@ -39,7 +39,7 @@ interface VoterSignature {
  * Explains why nothing is committed; null if nothing is stalled. `earlier` is a view that is at least half a second
  * older than `view`.
  */
-export function diagnoseStall(view: ClusterView, earlier: ClusterView): Diagnosis | null {
+export function diagnoseStall(view: ClusterView, earlier: ClusterView): ClusterDiagnosis | null {
   const { voters } = view.configuration;
   if (view.reports.size === 0) {
     const text = `no node answers: ${describeNodeFaults(view, voters).join(', ')}`;
@@ -63,7 +63,7 @@ export function diagnoseStall(view: ClusterView, earlier: ClusterView): Diagnosi
 }
 
 /** C3: explains why clients accept no answer although commands are executed. Null if f+1 nodes agree, or may agree. */
-function diagnoseDivergence(view: ClusterView): Diagnosis | null {
+function diagnoseDivergence(view: ClusterView): ClusterDiagnosis | null {
   const { configuration, faults, reports } = view;
   const nodes = findDivergedNodes(view);
   const digestOf = (id: NodeId): string | undefined => reports.get(id)?.stateDigest;
@@ -75,7 +75,10 @@ function diagnoseDivergence(view: ClusterView): Diagnosis | null {
   return { code: 'diverged', text: describeDivergence(view, nodes), detail: { nodes } };
 }
 
-function describeMissingSignatures(view: ClusterView, committed: number): Omit<Diagnosis, 'code'> {
+function describeMissingSignatures(
+  view: ClusterView,
+  committed: number,
+): Omit<ClusterDiagnosis, 'code'> {
   const { voters } = view.configuration;
   const index = committed + 1;
   const needed = quorumSizeOfView(view);
@@ -86,8 +89,8 @@ function describeMissingSignatures(view: ClusterView, committed: number): Omit<D
 
 /** Whether enough nodes have pending requests or an uncommitted entry. */
 function isWaiting(view: ClusterView, committed: number): boolean {
-  const hasRequests = highestConfirmed(view, ({ core }) => core.pending) > 0;
-  return hasRequests || highestConfirmed(view, ({ core }) => core.accepted.index) > committed;
+  const hasRequests = highestConfirmedValue(view, ({ core }) => core.pending) > 0;
+  return hasRequests || highestConfirmedValue(view, ({ core }) => core.accepted.index) > committed;
 }
 
 /**
@@ -104,7 +107,7 @@ function signaturesAt(view: ClusterView, index: number): readonly VoterSignature
     if (own !== undefined && isOf(own) && own.core[phase].index >= index) return true;
     const reportsSignature = ({ core }: StatusReport): boolean =>
       core.progress.some((held) => held.node === id && held[phase] >= index);
-    return isConfirmed(view, id, (report) => isOf(report) && reportsSignature(report));
+    return isClaimConfirmed(view, id, (report) => isOf(report) && reportsSignature(report));
   };
   const accepted = voters.filter(hasSigned('accepted'));
   const isHeld = accepted.length >= quorumSizeOfView(view);

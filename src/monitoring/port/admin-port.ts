@@ -13,7 +13,7 @@ import { formatAddress, toListenError, ListenError, parseAddress } from '../../n
 import type { Address } from '../../network/address.ts';
 import { listenOnAllAddresses } from '../../network/listen.ts';
 import { isLoopback } from '../../network/user-address.ts';
-import type { EventStreams } from './event-streams.ts';
+import type { ServerSentEventHub } from './event-streams.ts';
 import { checkAdminRequest, SECURITY_HEADERS } from './guard.ts';
 import { METRICS_CONTENT_TYPE } from './exposition.ts';
 import { PrometheusMetrics } from './metrics.ts';
@@ -68,7 +68,7 @@ export class AdminPort {
     this.#server.setTimeout(IDLE_MS);
   }
 
-  get events(): EventStreams {
+  get events(): ServerSentEventHub {
     return this.#monitor.events;
   }
 

@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import { limits } from '../../base/limits.ts';
-import type { ClusterEvent, NumberedEvent } from '../health/events.ts';
+import type { ClusterEvent, NumberedClusterEvent } from '../health/events.ts';
 import { SECURITY_HEADERS } from './guard.ts';
 
 /** The interval of keep-alive comments, through which both ends detect a broken connection. */
@@ -12,11 +12,11 @@ const KEEP_ALIVE_MS = 10_000;
 /** How long browsers wait before they reconnect. */
 const RETRY_MS = 1_000;
 
-export class EventStreams {
+export class ServerSentEventHub {
   /** Identifies this run of the node. Events of earlier runs are forgotten. */
   readonly #run: string;
   /** The recent events, the newest last. */
-  readonly kept: NumberedEvent[] = [];
+  readonly kept: NumberedClusterEvent[] = [];
   #count = 0;
   readonly #streams = new Set<ServerResponse>();
   readonly #keepAlive: NodeJS.Timeout;
@@ -70,7 +70,7 @@ export class EventStreams {
     return isOurs && Number(digits) <= this.#count ? Number(digits) : null;
   }
 
-  #format({ number, type, text, detail, timeMs }: NumberedEvent): string {
+  #format({ number, type, text, detail, timeMs }: NumberedClusterEvent): string {
     const data = JSON.stringify({ time: new Date(timeMs).toISOString(), text, ...detail });
     return `id: ${this.#run}-${number}\nevent: ${type}\ndata: ${data}\n\n`;
   }

@@ -14,7 +14,7 @@ export interface Metric {
   readonly samples: readonly MetricSample[];
 }
 
-export function singleSample(value: number): readonly MetricSample[] {
+export function unlabeledSample(value: number): readonly MetricSample[] {
   return [[{}, value]];
 }
 

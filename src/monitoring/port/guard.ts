@@ -7,7 +7,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 
-export interface RequestDenial {
+export interface AdminRequestDenial {
   readonly status: number;
   readonly reason: string;
 }
@@ -16,7 +16,7 @@ export interface RequestDenial {
 export function checkAdminRequest(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   names: readonly string[],
-): RequestDenial | null {
+): AdminRequestDenial | null {
   if (method !== 'GET' && method !== 'HEAD')
     return { status: 405, reason: 'the admin port cannot change anything: use GET' };
   if (Number(headers['content-length'] ?? 0) > 0 || headers['transfer-encoding'] !== undefined)

@@ -3,7 +3,7 @@ import type { ClusterOverview } from '../health/overview.ts';
 import { DURATION_BOUNDS_MS } from '../../base/durations.ts';
 import { SLOW_LEADER_CAUSES } from '../../consensus/model/slowness.ts';
 import type { ReportCounters, StatusReport } from '../../wire/report.ts';
-import { formatMetrics, histogramSamples, singleSample } from './exposition.ts';
+import { formatMetrics, histogramSamples, unlabeledSample } from './exposition.ts';
 import type { MetricLabels, Metric, MetricSample } from './exposition.ts';
 import { ProcessMetrics } from './process-metrics.ts';
 
@@ -21,7 +21,7 @@ const GAUGES: Readonly<
 > = {
   ready: [
     'Whether clients are served here (/readyz): 1 or 0',
-    ({ overview }) => singleSample(Number(overview.notReady.length === 0)),
+    ({ overview }) => unlabeledSample(Number(overview.notReady.length === 0)),
   ],
   build_info: [
     'The release that this node runs, as a label; always 1',
@@ -29,15 +29,18 @@ const GAUGES: Readonly<
   ],
   leader: [
     'Whether this node leads: 1 or 0',
-    ({ report }) => singleSample(Number(report.core.role === 'leader')),
+    ({ report }) => unlabeledSample(Number(report.core.role === 'leader')),
   ],
   has_leader: [
     'Whether this node knows a leader that is up: 1 or 0',
     ({ overview: { leader, members } }) =>
-      singleSample(Number(members.some(({ id, state }) => id === leader && state === 'up'))),
+      unlabeledSample(Number(members.some(({ id, state }) => id === leader && state === 'up'))),
   ],
-  epoch: ['Number of the configuration in force', ({ report }) => singleSample(report.core.epoch)],
-  term: ['Term of this node', ({ report }) => singleSample(report.core.term)],
+  epoch: [
+    'Number of the configuration in force',
+    ({ report }) => unlabeledSample(report.core.epoch),
+  ],
+  term: ['Term of this node', ({ report }) => unlabeledSample(report.core.term)],
   log_index: [
     'How far the log is accepted, prepared, committed and applied here',
     ({ overview: { accepted, prepared, committed, applied } }) =>
@@ -91,7 +94,7 @@ const GAUGES: Readonly<
   ],
   diverged: [
     'Voters that signed another state than a quorum did',
-    ({ overview }) => singleSample(overview.diverged.length),
+    ({ overview }) => unlabeledSample(overview.diverged.length),
   ],
   certificate_end_timestamp_seconds: [
     'When this node\'s certificate expires, and that of its client (owner="client"), in seconds since 1970; only with TLS',
@@ -102,15 +105,15 @@ const GAUGES: Readonly<
   ],
   log_ahead_seconds: [
     "How far the log's time is ahead of this node's clock; 0 within the allowed drift",
-    ({ overview: { logAhead } }) => singleSample((logAhead?.aheadMs ?? 0) / 1_000),
+    ({ overview: { logAhead } }) => unlabeledSample((logAhead?.aheadMs ?? 0) / 1_000),
   ],
   pending_requests: [
     'Requests that wait to be executed',
-    ({ report }) => singleSample(report.core.pending),
+    ({ report }) => unlabeledSample(report.core.pending),
   ],
   pending_bytes: [
     'Bytes of the requests that wait to be executed',
-    ({ report }) => singleSample(report.core.pendingBytes),
+    ({ report }) => unlabeledSample(report.core.pendingBytes),
   ],
   queue: [
     'Work that waits inside the node, by queue: frames, records, entries, or their bytes',
@@ -131,19 +134,19 @@ const GAUGES: Readonly<
   ],
   log_first_index: [
     'The lowest entry that the log still has',
-    ({ overview: { snapshots } }) => singleSample(snapshots?.logFrom ?? 1),
+    ({ overview: { snapshots } }) => unlabeledSample(snapshots?.logFrom ?? 1),
   ],
   snapshot_index: [
     'Log index of the newest snapshot that a quorum signed; 0 if there is none',
-    ({ overview: { snapshots } }) => singleSample(snapshots?.stable?.index ?? 0),
+    ({ overview: { snapshots } }) => unlabeledSample(snapshots?.stable?.index ?? 0),
   ],
   snapshot_bytes: [
     'Bytes of the state in that snapshot',
-    ({ overview: { snapshots } }) => singleSample(snapshots?.stable?.bytes ?? 0),
+    ({ overview: { snapshots } }) => unlabeledSample(snapshots?.stable?.bytes ?? 0),
   ],
   state_fetched_ratio: [
     'Progress of a snapshot download, from 0 to 1; 1 if there is none',
-    ({ overview: { snapshots } }) => singleSample((snapshots?.fetching?.percent ?? 100) / 100),
+    ({ overview: { snapshots } }) => unlabeledSample((snapshots?.fetching?.percent ?? 100) / 100),
   ],
   connections: [
     'Connections of clients, and of those that have not authenticated',
@@ -231,11 +234,11 @@ function metricsOfNode(scraped: MetricsInput | null): readonly Metric[] {
     ...Object.entries(GAUGES).map(([name, [help, read]]) => metric(name, help, 'gauge', read)),
     ...Object.entries(COUNTERS).map(([key, [name, help]]) =>
       metric(`${name}_total`, help, 'counter', ({ report }) =>
-        singleSample(report.counters[key as keyof typeof COUNTERS]),
+        unlabeledSample(report.counters[key as keyof typeof COUNTERS]),
       ),
     ),
     metric('thread_busy_seconds_total', busy, 'counter', ({ report }) =>
-      singleSample((report.thread?.busyMs ?? 0) / 1_000),
+      unlabeledSample((report.thread?.busyMs ?? 0) / 1_000),
     ),
     metric('slow_leaders_replaced_total', slow, 'counter', ({ report: { slowLeaders = [] } }) =>
       SLOW_LEADER_CAUSES.map((cause) => [

@@ -3,19 +3,19 @@
  * itself.
  */
 import { PerformanceHistory } from '../health/history.ts';
-import { eventsBetween } from '../health/events.ts';
+import { clusterEventsBetween } from '../health/events.ts';
 import { buildOverview } from '../health/overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { singleNodeView } from '../health/cluster-view.ts';
-import type { ClusterView, Membership } from '../health/cluster-view.ts';
+import type { ClusterView, ClusterMembership } from '../health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
-import { EventStreams } from './event-streams.ts';
+import { ServerSentEventHub } from './event-streams.ts';
 import type { MetricsInput } from './metrics.ts';
 
 export interface MonitoredNode {
   readonly report: () => StatusReport;
   /** The present members, which may change while the node runs. */
-  readonly membership: () => Membership;
+  readonly membership: () => ClusterMembership;
   readonly connections: () => MetricsInput['connections'];
   /** Reasons not to send clients to this node, besides those in the report. */
   readonly missing: () => readonly string[];
@@ -31,7 +31,7 @@ const STALLED_POLLS = 3;
 export type NodeMonitorOptions = Pick<ClusterOverview, 'cluster' | 'protocol'>;
 
 export class NodeMonitor {
-  readonly events: EventStreams = new EventStreams(Date.now());
+  readonly events: ServerSentEventHub = new ServerSentEventHub(Date.now());
   readonly history: PerformanceHistory = new PerformanceHistory();
   readonly #options: NodeMonitorOptions;
   /** The result of the last poll. Null until the node has opened its data, which may take long (D6). */
@@ -81,7 +81,7 @@ export class NodeMonitor {
       notReady: [...own.notReady, ...missing()],
     };
     const before = this.latest?.overview ?? null;
-    for (const event of eventsBetween(overview, before))
+    for (const event of clusterEventsBetween(overview, before))
       this.events.publish(event, overview.timeMs);
     this.latest = { report, overview, connections: connections() };
     this.history.record(report);

@@ -4,7 +4,7 @@ import { constants, PerformanceObserver, type PerformanceEntry } from 'node:perf
 import process from 'node:process';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { histogramSamples, singleSample, type Metric, type MetricSample } from './exposition.ts';
+import { histogramSamples, unlabeledSample, type Metric, type MetricSample } from './exposition.ts';
 
 const GC_BOUNDS_S = [0.001, 0.01, 0.1, 1, 2, 5];
 const GC_KINDS: Readonly<Record<number, string>> = {
@@ -24,7 +24,7 @@ function gauge(name: string, help: string, value: number | readonly MetricSample
     name,
     help,
     type: 'gauge',
-    samples: typeof value === 'number' ? singleSample(value) : value,
+    samples: typeof value === 'number' ? unlabeledSample(value) : value,
   };
 }
 
@@ -86,7 +86,7 @@ function processorMetrics(): readonly Metric[] {
     name: `process_cpu_${infix}seconds_total`,
     help,
     type: 'counter',
-    samples: singleSample(us / 1_000_000),
+    samples: unlabeledSample(us / 1_000_000),
   });
   return [
     counter('user_', 'Processor time in user mode', user),

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { quoteValue } from '../../base/text.ts';
 import { readFileIfExists } from '../../storage/disk-error.ts';
 import { TlsError } from '../tls/credentials.ts';
-import { isIssuer, isNodeAuthority } from '../tls/owner.ts';
+import { isCertificateIssuer, isNodeAuthority } from '../tls/owner.ts';
 import { parseCertificates, pemToDer, pemBlocks, derToPem } from '../tls/pem.ts';
 import {
   clientCertificateFile,
@@ -98,7 +98,9 @@ export async function installCertificate(
   const offered = all.filter((each) => each.ca && !isNodeAuthority(each));
   // A new node or client trusts no root yet, so it takes the root from the answer. If that root is forged, the nodes
   // refuse the certificate, and no link comes up.
-  const root = (trusted.length > 0 ? trusted : offered).find((each) => isIssuer(each, certificate));
+  const root = (trusted.length > 0 ? trusted : offered).find((each) =>
+    isCertificateIssuer(each, certificate),
+  );
   if (root === undefined)
     throw invalid(
       `is not signed by an authority in ${trusted.length > 0 ? ca : 'it'}. If the cluster has a new root, get its certificate from an administrator, and append it to ${ca}`,

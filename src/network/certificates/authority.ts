@@ -5,7 +5,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import {
-  clientSubject,
+  clientCertificateSubject,
   subjectAltNamesOf,
   NODE_AUTHORITY_PREFIX,
   stripTrailingDot,
@@ -46,7 +46,13 @@ export function issueFromRoot(
   if (kind === 'client') {
     const uri = `${domain}/client/${name}`;
     return issueCertificate(
-      { type: 'end', subject: clientSubject(name, clientKey), uri, days: DAYS.client, ...template },
+      {
+        type: 'end',
+        subject: clientCertificateSubject(name, clientKey),
+        uri,
+        days: DAYS.client,
+        ...template,
+      },
       root,
     );
   }
@@ -62,7 +68,7 @@ export function issueFromRoot(
  * Issues a node's own certificate, for the hosts that its intermediate authority names. If `kind` is 'client', it
  * instead issues the certificate of the node's client, which has the node's name (W1).
  */
-export async function issueOwnCertificate(
+export async function issueFromNodeAuthority(
   name: string,
   issuer: CertificateAndKey,
   kind: CertificateOwner['kind'] = 'node',

@@ -113,8 +113,8 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
     if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer))
       continue;
     // Loaded on demand, because most nodes never make certificates.
-    const { issueOwnCertificate } = await import('./authority.ts');
-    const { certificate, key } = await issueOwnCertificate(name, issuer, kind);
+    const { issueFromNodeAuthority } = await import('./authority.ts');
+    const { certificate, key } = await issueFromNodeAuthority(name, issuer, kind);
     await writePem(files[kind], certificate, key);
   }
 }

@@ -41,7 +41,7 @@ export async function requestCertificate(
 }
 
 /** A validated certificate request, and the root that will sign it. */
-export interface PendingCertificate {
+export interface ValidatedCertRequest {
   readonly candidate: CertificateSubject;
   readonly root: CertificateAndKey;
   /** The cluster's other trusted roots, which may have issued the certificates of some nodes. */
@@ -52,12 +52,12 @@ export interface PendingCertificate {
  * Reads and validates a certificate request. `directory` is the cluster's folder, which has the root's key. The
  * certificate is for `listed` if that is given, and otherwise for the node that the request names. @throws TlsError
  */
-export async function readPendingCertificate(
+export async function validateCertRequest(
   directory: string,
   request: string,
   path: string,
   listed?: Omit<CertificateSubject, 'publicKey'>,
-): Promise<PendingCertificate> {
+): Promise<ValidatedCertRequest> {
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const requested = await parseCertificateRequest(request);
   if (requested === null) throw invalid('holds no request for a certificate');
@@ -91,11 +91,11 @@ function isHost(text: string): boolean {
 }
 
 /** Issues the certificate, and returns it in PEM together with all trusted roots. */
-export async function issuePendingCertificate({
+export async function answerCertRequest({
   candidate,
   root,
   others,
-}: PendingCertificate): Promise<string> {
+}: ValidatedCertRequest): Promise<string> {
   const certificate = await issueFromRoot(candidate, root);
   const endorsed = others.map((other) => other + endorseRoot(other, certificate, root.key));
   return [certificate, root.certificate, ...endorsed].join('');

@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path';
 import { fromHex, toHex, utf8 } from '../../base/bytes.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
 import { makeDirectories } from '../../platform/make-directory.ts';
-import { nodeEd25519, deriveKeyPair } from '../../platform/native-crypto.ts';
+import { bestNativeEd25519, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { subjectAltNamesOf, stripTrailingDot } from '../tls/owner.ts';
 import { readCertificateAndKey, writePem } from './files.ts';
@@ -41,7 +41,7 @@ export function findCertificateSigner<C extends Pick<ClientRecord, 'name' | 'pub
   const signature = hex === undefined ? null : fromHex(hex);
   if (client === undefined || signature === null) return undefined;
   const signed = signedBytes(client.name, certificate.publicKey);
-  return nodeEd25519().verify(signature, signed, client.publicKey) ? client : undefined;
+  return bestNativeEd25519().verify(signature, signed, client.publicKey) ? client : undefined;
 }
 
 export function etcdCertificateFile(cluster: string, name: string): string {
@@ -52,7 +52,7 @@ export function etcdCertificateFile(cluster: string, name: string): string {
  * Makes a client's certificate for the etcd API, unless one signed with `secretKey` already exists. Returns the path of
  * its file. @throws TlsError
  */
-export async function certifyEtcdClient(
+export async function ensureEtcdClientCert(
   cluster: string,
   name: string,
   secretKey: Uint8Array,
@@ -63,7 +63,7 @@ export async function certifyEtcdClient(
   if (current !== null && findCertificateSigner(current, [{ name, publicKey }]) !== undefined)
     return file;
   const sign = (key: KeyObject): Uint8Array =>
-    nodeEd25519().sign(signedBytes(name, key), secretKey);
+    bestNativeEd25519().sign(signedBytes(name, key), secretKey);
   const { certificate, key } = await selfSigned(
     name,
     [],
@@ -74,7 +74,7 @@ export async function certifyEtcdClient(
 }
 
 /** Returns a node's certificate for the etcd API, and first makes a new one if none names `host`. @throws TlsError */
-export async function certifyEtcdNode(
+export async function ensureEtcdNodeCert(
   directory: string,
   name: string,
   host: string,

@@ -9,10 +9,10 @@ import {
   ALPN_WITH_CERTIFICATES,
   describeCertificateError,
   channelBindingOf,
-  usesListedKeys,
+  isKeyAuthenticatedTls,
   isValidityPeriodError,
-  listedKeyDialOptions,
-  ALPN_WITH_LISTED_KEYS,
+  encryptedDialOptions,
+  ALPN_WITHOUT_CERTIFICATES,
   setSecureContext,
 } from './channel.ts';
 import type { TlsDialOptions } from './channel.ts';
@@ -20,7 +20,7 @@ import type { ReloadingCredentials } from './reloading-credentials.ts';
 import { describeOwnerMismatch } from './owner.ts';
 import type { CertificateOwner } from './owner.ts';
 
-export interface NodeTls {
+export interface NodeTlsSettings {
   readonly credentials: ReloadingCredentials;
   /** For a cluster's migration to TLS: the node dials without TLS, and accepts links with and without it. */
   readonly plain: boolean;
@@ -63,31 +63,34 @@ export function peekTlsRecord(socket: Socket, start: Buffer, use: (record: Buffe
 /** L1: how a node dials a peer; null without TLS. */
 export function peerDialOptions(
   node: CertificateOwner,
-  tls: NodeTls | null,
+  tls: NodeTlsSettings | null,
   isEncrypted: boolean,
 ): TlsDialOptions | null {
-  if (isEncrypted) return listedKeyDialOptions();
+  if (isEncrypted) return encryptedDialOptions();
   return tls === null || tls.plain ? null : { node, credentials: tls.credentials.current };
 }
 
 /** Sets a server's credentials, and updates them after each reload. */
-export function trackCredentials(server: TlsServer, credentials: ReloadingCredentials): void {
+export function followCredentialReloads(
+  server: TlsServer,
+  credentials: ReloadingCredentials,
+): void {
   setSecureContext(server, credentials.current.context);
   credentials.onChange(({ context }) => setSecureContext(server, context));
 }
 
 export class TlsDemultiplexer {
-  readonly #options: NodeTls;
+  readonly #options: NodeTlsSettings;
   readonly #deps: TlsDemultiplexerDeps;
   readonly #mutual: TlsServer;
   /** A TLS server that asks for no client certificate, because a browser without one fails if it is asked. */
   readonly #forBrowsers: TlsServer;
 
-  constructor(options: NodeTls, deps: TlsDemultiplexerDeps) {
+  constructor(options: NodeTlsSettings, deps: TlsDemultiplexerDeps) {
     this.#options = options;
     this.#deps = deps;
     this.#mutual = this.#makeServer({
-      ALPNProtocols: [ALPN_WITH_CERTIFICATES, ALPN_WITH_LISTED_KEYS],
+      ALPNProtocols: [ALPN_WITH_CERTIFICATES, ALPN_WITHOUT_CERTIFICATES],
       requestCert: true,
       // The certificate is checked after the other end has sent its name, so that this node can report the reason for a
       // refusal.
@@ -98,7 +101,7 @@ export class TlsDemultiplexer {
 
   #makeServer(options: TlsOptions): TlsServer {
     const server = new TlsServer(options);
-    trackCredentials(server, this.#options.credentials);
+    followCredentialReloads(server, this.#options.credentials);
     server.on('tlsClientError', (_, socket) => socket.destroy());
     server.on('secureConnection', this.#deps.secured);
     return server;
@@ -107,7 +110,7 @@ export class TlsDemultiplexer {
   /** Starts the TLS handshake on a paused socket. `record` is its first TLS record, which chooses the server. */
   accept(socket: Socket, record: Buffer): void {
     const isBound =
-      record.includes(ALPN_WITH_CERTIFICATES) || record.includes(ALPN_WITH_LISTED_KEYS);
+      record.includes(ALPN_WITH_CERTIFICATES) || record.includes(ALPN_WITHOUT_CERTIFICATES);
     (isBound ? this.#mutual : this.#forBrowsers).emit('connection', socket);
   }
 
@@ -127,7 +130,10 @@ export class TlsDemultiplexer {
     const owner = this.#deps.ownerOf(hello);
     if (owner === null) return null;
     // In an encrypted cluster, certificates are checked only if the operator requires them of clients.
-    if (usesListedKeys(socket) && (owner.kind === 'node' || !this.#options.wantsCertificates))
+    if (
+      isKeyAuthenticatedTls(socket) &&
+      (owner.kind === 'node' || !this.#options.wantsCertificates)
+    )
       return null;
     const who = `${owner.kind} ${owner.name}`;
     if (owner.kind === 'node' && channelBindingOf(socket) === null)

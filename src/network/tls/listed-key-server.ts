@@ -5,15 +5,15 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { Server } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
-import { ALPN_WITH_LISTED_KEYS, secureContext, setSecureContext } from './channel.ts';
+import { ALPN_WITHOUT_CERTIFICATES, secureContext, setSecureContext } from './channel.ts';
 import { derToPem } from './pem.ts';
 
 /**
  * Creates a TLS server that does not listen, and must be handed its connections. `secured` is called when a TLS
  * handshake is complete.
  */
-export function createListedKeyServer(secured: (socket: TLSSocket) => void): Server {
-  const server = new Server({ ALPNProtocols: [ALPN_WITH_LISTED_KEYS] }, secured);
+export function createCertlessTlsServer(secured: (socket: TLSSocket) => void): Server {
+  const server = new Server({ ALPNProtocols: [ALPN_WITHOUT_CERTIFICATES] }, secured);
   setSecureContext(server, secureContext({ ...throwawayCertificate(), ca: [] }));
   return server.on('tlsClientError', (_, socket) => socket.destroy());
 }

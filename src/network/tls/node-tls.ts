@@ -5,7 +5,7 @@ import type { EpochHistory } from '../../crypto/epochs.ts';
 import { certificateAnswerPath, installPendingCertificate } from '../certificates/answers.ts';
 import { nodeTlsFiles, renewNodeCertificates } from '../certificates/files.ts';
 import type { TlsFiles } from './credentials.ts';
-import type { NodeTls } from './demultiplexer.ts';
+import type { NodeTlsSettings } from './demultiplexer.ts';
 import { ReloadingCredentials } from './reloading-credentials.ts';
 import type { ReloadingCredentialsDeps } from './reloading-credentials.ts';
 import { nodeCertificateOwner } from './owner.ts';
@@ -31,7 +31,7 @@ export async function openNodeTls(
   { path, self, known }: TlsOwner,
   { files, plain = false, wantsCertificates = false }: NodeTlsOptions,
   { log, clock }: Omit<ReloadingCredentialsDeps, 'renew'>,
-): Promise<NodeTls | null> {
+): Promise<NodeTlsSettings | null> {
   const own = nodeTlsFiles(path);
   const renew =
     files === undefined ? () => renewNodeCertificates(path, self) : () => Promise.resolve();

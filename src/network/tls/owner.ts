@@ -25,7 +25,7 @@ export function nodeCertificateOwner(epochs: EpochHistory, id: NodeId): Certific
 }
 
 /** Finds the node or client in the configuration whose name the other end of a link claims; null if there is none. */
-export function findClaimedOwner(
+export function findClaimedCertOwner(
   epochs: EpochHistory,
   { role, id }: Pick<HelloFrame, 'role' | 'id'>,
 ): CertificateOwner | null {
@@ -94,13 +94,16 @@ function chainsTo(
   certificate: X509Certificate,
   sent: readonly X509Certificate[],
 ): boolean {
-  if (trusted.some((each) => isIssuer(each, certificate))) return true;
-  const issuer = sent.find((each) => each.ca && isIssuer(each, certificate));
+  if (trusted.some((each) => isCertificateIssuer(each, certificate))) return true;
+  const issuer = sent.find((each) => each.ca && isCertificateIssuer(each, certificate));
   const rest = sent.filter((each) => each !== issuer);
   return issuer !== undefined && chainsTo(trusted, issuer, rest);
 }
 
-export function isIssuer(authority: X509Certificate, certificate: X509Certificate): boolean {
+export function isCertificateIssuer(
+  authority: X509Certificate,
+  certificate: X509Certificate,
+): boolean {
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 
@@ -118,7 +121,7 @@ export function isNodeAuthority(authority: X509Certificate): boolean {
 }
 
 /** W14: the subject of a client's certificate. It includes a prefix of the client's key, in hexadecimal. */
-export function clientSubject(name: string, key: string | undefined): string {
+export function clientCertificateSubject(name: string, key: string | undefined): string {
   return key === undefined ? `Client ${name}` : `Client ${name} key ${key.slice(0, 16)}`;
 }
 
@@ -139,7 +142,7 @@ const BEFORE_CHANGE_MS = 60_000;
  * W14: whether a certificate belongs to the current key of its client. Certificates from release 0.3.0 or from an
  * external authority name no key. They are judged by their date, and become invalid when the client's key is replaced.
  */
-export function matchesCurrentKey(
+export function certMatchesClientKey(
   certificate: X509Certificate,
   { name, publicKey }: ClientRecord,
   change: ClientKeyRotation | undefined,
@@ -149,7 +152,8 @@ export function matchesCurrentKey(
   if (change === undefined) return true;
   const { formerMs, sinceMs } = change;
   const fromMs = Date.parse(certificate.validFrom);
-  if (certificate.subject !== `CN=${clientSubject(name, undefined)}`) return fromMs >= sinceMs;
+  if (certificate.subject !== `CN=${clientCertificateSubject(name, undefined)}`)
+    return fromMs >= sinceMs;
   return (
     fromMs + CERTIFICATE_BACKDATE_MS >=
     Math.max(sinceMs - BEFORE_CHANGE_MS, (formerMs + sinceMs) / 2)

@@ -7,13 +7,13 @@ import { checkpointOf } from '../../consensus/model/entry.ts';
 import type { CheckpointCertificate, Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import { checkCheckpoints } from '../../crypto/certificates.ts';
+import { checkCheckpointQuorum } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { linkedPeersWith } from '../features.ts';
+import { peersWithFeature } from '../features.ts';
 import { certifiedSnapshotOf } from './checkpoints.ts';
 import type { CheckpointTracker, CertifiedSnapshot } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
-import { UpgradeGate } from './upgrade-gate.ts';
+import { CheckpointUpgradeGate } from './upgrade-gate.ts';
 
 export interface CheckpointedSnapshot extends CertifiedSnapshot {
   readonly entryIndex: LogIndex;
@@ -27,7 +27,7 @@ type CheckpointEntryTrackerDeps = Pick<
 export class CheckpointEntryTracker {
   readonly #deps: CheckpointEntryTrackerDeps;
   readonly #checkpoints: CheckpointTracker;
-  readonly #gate: UpgradeGate;
+  readonly #gate: CheckpointUpgradeGate;
   #committed: readonly CheckpointedSnapshot[] = [];
   /**
    * The indexes of the newest snapshots that this process has taken. This process has seen every entry after them, so
@@ -52,7 +52,7 @@ export class CheckpointEntryTracker {
   constructor(deps: CheckpointEntryTrackerDeps, checkpoints: CheckpointTracker) {
     this.#deps = deps;
     this.#checkpoints = checkpoints;
-    this.#gate = new UpgradeGate(deps);
+    this.#gate = new CheckpointUpgradeGate(deps);
   }
 
   /** The snapshots of the last checkpoint entries that this process has applied, the newest first. */
@@ -99,7 +99,7 @@ export class CheckpointEntryTracker {
     this.#forwarders.add(from);
     const stable = certifiedSnapshotOf({ checkpoints });
     if (stable.index <= Math.max(this.#checkpointed, this.#due?.index ?? 0)) return;
-    if (checkCheckpoints(checkpoints, this.#checkpoints.signatures) === null)
+    if (checkCheckpointQuorum(checkpoints, this.#checkpoints.signatures) === null)
       this.#forwarded = stable;
   }
 
@@ -131,7 +131,7 @@ export class CheckpointEntryTracker {
     if (this.#due?.isTimed !== true) return;
     const { checkpoints } = this.#due;
     const frame = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
-    for (const peer of linkedPeersWith('checkpoint-entries', this.#deps))
+    for (const peer of peersWithFeature('checkpoint-entries', this.#deps))
       this.#deps.links.sendToPeer(peer, frame);
   }
 

@@ -11,7 +11,7 @@ import type { SnapshotManagerDeps } from './ports.ts';
 
 type HeaderServerDeps = Pick<SnapshotManagerDeps, 'store' | 'links' | 'charge'>;
 
-export class HeaderServer {
+export class OfferProofServer {
   readonly #deps: HeaderServerDeps;
   readonly #peersBeingServed = new Set<NodeId>();
   /** For each peer, the lowest index whose header it was sent since the log was last truncated. */

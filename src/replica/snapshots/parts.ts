@@ -10,9 +10,9 @@ import type { HashFunction, Hash } from '../../consensus/model/ids.ts';
 import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
 import { encodeManifest } from '../../wire/snapshot.ts';
 import type { SnapshotManifest } from '../../wire/snapshot.ts';
-import type { SnapshotRange } from './snapshot-layout.ts';
-import { SNAPSHOT_SIZES } from './ports.ts';
-import type { SnapshotPartStore, SnapshotSizes } from './ports.ts';
+import type { SnapshotKeyRange } from './snapshot-layout.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from './ports.ts';
+import type { SnapshotPartStore, SnapshotSizeSettings } from './ports.ts';
 
 export type StateRecord = readonly [key: Uint8Array, value: Uint8Array];
 
@@ -24,7 +24,7 @@ export class SnapshotChunker {
   readonly #max: number;
   #writer: ByteWriter;
 
-  constructor({ partBytesMin, partBytesMax }: SnapshotSizes = SNAPSHOT_SIZES) {
+  constructor({ partBytesMin, partBytesMax }: SnapshotSizeSettings = DEFAULT_SNAPSHOT_SIZES) {
     this.#min = partBytesMin;
     this.#max = partBytesMax;
     this.#writer = new ByteWriter(2 * partBytesMin);
@@ -64,7 +64,7 @@ export class SnapshotPartWriter {
   readonly parts: Hash[] = [];
   bytes = 0;
   /** The key ranges whose parts are complete. They are contiguous, and reach up to the key that ended the last part. */
-  readonly ranges: SnapshotRange[] = [];
+  readonly ranges: SnapshotKeyRange[] = [];
   readonly #chunker: SnapshotChunker;
   readonly #store: Pick<SnapshotPartStore, 'has' | 'write'>;
   readonly #digest: HashFunction;
@@ -74,7 +74,7 @@ export class SnapshotPartWriter {
   constructor(
     store: Pick<SnapshotPartStore, 'has' | 'write'>,
     digest: HashFunction,
-    sizes?: SnapshotSizes,
+    sizes?: SnapshotSizeSettings,
   ) {
     this.#chunker = new SnapshotChunker(sizes);
     this.#store = store;
@@ -93,7 +93,7 @@ export class SnapshotPartWriter {
    * Reuses the stored parts of an unchanged key range. Returns false if that is impossible, for example in the middle
    * of a part; the caller must then add the range's records.
    */
-  reuse(range: SnapshotRange): boolean {
+  reuse(range: SnapshotKeyRange): boolean {
     const { parts, bytes } = range;
     if (parts === null || !this.#chunker.isBetweenParts) return false;
     if (!parts.every((part) => this.#store.has(part))) return false;

@@ -6,10 +6,10 @@ import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import type { DatabaseIterator } from '../../machine/database.ts';
 import type { SnapshotManifest } from '../../wire/snapshot.ts';
-import type { SnapshotRange } from './snapshot-layout.ts';
+import type { SnapshotKeyRange } from './snapshot-layout.ts';
 import { SnapshotPartWriter } from './parts.ts';
-import { SNAPSHOT_SIZES } from './ports.ts';
-import type { FrozenState, SnapshotManagerDeps, SnapshotSizes } from './ports.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from './ports.ts';
+import type { FrozenStateView, SnapshotManagerDeps, SnapshotSizeSettings } from './ports.ts';
 
 /** How many rows, or bytes, are read in one batch, which takes a millisecond or two. */
 const SCAN_BATCH_ROWS = 1_024;
@@ -40,7 +40,7 @@ interface SnapshotBuilderDeps extends Pick<
 
 export class SnapshotBuilder {
   readonly #deps: SnapshotBuilderDeps;
-  readonly #sizes: SnapshotSizes;
+  readonly #sizes: SnapshotSizeSettings;
   /**
    * How much the log has grown since the last snapshot began. `seen` is the value of `entries` at the last pause, and
    * shows whether entries were applied since.
@@ -55,7 +55,7 @@ export class SnapshotBuilder {
 
   constructor(deps: SnapshotBuilderDeps) {
     this.#deps = deps;
-    this.#sizes = deps.sizes ?? SNAPSHOT_SIZES;
+    this.#sizes = deps.sizes ?? DEFAULT_SNAPSHOT_SIZES;
   }
 
   /** The parts that are stored so far. */
@@ -122,8 +122,8 @@ export class SnapshotBuilder {
 
   /** Writes the snapshot's parts. Returns false if the snapshot was abandoned. */
   async #build(
-    state: FrozenState,
-    ranges: readonly SnapshotRange[],
+    state: FrozenStateView,
+    ranges: readonly SnapshotKeyRange[],
     writer: SnapshotPartWriter,
   ): Promise<boolean> {
     try {
@@ -191,7 +191,7 @@ interface GrowthSinceSnapshot {
 export function isSnapshotDue(
   index: number,
   { entries, bytes, stateBytes }: GrowthSinceSnapshot,
-  { spacingBytesMin, spacingOfState }: SnapshotSizes = SNAPSHOT_SIZES,
+  { spacingBytesMin, spacingOfState }: SnapshotSizeSettings = DEFAULT_SNAPSHOT_SIZES,
 ): boolean {
   let spacing = 1;
   while (index % (2 * spacing) === 0) spacing *= 2;

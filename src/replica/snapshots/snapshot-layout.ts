@@ -8,22 +8,22 @@ import type { DatabaseKeyRange } from '../../machine/database.ts';
 import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
 
 /** A range of keys whose records fill whole parts. */
-export interface SnapshotRange extends DatabaseKeyRange {
+export interface SnapshotKeyRange extends DatabaseKeyRange {
   /** The parts that hold this range's records; null if the records must be read from the state. */
   readonly parts: readonly Hash[] | null;
   readonly bytes: number;
 }
 
-const UNKNOWN: SnapshotRange = { ...STATE_RECORDS_RANGE, parts: null, bytes: 0 };
+const UNKNOWN: SnapshotKeyRange = { ...STATE_RECORDS_RANGE, parts: null, bytes: 0 };
 
 export interface SnapshotBuildPlan {
   /** The ranges that cover all keys, in order. */
-  readonly ranges: readonly SnapshotRange[];
+  readonly ranges: readonly SnapshotKeyRange[];
   /** Called with the new snapshot's ranges when it is complete. */
-  readonly end: (ranges: readonly SnapshotRange[]) => void;
+  readonly end: (ranges: readonly SnapshotKeyRange[]) => void;
 }
 
-export class SnapshotLayout {
+export class SnapshotRangeTracker {
   /** How many snapshots have begun. It serves as a logical clock for writes. */
   #begun = 0;
   /**
@@ -31,7 +31,7 @@ export class SnapshotLayout {
    * value is dirty.
    */
   #since = 0;
-  #ranges: readonly SnapshotRange[] = [UNKNOWN];
+  #ranges: readonly SnapshotKeyRange[] = [UNKNOWN];
   /** For each range, the value of `#begun` at its last write. */
   #writtenAt: number[] = [0];
 
@@ -55,7 +55,7 @@ export class SnapshotLayout {
   /** Plans a new snapshot. If `readsAll` is true, the plan reuses no parts. */
   begin(readsAll: boolean): SnapshotBuildPlan {
     const since = ++this.#begun;
-    const known = (range: SnapshotRange, at: number): SnapshotRange =>
+    const known = (range: SnapshotKeyRange, at: number): SnapshotKeyRange =>
       (this.#writtenAt[at] as number) < this.#since ? range : { ...range, parts: null };
     return {
       ranges: readsAll ? [UNKNOWN] : this.#ranges.map(known),
@@ -70,7 +70,7 @@ export class SnapshotLayout {
   #lastWriteIn({ gte, lt }: DatabaseKeyRange): number {
     let at = this.#findRangeIndex(gte);
     let last = this.#writtenAt[at] as number;
-    while (compareBytes((this.#ranges[at] as SnapshotRange).lt, lt) < 0)
+    while (compareBytes((this.#ranges[at] as SnapshotKeyRange).lt, lt) < 0)
       last = Math.max(last, this.#writtenAt[++at] as number);
     return last;
   }
@@ -79,7 +79,7 @@ export class SnapshotLayout {
     let [at, beyond] = [0, this.#ranges.length];
     while (beyond - at > 1) {
       const middle = (at + beyond) >>> 1;
-      if (compareBytes((this.#ranges[middle] as SnapshotRange).gte, key) <= 0) at = middle;
+      if (compareBytes((this.#ranges[middle] as SnapshotKeyRange).gte, key) <= 0) at = middle;
       else beyond = middle;
     }
     return at;

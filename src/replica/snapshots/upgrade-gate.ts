@@ -5,7 +5,7 @@
 import { formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { linkedPeersWith } from '../features.ts';
+import { peersWithFeature } from '../features.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
 
 /**
@@ -21,7 +21,7 @@ const WARN_AFTER_MS = 10_000;
 
 type UpgradeGateDeps = Pick<SnapshotManagerDeps, 'self' | 'epochs' | 'links' | 'clock' | 'log'>;
 
-export class UpgradeGate {
+export class CheckpointUpgradeGate {
   readonly #deps: UpgradeGateDeps;
   /** When a quorum first supported checkpoint entries. */
   #upgradedMs = Infinity;
@@ -40,7 +40,7 @@ export class UpgradeGate {
   isOpen(isNeeded: boolean): boolean {
     const { self, epochs, clock } = this.#deps;
     const nowMs = clock.now().monotonicMs;
-    const upgraded = new Set([self, ...linkedPeersWith('checkpoint-entries', this.#deps)]);
+    const upgraded = new Set([self, ...peersWithFeature('checkpoint-entries', this.#deps)]);
     const hasQuorum = isQuorum(epochs.configuration.voters, upgraded);
     if (hasQuorum) this.#upgradedMs = Math.min(this.#upgradedMs, nowMs);
     const outdated = this.#outdated();

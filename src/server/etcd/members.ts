@@ -11,7 +11,7 @@ import { parseStatusReport } from '../../wire/report.ts';
 const TIMEOUT_MS = 1_000;
 const WILDCARD_HOSTS: readonly string[] = ['0.0.0.0', '::'];
 
-export interface MemberAddresses {
+export interface EtcdMemberAddresses {
   /** The address for other nodes, which administrators have signed. */
   readonly address: string;
   /** The addresses of the etcd API, as the node itself reports them. */
@@ -24,8 +24,8 @@ export interface MemberAddresses {
  * The URLs at which an etcd client can dial a member. `reached` is the address at which that client has reached this
  * node. W14: URLs without TLS are only given for members on the same computer.
  */
-export function clientUrlsOf(
-  { address, etcd, isHere }: MemberAddresses,
+export function etcdClientUrlsOf(
+  { address, etcd, isHere }: EtcdMemberAddresses,
   reached: Endpoint,
 ): readonly string[] {
   const listed = parseAddress(address)?.host ?? '';
@@ -85,7 +85,7 @@ export class EtcdMemberDirectory {
       const host = hostOf(address);
       const isHere = host === own || (isLoopback(host) && isLoopback(own));
       const etcd = this.#etcdAddresses.get(id) ?? [];
-      const clientUrls = clientUrlsOf({ address, etcd, isHere }, reached);
+      const clientUrls = etcdClientUrlsOf({ address, etcd, isHere }, reached);
       return { name: id, peerUrl: `${this.#scheme()}://${address}`, clientUrls };
     });
   }

@@ -8,15 +8,15 @@ import type { EtcdAnswer, EtcdDataQuery, RevisionState } from '../../etcd/machin
 import type { EtcdFormatVersion } from '../../etcd/machine/transaction-layout.ts';
 import type { EtcdNodeStatus, EtcdBackend } from '../../etcd/api/ports.ts';
 import { QueryTimeout } from '../../machine/query-limit.ts';
-import { StateMissing, type StateReader } from '../../machine/state-reader.ts';
+import { StateMissing, type CrossThreadStateReader } from '../../machine/state-reader.ts';
 import type { Progress } from '../progress.ts';
 import type { EtcdThreadOptions, MessageToEtcdThread } from './messages.ts';
-import { SharedProgress } from './shared-progress.ts';
+import { SharedMemoryProgress } from './shared-progress.ts';
 
 type NodeUpdate = Extract<MessageToEtcdThread, { readonly type: 'progress' | 'status' }>;
 
-export interface NodeProxyDeps {
-  readonly state: StateReader;
+export interface EtcdNodeProxyDeps {
+  readonly state: CrossThreadStateReader;
   readonly edition: EtcdFormatVersion;
   /** Requests the node's status. The reply arrives at `onMessage`. */
   readonly requestStatus: () => void;
@@ -33,10 +33,10 @@ function asClientError(error: unknown): unknown {
   return clientError('unreachable', 'the node gets its state from its peers', { retryable: true });
 }
 
-export class NodeProxy implements EtcdBackend {
-  readonly #deps: NodeProxyDeps;
+export class EtcdNodeProxy implements EtcdBackend {
+  readonly #deps: EtcdNodeProxyDeps;
   readonly #listeners = new Set<(progress: Progress) => void>();
-  readonly #shared: SharedProgress;
+  readonly #shared: SharedMemoryProgress;
   readonly #statusWaiters: ((status: EtcdNodeStatus) => void)[] = [];
   #reported: Progress;
   /** Caches the current revision and the compactions for as long as queries see the same state. */
@@ -44,10 +44,10 @@ export class NodeProxy implements EtcdBackend {
 
   constructor(
     { progress, shared }: Pick<EtcdThreadOptions, 'progress' | 'shared'>,
-    deps: NodeProxyDeps,
+    deps: EtcdNodeProxyDeps,
   ) {
     this.#reported = progress;
-    this.#shared = new SharedProgress(shared);
+    this.#shared = new SharedMemoryProgress(shared);
     this.#deps = deps;
   }
 

@@ -6,7 +6,7 @@ const IS_AWAITED = 1;
 const STATES_REPLACED = 2;
 const COUNT = 3;
 
-export class SharedProgress {
+export class SharedMemoryProgress {
   readonly buffer: SharedArrayBuffer;
   readonly #numbers: BigInt64Array;
 
@@ -53,9 +53,9 @@ export class SharedProgress {
  * Publishes the applied index until the returned function is called. It calls `notify` when another field has changed,
  * or when the API is waiting.
  */
-export function shareProgress(
+export function publishProgressToThread(
   progress: NodeProgressFeed,
-  shared: SharedProgress,
+  shared: SharedMemoryProgress,
   notify: (now: Progress) => void,
 ): () => void {
   let reported = '';

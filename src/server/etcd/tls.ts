@@ -9,15 +9,18 @@ import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { ClientKeyRotation } from '../../crypto/epochs.ts';
-import type { ServerTls } from '../../etcd/api/open.ts';
+import type { EtcdServerTlsOptions } from '../../etcd/api/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';
 import { nodeTlsFiles } from '../../network/certificates/files.ts';
-import { certifyEtcdNode, findCertificateSigner } from '../../network/certificates/self-signed.ts';
+import {
+  ensureEtcdNodeCert,
+  findCertificateSigner,
+} from '../../network/certificates/self-signed.ts';
 import { secureContext, setSecureContext } from '../../network/tls/channel.ts';
 import type { TlsCredentials } from '../../network/tls/credentials.ts';
 import { ReloadingCredentials } from '../../network/tls/reloading-credentials.ts';
-import { findCertifiedClient, matchesCurrentKey } from '../../network/tls/owner.ts';
+import { findCertifiedClient, certMatchesClientKey } from '../../network/tls/owner.ts';
 import type { CertificateOwner } from '../../network/tls/owner.ts';
 import type { EtcdThreadOptions } from './messages.ts';
 
@@ -43,7 +46,7 @@ interface CurrentConfiguration {
   readonly keyChanges?: ReadonlyMap<string, ClientKeyRotation>;
 }
 
-function byListedKeys(current: CurrentConfiguration): Omit<ServerTls, 'secure'> {
+function byListedKeys(current: CurrentConfiguration): Omit<EtcdServerTlsOptions, 'secure'> {
   // Caches the signer of each certificate, because every call needs its role, and finding the signer verifies a
   // signature.
   const signers = new WeakMap<X509Certificate, string | undefined>();
@@ -63,7 +66,7 @@ function byListedKeys(current: CurrentConfiguration): Omit<ServerTls, 'secure'> 
 export async function openEtcdTls(
   { directory, name, tls }: Pick<EtcdThreadOptions, 'directory' | 'name' | 'tls'>,
   current: CurrentConfiguration,
-): Promise<ServerTls> {
+): Promise<EtcdServerTlsOptions> {
   const { ca, node } = nodeTlsFiles(directory);
   const owner = (): CertificateOwner => {
     const { address = '' } = current.known.members.find(({ id }) => id === name) ?? {};
@@ -71,7 +74,11 @@ export async function openEtcdTls(
   };
   const { encrypted } = current.known;
   if (encrypted && tls.files === undefined && !existsSync(node)) {
-    const { certificate: cert, key } = await certifyEtcdNode(directory, name, owner().host ?? '');
+    const { certificate: cert, key } = await ensureEtcdNodeCert(
+      directory,
+      name,
+      owner().host ?? '',
+    );
     const context = secureContext({ cert, key, ca: [], ...ETCD_TLS_OPTIONS });
     return { secure: (server) => setSecureContext(server, context), ...byListedKeys(current) };
   }
@@ -103,7 +110,7 @@ export async function openEtcdTls(
       const client = current.known.clients.find((each) => each.name === shown);
       if (client === undefined) return null;
       const change = current.keyChanges?.get(client.name);
-      return matchesCurrentKey(certificate, client, change) ? client.role : null;
+      return certMatchesClientKey(certificate, client, change) ? client.role : null;
     },
     ...(encrypted && byListedKeys(current)),
   };

@@ -2,7 +2,7 @@
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { drawAttackTrigger, type AttackCatalogue } from './adversary/drawing.ts';
+import { randomAttackTrigger, type AttackCatalogue } from './adversary/drawing.ts';
 
 export interface SimEtcdPlan {
   /** The honest nodes that run an etcd server. */
@@ -28,7 +28,7 @@ export function etcdServerClientNames({ servers, gateways }: SimEtcdPlan): reado
   return [...servers, ...Array.from({ length: gateways }, (_, i) => `gateway-${i + 1}`)];
 }
 
-export function drawEtcdPlan(
+export function randomEtcdPlan(
   random: Random,
   fixed: { readonly honest: readonly NodeId[]; readonly attacks: readonly string[] | null },
   { onAnswers }: AttackCatalogue,
@@ -44,7 +44,7 @@ export function drawEtcdPlan(
     programs: random.between(4, 8),
     thinkMsMax: random.pick([20, 100, 300]),
     hasLargeValues: random.chance(1, 6),
-    attacks: attacks.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) })),
+    attacks: attacks.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) })),
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     seals: random.chance(1, 3),
   };

@@ -7,7 +7,7 @@ import type { Random } from '../../base/random.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import { decodePeerMessage } from '../../wire/peer.ts';
 import { isSnapshotFrame } from '../../wire/snapshot.ts';
-import { addClient } from './changes/next-change.ts';
+import { addRandomClient } from './changes/next-change.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { nodeIdOfAddress } from './network.ts';
 import type { SimNode } from './node/node.ts';
@@ -17,7 +17,7 @@ import type { SimCluster } from './world.ts';
 const STEP_MS = 20_000;
 const ENTRIES_DEMANDED = 10;
 
-export interface LaggingVoterRoles {
+export interface LaggingVoterScenarioNodes {
   readonly behind: SimNode;
   /** The nodes that stop permanently. */
   readonly leaving: readonly SimNode[];
@@ -52,7 +52,7 @@ export async function runLaggingVoterScenario(world: SimCluster, random: Random)
  * Randomly chooses the lagging voter, the nodes that stop and those that stay. All traitors stop. Returns null if the
  * voters cannot tolerate any fault.
  */
-function drawRoles(world: SimCluster, random: Random): LaggingVoterRoles | null {
+function drawRoles(world: SimCluster, random: Random): LaggingVoterScenarioNodes | null {
   const { voters } = world.history.configuration;
   const traitors = world.nodes.filter(({ isHonest }) => !isHonest);
   const staying = voters.map((id) => world.node(id)).filter(({ isHonest }) => isHonest);
@@ -66,12 +66,12 @@ function drawRoles(world: SimCluster, random: Random): LaggingVoterRoles | null 
 
 export class LaggingVoterScenario {
   readonly #world: SimCluster;
-  readonly #roles: LaggingVoterRoles;
+  readonly #roles: LaggingVoterScenarioNodes;
   readonly #random: Random;
   /** The nodes that get no snapshot frames from the leaving nodes. */
   readonly #withoutCheckpoints = new Set<string>();
 
-  constructor(world: SimCluster, roles: LaggingVoterRoles, random: Random) {
+  constructor(world: SimCluster, roles: LaggingVoterScenarioNodes, random: Random) {
     this.#world = world;
     this.#roles = roles;
     this.#random = random;
@@ -103,7 +103,7 @@ export class LaggingVoterScenario {
   enterNextEpoch(): Promise<boolean> {
     const { history, clients } = this.#world;
     const { epoch } = history.configuration;
-    clients.administrator?.conclude((present, deps) => addClient(present, deps) ?? {});
+    clients.administrator?.conclude((present, deps) => addRandomClient(present, deps) ?? {});
     return this.#runUntil(() => this.#roles.staying.every(({ status }) => status.epoch > epoch));
   }
 

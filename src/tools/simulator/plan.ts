@@ -7,17 +7,17 @@ import { utf8 } from '../../base/bytes.ts';
 import { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { drawTraitorPlans, drawAttackTrigger } from './adversary/drawing.ts';
+import { randomTraitorPlans, randomAttackTrigger } from './adversary/drawing.ts';
 import type { AttackCatalogue, TraitorPlan } from './adversary/drawing.ts';
 import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
 import { SIM_FEATURES, HEALED_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
-import { drawReconfigurationPlan } from './changes/change-plan.ts';
+import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import type { NetworkFaults } from './network.ts';
-import { drawEtcdPlan, type SimEtcdPlan } from './etcd-plan.ts';
+import { randomEtcdPlan, type SimEtcdPlan } from './etcd-plan.ts';
 import type { SimSnapshotPlan } from './snapshot-plan.ts';
-import { drawSnapshotPlan } from './snapshot-plan.ts';
+import { randomSnapshotPlan } from './snapshot-plan.ts';
 
 export interface SimPlan {
   readonly protocol: ProtocolName;
@@ -127,7 +127,7 @@ export function genesisNodeNames(count: number): readonly NodeId[] {
 }
 
 /** Generates the plan of a seed, and applies the overrides. */
-export function drawSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
+export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
   const traitors =
@@ -179,7 +179,7 @@ function drawWatchAttacks(
   { onAnswers, onWatches }: AttackCatalogue,
 ): readonly AttackPlan[] {
   const drawn = [...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
-  return drawn.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) }));
+  return drawn.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) }));
 }
 
 function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
@@ -196,7 +196,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     : of('traitors').between(Math.min(1, tolerated), tolerated);
   const count = fixed.traitors ?? drawnTraitors;
   const options = { nodes, traitors: count, attacks: fixed.attacks };
-  const traitors = drawTraitorPlans(of('attacks'), options, catalogue);
+  const traitors = randomTraitorPlans(of('attacks'), options, catalogue);
   const honest = genesisNodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
   const storm = of('storm').pick(storms);
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
@@ -245,11 +245,11 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     // Plain Raft has no configuration changes and no snapshots.
     changes:
       !isRaft && (maybe('changes') || fixed.changes)
-        ? drawReconfigurationPlan(of('administrator'), { ...fixed, nodes }, catalogue)
+        ? randomReconfigurationPlan(of('administrator'), { ...fixed, nodes }, catalogue)
         : null,
     snapshots:
       !isRaft && (maybe('snapshots') || fixed.snapshots)
-        ? drawSnapshotPlan(
+        ? randomSnapshotPlan(
             of('cuts'),
             { ...fixed, isSlow: healedDelayMsMax > HEALED_DELAY_MS },
             catalogue,
@@ -257,7 +257,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
         : null,
     etcd:
       !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
-        ? drawEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
+        ? randomEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
         : null,
     expiry: maybe('expiry') || fixed.watches,
     watches:

@@ -9,26 +9,26 @@ import { decodeResult, encodeResult } from '../../key-value/result.ts';
 import type { GetResult, ScanResult } from '../../key-value/result.ts';
 import type { ErrorResult } from '../../machine/error-result.ts';
 import {
-  decodeHostQuery,
-  decodeHostResult,
-  encodeHostQuery,
-  encodeHostResult,
-  isHostQuery,
+  decodeBuiltInQuery,
+  decodeBuiltInQueryResult,
+  encodeBuiltInQuery,
+  encodeBuiltInQueryResult,
+  isBuiltInQuery,
 } from '../../machine/host-query.ts';
-import type { HostQuery, HostQueryResult } from '../../machine/host-query.ts';
+import type { BuiltInQuery, BuiltInQueryResult } from '../../machine/host-query.ts';
 
-export type KeyValueOrHostQuery = GetCommand | ScanCommand | HostQuery;
-export type KeyValueOrHostResult = GetResult | ScanResult | ErrorResult | HostQueryResult;
+export type SimQuery = GetCommand | ScanCommand | BuiltInQuery;
+export type SimQueryResult = GetResult | ScanResult | ErrorResult | BuiltInQueryResult;
 
 /** Encodes a query. A `get` or `scan` has the same encoding as the command of that name. */
-export function encodeQuery(query: KeyValueOrHostQuery): Uint8Array {
+export function encodeQuery(query: SimQuery): Uint8Array {
   return query.type === 'get' || query.type === 'scan'
     ? encodeCommand(query)
-    : encodeHostQuery(query);
+    : encodeBuiltInQuery(query);
 }
 
-export function decodeQuery(bytes: Uint8Array): DecodeResult<KeyValueOrHostQuery> {
-  if (isHostQuery(bytes)) return decodeHostQuery(bytes);
+export function decodeQuery(bytes: Uint8Array): DecodeResult<SimQuery> {
+  if (isBuiltInQuery(bytes)) return decodeBuiltInQuery(bytes);
   const decoded = decodeCommand(bytes);
   if (!decoded.ok) return decoded;
   const { value } = decoded;
@@ -37,14 +37,14 @@ export function decodeQuery(bytes: Uint8Array): DecodeResult<KeyValueOrHostQuery
     : { ok: false, reason: 'a command that writes' };
 }
 
-export function encodeQueryResult(result: KeyValueOrHostResult): Uint8Array {
+export function encodeQueryResult(result: SimQueryResult): Uint8Array {
   return result.type === 'session' || result.type === 'state' || result.type === 'all'
-    ? encodeHostResult(result)
+    ? encodeBuiltInQueryResult(result)
     : encodeResult(result);
 }
 
-export function decodeQueryResult(bytes: Uint8Array): DecodeResult<KeyValueOrHostResult> {
-  if (isHostQuery(bytes)) return decodeHostResult(bytes);
+export function decodeQueryResult(bytes: Uint8Array): DecodeResult<SimQueryResult> {
+  if (isBuiltInQuery(bytes)) return decodeBuiltInQueryResult(bytes);
   const decoded = decodeResult(bytes);
   if (!decoded.ok) return decoded;
   const { value } = decoded;

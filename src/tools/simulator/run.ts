@@ -11,7 +11,7 @@ import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
 import { healAllFaults, FaultInjector } from './faults.ts';
 import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
 import { SimCluster } from './world.ts';
 
@@ -133,7 +133,7 @@ export async function runSeed(
   fixed: SimPlanOverrides = NO_PLAN_OVERRIDES,
   watch: (world: SimCluster) => void = () => undefined,
 ): Promise<SimRunResult> {
-  const world = new SimCluster(drawSimPlan(seed, fixed), new Random(seed), runtime);
+  const world = new SimCluster(randomSimPlan(seed, fixed), new Random(seed), runtime);
   watch(world);
   try {
     return await runWorld(world, seed, runtime.openPrograms(world));

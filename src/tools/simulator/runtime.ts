@@ -1,6 +1,6 @@
 /** The environment of a run: a Node process, or a page in a browser. */
 import type { HashFunction } from '../../consensus/model/ids.ts';
-import type { ScriptAttacksByProtocol } from './adversary/script.ts';
+import type { ScriptedAttack } from './adversary/script.ts';
 import type { SimCluster } from './world.ts';
 
 export interface EtcdWorkload {
@@ -19,5 +19,5 @@ export interface SimRuntime {
   /** Opens the etcd servers and clients; null if the plan has none. A browser cannot run them. */
   readonly openPrograms: (world: SimCluster) => EtcdWorkload | null;
   /** The user's attack scripts, keyed by the file path that the plan uses as the attack's name. */
-  readonly scripts?: ReadonlyMap<string, ScriptAttacksByProtocol>;
+  readonly scripts?: ReadonlyMap<string, ScriptedAttack>;
 }

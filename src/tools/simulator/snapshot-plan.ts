@@ -1,13 +1,13 @@
 /** How a seed uses snapshots (K1 to K7). */
 import type { Random } from '../../base/random.ts';
-import type { SnapshotSizes } from '../../replica/snapshots/ports.ts';
+import type { SnapshotSizeSettings } from '../../replica/snapshots/ports.ts';
 import type { AttackCatalogue } from './adversary/drawing.ts';
-import { drawAttackTrigger } from './adversary/drawing.ts';
+import { randomAttackTrigger } from './adversary/drawing.ts';
 import type { AttackPlan } from './adversary/attack.ts';
 
 export interface SimSnapshotPlan {
   /** Small sizes, so that logs are truncated often and snapshots have many parts. */
-  readonly sizes: SnapshotSizes;
+  readonly sizes: SnapshotSizeSettings;
   /** Whether honest nodes sometimes lose their state machine's data. One of them may also lose its snapshot parts. */
   readonly losesStates: boolean;
   /** Whether an honest node's disk loses committed entries (D6). */
@@ -27,7 +27,7 @@ export interface SimSnapshotPlan {
 
 export const BACKUP_INTERVAL_ENTRIES = 7;
 
-export function drawSnapshotPlan(
+export function randomSnapshotPlan(
   random: Random,
   { isSlow, ...fixed }: { readonly attacks: readonly string[] | null; readonly isSlow: boolean },
   { onSnapshots }: AttackCatalogue,
@@ -46,7 +46,7 @@ export function drawSnapshotPlan(
   return {
     sizes,
     losesStates,
-    attacks: attacks.map(({ name }) => ({ name, trigger: drawAttackTrigger(random) })),
+    attacks: attacks.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) })),
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     damagesLogs: random.chance(1, 2),
     makesBackups: random.chance(1, 2),

@@ -1,6 +1,6 @@
 /** Tangaroa in the simulator, with its keys, traitors and checkers. */
 import { limits } from '../../base/limits.ts';
-import { candidateOrder } from '../../consensus/model/configuration.ts';
+import { leaderRotation } from '../../consensus/model/configuration.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
 import { configurationIn } from '../../consensus/model/entry.ts';
@@ -35,13 +35,13 @@ import { VoterReplacementChecker } from './checkers/exchanges.ts';
 import { MemoryBoundChecker } from './checkers/memory.ts';
 import { tangaroaMemoryBounds } from './checkers/memory-bounds.ts';
 import { SnapshotChecker } from './checkers/snapshots.ts';
-import { SuccessionChecker } from './checkers/succession.ts';
+import { EpochChecker } from './checkers/succession.ts';
 import { SpecificationChecker } from './checkers/specification.ts';
 import { DurabilityChecker } from './checkers/survival.ts';
 import { tangaroaLivenessBoundMs } from './liveness.ts';
 import type { ProcessAddress } from './network.ts';
 import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from './protocol.ts';
-import { observeCore } from './node/observed.ts';
+import { withCoreCheckers } from './node/observed.ts';
 
 /**
  * How many epochs the end of a run may need to complete a change in progress, replace lost disks, and apply one last
@@ -73,7 +73,7 @@ export class SimTangaroa implements SimProtocol {
     const { history } = sim;
     this.#specification = new SpecificationChecker({
       isHonest,
-      votersOf: (epoch) => candidateOrder(history.configurationOf(epoch)),
+      votersOf: (epoch) => leaderRotation(history.configurationOf(epoch)),
       genesisOf: (epoch) => history.entryOf(epoch),
     });
     this.checkers = new CheckerSet(this.#ownCheckers(isHonest));
@@ -86,7 +86,7 @@ export class SimTangaroa implements SimProtocol {
     const { parameters } = genesis.configuration;
     const members = nodeIds.length;
     return [
-      new SuccessionChecker({ fault: (proof) => history.note(proof) }),
+      new EpochChecker({ fault: (proof) => history.note(proof) }),
       new CertificateChecker((epoch) => this.#publicVerifierOf(epoch)),
       new ConvictionChecker(isHonest, (node, epoch) => this.adversary.isKeyStolen(node, epoch)),
       new VoterReplacementChecker({
@@ -148,7 +148,7 @@ export class SimTangaroa implements SimProtocol {
       recovered,
       clock.now(),
     );
-    const honest = observeCore(core, watch, checkers);
+    const honest = withCoreCheckers(core, watch, checkers);
     this.adversary.enter(self, recovered.genesis);
     const wrapper = this.adversary.wrapperFor(address);
     const wire = tangaroaMessageCodec({ context, verifier, signer });

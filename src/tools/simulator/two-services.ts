@@ -6,8 +6,8 @@ import { etcdMachine } from '../../etcd/machine/machine.ts';
 import { RECORD_PREFIX } from '../../etcd/machine/records.ts';
 import type { EtcdFormatVersion } from '../../etcd/machine/transaction-layout.ts';
 import { keyValueMachine } from '../../key-value/machine.ts';
-import type { ExpiryFunction } from '../../machine/expiry.ts';
-import { isFramedCommand } from '../../machine/frame.ts';
+import type { RecordExpiryFunction } from '../../machine/expiry.ts';
+import { isCustomMachineCommand } from '../../machine/frame.ts';
 import type { RawContext, RawMachine } from '../../machine/raw.ts';
 
 export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 3;
@@ -29,7 +29,8 @@ class TwoServices implements RawMachine {
   async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
     const before = context.written;
     if (before === 0) this.#foreign = 0;
-    if (!isFramedCommand(command)) return this.#keyValue.apply(command, this.#numbered(context));
+    if (!isCustomMachineCommand(command))
+      return this.#keyValue.apply(command, this.#numbered(context));
     const result = await this.#etcd.apply(command, context);
     this.#foreign += context.written - before;
     return result;
@@ -59,11 +60,11 @@ class TwoServices implements RawMachine {
     };
   }
 
-  readonly expiryOf: ExpiryFunction = (key, record) =>
+  readonly expiryOf: RecordExpiryFunction = (key, record) =>
     isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
 
   query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
-    return (isFramedCommand(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
+    return (isCustomMachineCommand(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
   }
 }
 

@@ -14,7 +14,7 @@ import type { CommonCheckerSet } from './checkers/checkers.ts';
 import { SimClientKeys } from './clients/client-keys.ts';
 import type { SimClientKind } from './clients/client-keys.ts';
 import { SimClient } from './clients/client.ts';
-import type { SimClientDeps, HonestClient } from './clients/client.ts';
+import type { SimClientDeps, HonestSimClient } from './clients/client.ts';
 import { SimClients } from './clients/clients.ts';
 import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
 import { SimNetwork, nodeIdOfAddress, type ProcessAddress } from './network.ts';
@@ -45,7 +45,7 @@ interface SimClusterOptions {
    * lie.
    */
   readonly traitorRandom?: Random;
-  readonly makeClient?: (id: ClientId, deps: SimClientDeps) => HonestClient;
+  readonly makeClient?: (id: ClientId, deps: SimClientDeps) => HonestSimClient;
   /** Creates the state machine, to run a service other than the plan's default. */
   readonly makeMachine?: () => RawMachine;
 }

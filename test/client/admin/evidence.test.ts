@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { EvidenceChecker, verifyEvidence } from '../../../src/client/admin/evidence-proof.ts';
 import type { EvidenceReport } from '../../../src/client/admin/evidence.ts';
-import { evidenceId, evidenceSubjectOf } from '../../../src/consensus/model/evidence.ts';
+import { evidenceId, evidenceIdFieldsOf } from '../../../src/consensus/model/evidence.ts';
 import type { ClusterId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
@@ -41,7 +41,7 @@ function make(
 }
 
 const idOf = (body: EvidenceBody): string =>
-  evidenceId(clusterId, evidenceSubjectOf(body), portableDigest);
+  evidenceId(clusterId, evidenceIdFieldsOf(body), portableDigest);
 const lineOf = (body: EvidenceBody, of = clusterId): string =>
   formatEvidenceLine(of, body, portableDigest);
 

@@ -1,12 +1,12 @@
 /** C8: tests polls while the state changes, and with nodes that lie, lag or run an earlier release. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { QuorumPoll, VoterResult } from '../../../src/client/reads/polls.ts';
+import type { QuorumPoll, VoterQueryResult } from '../../../src/client/reads/polls.ts';
 import { clusterWithSession } from '../fake-cluster.ts';
 
 const QUERY = utf8('how far?');
 
-function textIn({ result }: VoterResult): string {
+function textIn({ result }: VoterQueryResult): string {
   return result.type === 'answer' ? new TextDecoder().decode(result.bytes) : result.code;
 }
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { countReply, findDisagreeingVoters } from '../../../src/client/writes/tally.ts';
-import type { CountedReply, ReplyTally } from '../../../src/client/writes/tally.ts';
+import type { NormalizedReply, ReplyTally } from '../../../src/client/writes/tally.ts';
 import type { Check } from '../../../src/client/trust.ts';
 import type {
   ClientId,
@@ -37,7 +37,7 @@ function reply(signer: string, change: Partial<ReplyStatement> = {}): ClientRepl
 
 function feed(
   voters: readonly NodeId[],
-  replies: readonly CountedReply[],
+  replies: readonly NormalizedReply[],
   check: (reply: ClientReply | ReadReply | SharedReply) => Check,
   faults = faultsTolerated,
 ) {
@@ -47,7 +47,7 @@ function feed(
 
 const believes = (
   voters: readonly NodeId[],
-  replies: readonly CountedReply[],
+  replies: readonly NormalizedReply[],
   check = good,
 ): boolean => feed(voters, replies, check).some(({ agreed: believed }) => believed !== null);
 
@@ -140,7 +140,11 @@ describe('C3', () => {
 });
 
 describe('C7: early replies', () => {
-  const early = (signer: string, term: number, change?: Partial<ReplyStatement>): CountedReply => {
+  const early = (
+    signer: string,
+    term: number,
+    change?: Partial<ReplyStatement>,
+  ): NormalizedReply => {
     const committed = reply(signer, change);
     const answer = { kind: 'read-reply', signed: committed.signed, result: new Uint8Array() };
     return { ...committed, preparedIn: term as Term, answer: answer as unknown as ReadReply };

@@ -5,8 +5,8 @@ import {
   configurationChangeProblem,
   joiningMembers,
   configurationAfterJoint,
-  whyTargetNotReady,
-  whyNotReady,
+  whyNextVotersNotReady,
+  whyNodeNotReady,
 } from '../../../src/consensus/model/change.ts';
 import type { Configuration, Member } from '../../../src/consensus/model/configuration.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
@@ -165,19 +165,21 @@ describe('G7: the transition to the next voters', () => {
 
   test('G7, execution 8: needs every joining node and every new key, even if others vouch for them', () => {
     expect(joiningMembers(joint)).toEqual([n01, n04]);
-    expect(whyTargetNotReady(joint, ready(n01, n02, n03), at)).toBe('n04 is not ready');
-    expect(whyTargetNotReady(joint, ready(n02, n03, n04), at)).toBe('n01 is not ready');
-    expect(whyTargetNotReady(joint, ready(n01, n02, n04), at)).toBeNull();
+    expect(whyNextVotersNotReady(joint, ready(n01, n02, n03), at)).toBe('n04 is not ready');
+    expect(whyNextVotersNotReady(joint, ready(n02, n03, n04), at)).toBe('n01 is not ready');
+    expect(whyNextVotersNotReady(joint, ready(n01, n02, n04), at)).toBeNull();
   });
 
   test('needs a quorum of the target, in which old voters do not count', () => {
-    expect(whyTargetNotReady(joint, ready(n00, n01, n04), at)).toMatch(/no quorum of the target/u);
+    expect(whyNextVotersNotReady(joint, ready(n00, n01, n04), at)).toMatch(
+      /no quorum of the target/u,
+    );
   });
 
   test('does not count a node that lacks entries or links, or a statement from another epoch or time', () => {
     const { clockDriftMs } = present.parameters;
     const why = (fields: Partial<ReadyStatement>): string | null =>
-      whyNotReady({ ...statement, ...fields }, joint, at);
+      whyNodeNotReady({ ...statement, ...fields }, joint, at);
     const lowest = at.index - limits.readyLagMax;
     expect(why({ committed: lowest as LogIndex })).toBeNull();
     expect(why({ committed: (lowest - 1) as LogIndex })).toBe('lacks 1025 entries');
@@ -188,6 +190,8 @@ describe('G7: the transition to the next voters', () => {
       expect(why({ timeMs: at.timestamp + apart + Math.sign(apart) })).toMatch(/clock 10001 ms/u);
     }
     const late = signedReady(cluster, n04, { ...statement, linked: false });
-    expect(whyTargetNotReady(joint, [...ready(n01, n02, n03), late], at)).toBe('n04 is not ready');
+    expect(whyNextVotersNotReady(joint, [...ready(n01, n02, n03), late], at)).toBe(
+      'n04 is not ready',
+    );
   });
 });

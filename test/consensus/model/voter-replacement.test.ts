@@ -8,11 +8,11 @@ import {
 } from '../../../src/consensus/model/change.ts';
 import type { VoterReplacement } from '../../../src/consensus/model/change.ts';
 import {
-  applyReplacement,
-  replacementProblem,
+  applyVoterReplacement,
+  voterReplacementProblem,
 } from '../../../src/consensus/model/voter-replacement.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { SilentStatement } from '../../../src/consensus/model/statement.ts';
+import type { SilenceStatement } from '../../../src/consensus/model/statement.ts';
 import { checkConfiguration } from '../../../src/wire/configuration-check.ts';
 import { signedReady } from '../../changes.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
@@ -41,7 +41,7 @@ const ready = (id: NodeId): VoterReplacement['ready'] =>
 function silentOf(
   node: NodeId,
   signers: readonly NodeId[],
-  fields: Partial<SilentStatement> = {},
+  fields: Partial<SilenceStatement> = {},
 ): Dead['silent'] {
   const statement = { kind: 'silent', epoch: present.epoch, node, timeMs: at.timestamp } as const;
   return signers.map((id) => cluster.signer(id).sign({ ...statement, ...fields }));
@@ -50,8 +50,8 @@ function silentOf(
 const good: Dead = { type: 'dead', silent: silentOf(n03, [n00, n01, n02]), ready: ready(n04) };
 
 test('G9: the dead voter and the standby swap roles', () => {
-  expect(replacementProblem(present, good, at)).toBeNull();
-  expect(applyReplacement(present, good, n01)).toEqual({
+  expect(voterReplacementProblem(present, good, at)).toBeNull();
+  expect(applyVoterReplacement(present, good, n01)).toEqual({
     ...present,
     epoch: 1,
     voters: [n00, n01, n02, n04],
@@ -84,7 +84,11 @@ test.each<[string, Partial<Dead>, Partial<Configuration>, RegExp]>([
     /n04 has no links/u,
   ],
 ])('G9: a node is not replaced %s', (_, exchange, configuration, reason) => {
-  const fault = replacementProblem({ ...present, ...configuration }, { ...good, ...exchange }, at);
+  const fault = voterReplacementProblem(
+    { ...present, ...configuration },
+    { ...good, ...exchange },
+    at,
+  );
   expect(fault).toMatch(reason);
 });
 
@@ -102,11 +106,11 @@ test('G9, execution 17: an attacker who cuts links can swap only listed voters a
       silent,
       ready: { ...signed, statement: { ...signed.statement, epoch } },
     };
-    expect(replacementProblem(configuration, exchange, at)).toBeNull();
+    expect(voterReplacementProblem(configuration, exchange, at)).toBeNull();
     // A standby that is a voter already would count twice, and fewer nodes would decide.
     const twice = { ...exchange, ready: { ...exchange.ready, signer: others[0] as NodeId } };
-    expect(replacementProblem(configuration, twice, at)).toMatch(/is not a standby/u);
-    configuration = applyReplacement(configuration, exchange, n00);
+    expect(voterReplacementProblem(configuration, twice, at)).toMatch(/is not a standby/u);
+    configuration = applyVoterReplacement(configuration, exchange, n00);
     expect(configuration.voters).toHaveLength(4);
     expect([...configuration.voters, ...configuration.standbys].sort()).toEqual(listed);
   }
@@ -116,10 +120,10 @@ describe('G10: a convicted voter', () => {
   const evidence = makeEvidence(n03, cluster.signer(n03));
   const exchange: VoterReplacement = { type: 'convicted', evidence, ready: ready(n04) };
   const strict: Configuration = { ...present, deadAfterMs: null, replacesConvicted: true };
-  const after = applyReplacement(strict, exchange, n01);
+  const after = applyVoterReplacement(strict, exchange, n01);
 
   test('G10, execution 22: loses its vote to a standby, and does not become a standby', () => {
-    expect(replacementProblem(strict, exchange, at)).toBeNull();
+    expect(voterReplacementProblem(strict, exchange, at)).toBeNull();
     expect(after).toEqual({
       ...strict,
       epoch: 1,
@@ -158,7 +162,7 @@ describe('G10: a convicted voter', () => {
       /n04 has a clock/u,
     ],
   ])('keeps its vote %s', (_, configuration, given, reason) => {
-    expect(replacementProblem({ ...strict, ...configuration }, given, at)).toMatch(reason);
+    expect(voterReplacementProblem({ ...strict, ...configuration }, given, at)).toMatch(reason);
   });
 
   test('returns only under another key that administrators have signed', () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { endsEpoch } from '../../../src/consensus/model/entry.ts';
 import { EpochHistory } from '../../../src/crypto/epochs.ts';
-import { whyRemoved } from '../../../src/server/membership.ts';
+import { whyNodeRemoved } from '../../../src/server/membership.ts';
 import {
   cancellationOf,
   makeChange,
@@ -319,7 +319,7 @@ describe('G8: a removed node', () => {
       for (const proof of proofs) epochs.add(proof);
       const last = settled.get(self)?.includes(epoch) === true ? epoch : null;
       return (
-        whyRemoved({ self, keys: { pairOf: () => pair }, epochs, settled: () => last }) !== null
+        whyNodeRemoved({ self, keys: { pairOf: () => pair }, epochs, settled: () => last }) !== null
       );
     };
     /** Lets time pass. Each node stops as soon as the rule allows it. */

@@ -12,11 +12,11 @@ import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
 import type {
-  AcceptedRecord,
+  AcceptedPositionRecord,
   RecoveredState,
   StoreRecord,
   TermRecord,
-  VoteRecord,
+  RaftVoteRecord,
 } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { CoreHarness } from './cores.ts';
@@ -26,8 +26,8 @@ type Of<T extends Effect['type'], M = PeerMessage> = Extract<Effect<M>, { type: 
 /** The data that survives a crash: the newest record of each kind, and all entries, evidence and proofs. */
 export class TestNodeDisk {
   term: TermRecord | null = null;
-  accepted: AcceptedRecord | null = null;
-  vote: VoteRecord | null = null;
+  accepted: AcceptedPositionRecord | null = null;
+  vote: RaftVoteRecord | null = null;
   prepared: Certificate | null = null;
   commit: CommitCertificate | null = null;
   readonly entries = new Map<Hash, Entry>();

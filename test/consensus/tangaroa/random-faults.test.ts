@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { selectChain } from '../../../src/storage/log-entries.ts';
+import { selectEntryChain } from '../../../src/storage/log-entries.ts';
 import { TangaroaTestCluster } from './cluster.ts';
 import { runRandomFaults } from './random-faults.ts';
 
@@ -20,8 +20,8 @@ function checkDisks({ nodes, genesis }: TangaroaTestCluster): void {
     const { accepted, prepared, term, commit, entries } = disk;
     const low = commit === null ? positionOf(genesis) : certifiedPosition(commit);
     if (accepted !== null && accepted.term === term?.term)
-      selectChain(entries, accepted.position, low.index + 1);
-    if (prepared !== null) selectChain(entries, certifiedPosition(prepared), low.index + 1);
+      selectEntryChain(entries, accepted.position, low.index + 1);
+    if (prepared !== null) selectEntryChain(entries, certifiedPosition(prepared), low.index + 1);
   }
 }
 

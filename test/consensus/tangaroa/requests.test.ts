@@ -1,7 +1,7 @@
 /** S4, C2, C4, L2: how clients' requests reach a leader. `pool.test.ts` tests which requests a pool returns. */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { FORWARD_RETRY_BOUNDS } from '../../../src/consensus/tangaroa/forward.ts';
+import { FORWARD_RETRY_LIMITS } from '../../../src/consensus/tangaroa/forward.ts';
 import { TangaroaTestCluster, makeRequest } from './cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
@@ -65,7 +65,7 @@ describe("S4, L2: a follower's waiting requests", () => {
 
   test('are forwarded again in turn, one message at a time, and new ones do not wait for them', () => {
     const { p, requests } = waiting();
-    for (let repeats = 1; repeats <= requests.size / FORWARD_RETRY_BOUNDS.requests; repeats++) {
+    for (let repeats = 1; repeats <= requests.size / FORWARD_RETRY_LIMITS.requests; repeats++) {
       p.run(againMs);
       expect(p.sent('forward')).toHaveLength(repeats);
     }
@@ -77,7 +77,7 @@ describe("S4, L2: a follower's waiting requests", () => {
 
   test('are not forwarded again faster if they are large', () => {
     const p = follower();
-    const large = 4 * FORWARD_RETRY_BOUNDS.bytes;
+    const large = 4 * FORWARD_RETRY_LIMITS.bytes;
     for (const client of ['aa', 'bb']) p.requested(makeRequest(client, undefined, large));
     p.forget();
     for (const repeats of [1, 1, 1, 1, 2]) {

@@ -12,7 +12,7 @@ import type {
 } from '../../../src/consensus/model/certificate.ts';
 import type { EntryContent, Entry, VoteBundle } from '../../../src/consensus/model/entry.ts';
 import { electionBaseOf } from '../../../src/consensus/model/certificate.ts';
-import { candidateOrder } from '../../../src/consensus/model/configuration.ts';
+import { leaderRotation } from '../../../src/consensus/model/configuration.ts';
 import { headerKindOf, positionOf } from '../../../src/consensus/model/entry.ts';
 import type {
   Epoch,
@@ -310,7 +310,7 @@ export class ScriptedPeers extends TangaroaTestCluster {
   // The actions of the puppets.
 
   leaderOf(term: number): NodeId {
-    const order = candidateOrder(this.configuration);
+    const order = leaderRotation(this.configuration);
     return order[(term - 1) % order.length] as NodeId;
   }
 

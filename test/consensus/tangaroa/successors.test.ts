@@ -2,20 +2,24 @@
  * Tests with one core and scripted peers which ends of an epoch a voter accepts (G2, G7, G9), and how it follows (G5).
  */
 import { expect, test } from 'vitest';
-import type { ChangeReason } from '../../../src/consensus/model/change.ts';
+import type { EpochChangeReason } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, Hash } from '../../../src/consensus/model/ids.ts';
 import { idOf } from './cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
-const SIGNED: ChangeReason = { type: 'signed', digest: 'd'.repeat(64) as Hash, signatures: [] };
+const SIGNED: EpochChangeReason = {
+  type: 'signed',
+  digest: 'd'.repeat(64) as Hash,
+  signatures: [],
+};
 
 /** The entry that ends the epoch. No code here checks signatures. */
 function end(
   p: ScriptedPeers,
   parent: Entry,
-  reason: ChangeReason = SIGNED,
+  reason: EpochChangeReason = SIGNED,
   timestamp?: number,
 ): Entry {
   const configuration = { ...p.configuration, epoch: 1 as Epoch, first: idOf(2) };
@@ -75,7 +79,7 @@ test.each([
   { type: 'ready', ready: [] },
   { type: 'dead', silent: [], ready: { signer: idOf(5) } },
   { type: 'convicted', evidence: null, ready: { signer: idOf(5) } },
-] as unknown as readonly ChangeReason[])(
+] as unknown as readonly EpochChangeReason[])(
   'G7, G9, G10, execution 16: statements from another day do not justify a change now: $type',
   (reason) => {
     for (const late of [1, 0]) {
@@ -99,7 +103,7 @@ test('G9: while the log is ahead, a voter that receives messages from a node doe
     const batch = p.entry(opening, 1, p.batch(opening).content as never, timestamp);
     p.appends([opening, batch]);
     p.now = { ...p.now, wallMs: timestamp - 86_400_000 };
-    p.appends([end(p, batch, { type, silent, ready } as unknown as ChangeReason, timestamp)]);
+    p.appends([end(p, batch, { type, silent, ready } as unknown as EpochChangeReason, timestamp)]);
     expect(p.status.accepted.index).toBe(type === 'dead' ? 3 : 4);
   }
 });

@@ -13,7 +13,7 @@ import type { NodeId, AppendSequence, Term } from '../../../src/consensus/model/
 import type { EntriesBody, PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
-import { nodeEd25519 } from '../../../src/platform/native-crypto.ts';
+import { bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { makeRequest } from '../../../src/wire/request.ts';
 import {
   appendStatement,
@@ -32,7 +32,7 @@ import { TICK_MS } from './cores.ts';
 import type { TestNode } from './node.ts';
 import { SigningCoreHarness } from './signed.ts';
 
-const cluster = makeTestCluster(4, { ed25519: nodeEd25519() });
+const cluster = makeTestCluster(4, { ed25519: bestNativeEd25519() });
 const [traitor, second, third, fourth] = cluster.nodes as [NodeId, NodeId, NodeId, NodeId];
 
 /** The traitor's statement with such a signature. */

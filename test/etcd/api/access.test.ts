@@ -4,9 +4,12 @@ import { connect, type ConnectionOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { encodeCommand } from '../../../src/etcd/machine/command.ts';
+import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import type { ClientKeyRotation } from '../../../src/crypto/epochs.ts';
-import { issueFromRoot, issueOwnCertificate } from '../../../src/network/certificates/authority.ts';
+import {
+  issueFromRoot,
+  issueFromNodeAuthority,
+} from '../../../src/network/certificates/authority.ts';
 import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../../src/network/certificates/x509.ts';
 import { TestCertificates } from '../../network/certificates.ts';
@@ -16,7 +19,7 @@ const DENIED = { code: 7, details: 'etcdserver: permission denied' };
 const UNAVAILABLE = 14;
 const PUT = { request_put: { key: 'a', value: '2' } };
 /** The same write, as it would come through another node. */
-const PUT_COMMAND = encodeCommand({
+const PUT_COMMAND = encodeEtcdCommand({
   type: 'transaction',
   compares: [],
   then: [{ type: 'put', key: utf8('a'), value: utf8('4'), lease: 0n }],
@@ -183,7 +186,8 @@ test('W14: an authority that release 0.3.0 made for a node without hosts certifi
   const { key, publicKey } = generateTlsKeyPair();
   const node = { kind: 'node', name: 'n4', hosts: [], publicKey } as const;
   const authority = { certificate: await issueFromRoot(node, certificates.root), key };
-  const holder = (): Promise<CertificateAndKey> => issueOwnCertificate('app', authority, 'client');
+  const holder = (): Promise<CertificateAndKey> =>
+    issueFromNodeAuthority('app', authority, 'client');
   expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
 });
 

@@ -2,7 +2,11 @@
 import type { SecureClientSessionOptions } from 'node:http2';
 import { assert } from '../../../src/base/assert.ts';
 import type { Sealer } from '../../../src/client/sealing/sealer.ts';
-import { openEtcdServer, type EtcdServer, type ServerTls } from '../../../src/etcd/api/open.ts';
+import {
+  openEtcdServer,
+  type EtcdServer,
+  type EtcdServerTlsOptions,
+} from '../../../src/etcd/api/open.ts';
 import type { ClusterClient, EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { EtcdClient } from './etcd-client.ts';
 import { MemoryNode } from './memory-node.ts';
@@ -31,7 +35,7 @@ export class EtcdApiFixture extends EtcdClient implements AsyncDisposable {
    * of the server.
    */
   static async open(
-    tls: ServerTls | null = null,
+    tls: EtcdServerTlsOptions | null = null,
     change: (client: ClusterClient) => Partial<ClusterClient> = () => ({}),
     through: (node: MemoryNode) => EtcdBackend = (node) => node,
     sealer: Sealer | null = null,

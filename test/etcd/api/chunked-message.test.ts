@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MeasuredMessage } from '../../../src/etcd/api/grpc/encode.ts';
+import { ChunkedMessageEncoder } from '../../../src/etcd/api/grpc/encode.ts';
 import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
 import { loadRpcMethods, type ProtoMessage } from '../../../src/etcd/api/messages/schema.ts';
 import { streamJsonText } from '../../../src/etcd/api/net/json-call.ts';
@@ -52,10 +52,10 @@ test('a message has the same bytes, however it is split into pages', async () =>
       const whole: ProtoMessage = { succeeded, responses };
       const expected = TYPE.encode(whole).finish();
       const portions = portionsOf(succeeded, ranges);
-      const kept = new MeasuredMessage(TYPE, portions, share);
+      const kept = new ChunkedMessageEncoder(TYPE, portions, share);
       await kept.measure(() => false);
       expect(Buffer.concat(kept.whole?.buffers ?? []).subarray(5)).toEqual(expected);
-      const again = new MeasuredMessage(TYPE, portions, share, -1);
+      const again = new ChunkedMessageEncoder(TYPE, portions, share, -1);
       await again.measure(() => false);
       expect(again.length).toBe(expected.length);
       const parts: Uint8Array[] = [];

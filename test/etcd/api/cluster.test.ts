@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { clientError } from '../../../src/client/explain.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
-import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
+import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
@@ -155,7 +155,7 @@ test('calls that need a leader end if the cluster is silent', async () => {
   vi.useFakeTimers();
   try {
     const committed = { silentMs: 0, probe: () => undefined };
-    const guard = new LeaderGuard(committed);
+    const guard = new RequireLeaderGuard(committed);
     const watching = guard.whileLeaderExists(new Promise(() => undefined));
     watching.catch(() => undefined);
     committed.silentMs = 4_000;

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import type { CommandResult } from '../../../src/etcd/machine/command.ts';
-import { ResponseHeaders } from '../../../src/etcd/api/headers.ts';
+import type { EtcdCommandResult } from '../../../src/etcd/machine/command.ts';
+import { ResponseHeaderBuilder } from '../../../src/etcd/api/headers.ts';
 import { LeaseService } from '../../../src/etcd/api/lease/calls.ts';
 import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
-import { int64 } from '../../../src/etcd/api/messages/numbers.ts';
+import { toProtoInt64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { put, txn } from '../machine/support.ts';
@@ -133,19 +133,19 @@ test('the answer to a slow renewal does not report the lease as gone', async () 
   const { state, countdown } = await counting();
   let now = 0;
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
-  const execute = (): Promise<CommandResult> => {
+  const execute = (): Promise<EtcdCommandResult> => {
     now += 3_300;
     return Promise.resolve({ revision: 1, steps: [3], next: null });
   };
   const cluster = { execute } as Partial<CommandProposer> as CommandProposer;
-  const headers = new ResponseHeaders(state, 'test', 'n1');
+  const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
   const sent: unknown[] = [];
   const reached = { host: '127.0.0.1', port: 2379, isSecure: false };
   const { signal } = new AbortController();
   const caller = { signal, isOver: false, role: 'writer', reached };
   const exchange = {
     ...caller,
-    requests: Readable.from([{ ID: int64(1n) }]),
+    requests: Readable.from([{ ID: toProtoInt64(1n) }]),
     send: (answer: unknown) => Promise.resolve(void sent.push(answer)),
   };
   const service = new LeaseService({ state, cluster, headers, countdown, time: REAL_SERVER_CLOCK });

@@ -4,8 +4,8 @@
  */
 import { assert } from '../../../src/base/assert.ts';
 import type { Role } from '../../../src/base/role.ts';
-import { isPrefixFull, type SpaceLimit } from '../../../src/base/space-limit.ts';
-import { answerOrReject, decodeAnyResult } from '../../../src/client/answers.ts';
+import { isPrefixAtSpaceLimit, type SpaceLimit } from '../../../src/base/space-limit.ts';
+import { toAnswerOrReject, decodeAnyCommandResult } from '../../../src/client/answers.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import type {
   ClusterClient,
@@ -16,13 +16,16 @@ import type {
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { EtcdStateReader } from '../../../src/etcd/api/state/state-reader.ts';
 import {
-  decodeAnswer,
-  encodeQuery,
+  decodeEtcdAnswer,
+  encodeEtcdQuery,
   type EtcdAnswer,
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import { Rejected } from '../../../src/machine/api.ts';
-import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineCommand,
+} from '../../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
 import { ALICE, entryAt, memoryDatabase, open, request } from '../../machine/support.ts';
 
@@ -55,12 +58,12 @@ export class MemoryNode implements EtcdBackend {
   }
 
   async ask(query: EtcdDataQuery): Promise<EtcdAnswer> {
-    const framed = encodeFramedCommand('query', encodeQuery(query));
+    const framed = encodeCustomMachineCommand('query', encodeEtcdQuery(query));
     const { result } = await this.#machine.query(framed, { id: ALICE, role: 'reader' });
-    const decoded = decodeFramedResult(result);
+    const decoded = decodeCustomMachineResult(result);
     assert(decoded.ok, 'the machine answers');
     if (decoded.value.type !== 'answer') throw new Rejected(decoded.value.code);
-    const answer = decodeAnswer(decoded.value.bytes);
+    const answer = decodeEtcdAnswer(decoded.value.bytes);
     assert(answer.ok, 'the machine answers queries');
     return answer.value;
   }
@@ -69,7 +72,7 @@ export class MemoryNode implements EtcdBackend {
   said: Partial<EtcdNodeStatus> = {};
 
   status(): Promise<EtcdNodeStatus> {
-    const isFull = isPrefixFull('', this.limits, () => this.#machine.usedSpace);
+    const isFull = isPrefixAtSpaceLimit('', this.limits, () => this.#machine.usedSpace);
     const { leader, applied } = this.progress;
     const [quota, isWrong] = [this.limits[0]?.bytes ?? 0, false];
     const own = { leader, committed: applied, quota, stateBytes: 20_480, isFull, isWrong };
@@ -106,11 +109,11 @@ export class MemoryNode implements EtcdBackend {
           },
         );
         const reply = {
-          result: decodeAnyResult(result),
+          result: decodeAnyCommandResult(result),
           provenance: { index: BigInt(index), ...provenance },
         };
         const client = { name: 'n2', role: this.role };
-        return answerOrReject('command', reply, { bytes: command, client });
+        return toAnswerOrReject('command', reply, { bytes: command, client });
       },
       read: () =>
         Promise.resolve({
@@ -132,7 +135,7 @@ export class MemoryNode implements EtcdBackend {
     this.#isRunning = true;
     while (this.#ordered.length > 0) {
       const bundle = this.#ordered.splice(0, BUNDLE_MAX);
-      const raw = bundle.map(({ command }) => encodeFramedCommand('command', command));
+      const raw = bundle.map(({ command }) => encodeCustomMachineCommand('command', command));
       const first = this.#first;
       this.#first += BigInt(raw.length);
       const parts = { first, acknowledged: first - 1n, raw, role: this.role };

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { messageFromJson } from '../../../src/etcd/api/messages/from-json.ts';
 import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
-import { int64, uint64 } from '../../../src/etcd/api/messages/numbers.ts';
+import { toProtoInt64, toProtoUint64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { loadRpcMethods, type ProtoMessage } from '../../../src/etcd/api/messages/schema.ts';
 
 const METHODS = new Map(loadRpcMethods().map((method) => [method.name, method]));
@@ -99,8 +99,8 @@ test.each([
 
 test('64-bit numbers keep all their bits', () => {
   for (const value of [0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n), 0x1_2345_6789n]) {
-    expect(int64(value).toBigInt()).toBe(value);
-    expect(uint64(value).toBigInt()).toBe(BigInt.asUintN(64, value));
+    expect(toProtoInt64(value).toBigInt()).toBe(value);
+    expect(toProtoUint64(value).toBigInt()).toBe(BigInt.asUintN(64, value));
   }
-  expect([-1n, 5_000_000_000n].map((value) => int64(value).toNumber())).toEqual([-1, 5e9]);
+  expect([-1n, 5_000_000_000n].map((value) => toProtoInt64(value).toNumber())).toEqual([-1, 5e9]);
 });

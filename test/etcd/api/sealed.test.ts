@@ -1,7 +1,7 @@
 /** W21: etcd clients get the same answers whether or not values are sealed. */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
-import { describeMissingKey } from '../../../src/client/sealing/seal-error.ts';
+import { describeMissingSealingKey } from '../../../src/client/sealing/seal-error.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
 import { makeGatewayNode } from '../gateway/voters.ts';
@@ -150,7 +150,7 @@ test('W21: a value that cannot be unsealed is an error only for its readers', as
     () => stage.node,
     sealerOf(sealingKeys('a', 'two')),
   );
-  const reason = `etcdserver: the value of a1 is ${describeMissingKey(sealingKey('one').id)}`;
+  const reason = `etcdserver: the value of a1 is ${describeMissingSealingKey(sealingKey('one').id)}`;
   expect(await other.call('Range', { key: 'a1' })).toMatchObject({ details: reason });
   const compare = [{ key: 'a1', target: 'VALUE', value: 'y' }];
   expect(await other.call('Txn', { compare })).toMatchObject({ details: reason });

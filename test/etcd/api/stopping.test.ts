@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { encodeCommand } from '../../../src/etcd/machine/command.ts';
+import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import { toWire } from './etcd-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -139,7 +139,7 @@ test('W20: a lock is still granted to a client that waits for it', async () => {
   const finished = stage.server.finish();
   // The first client unlocks at another node.
   const keys = { isRange: false, key: Buffer.from(first.key) } as const;
-  await stage.node.client.propose(encodeCommand({ type: 'delete-some', keys }));
+  await stage.node.client.propose(encodeEtcdCommand({ type: 'delete-some', keys }));
   expect(await second).toHaveProperty('key');
   await finished;
 });

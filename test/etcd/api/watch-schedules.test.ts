@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
-import { ResponseHeaders } from '../../../src/etcd/api/headers.ts';
+import { ResponseHeaderBuilder } from '../../../src/etcd/api/headers.ts';
 import { selectsKey, type KeySelector } from '../../../src/etcd/machine/write.ts';
 import type { OutboundProto } from '../../../src/etcd/api/messages/types.ts';
 import { joinMessageParts } from '../../../src/etcd/api/chunked-message.ts';
@@ -66,7 +66,7 @@ test('W12: a new watch gets its own part of the events that are being read for o
   const node = await MemoryNode.open();
   const state = node.openState();
   const cluster = new CommandProposer(node.client, state);
-  const headers = new ResponseHeaders(state, 'test', 'n1');
+  const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
   const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const watch = (from: number, newest: number): readonly number[] => {
     const listener = new Listener(hub, WatchOutbox);
@@ -99,7 +99,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   const node = await MemoryNode.open();
   const state = node.openState();
   const cluster = new CommandProposer(node.client, state);
-  const headers = new ResponseHeaders(state, 'test', 'n1');
+  const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
   const ask = state.ask.bind(state);
   let hasEvents = false;
   let questions = 0;
@@ -135,7 +135,7 @@ test('W12: in any schedule, a watch gets every event once and in order', async (
       const node = await MemoryNode.open();
       const state = node.openState();
       const cluster = new CommandProposer(node.client, state);
-      const headers = new ResponseHeaders(state, 'test', 'n1');
+      const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
       const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
       /** The keys of the revisions from 2 on. */
       const history: string[] = [];

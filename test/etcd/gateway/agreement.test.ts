@@ -4,16 +4,16 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { VoterResult } from '../../../src/client/reads/polls.ts';
+import type { VoterQueryResult } from '../../../src/client/reads/polls.ts';
 import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
 import type { EtcdAnswer, EtcdDataQuery, RangeQuery } from '../../../src/etcd/machine/query.ts';
 import { endOfRevision, type KeyWrite, type WriteId } from '../../../src/etcd/machine/write.ts';
 import {
   agreedHistory,
-  agreedKey,
+  agreedKeyValue,
   agreedCurrentAnswer,
   agreedRange,
-  agreedState,
+  agreedRevision,
   agreedWrites,
 } from '../../../src/etcd/gateway/agreement.ts';
 import { EtcdMachineFixture, singleKey, put, range, txn } from '../machine/support.ts';
@@ -51,7 +51,7 @@ const command: fc.Arbitrary<EtcdCommand> = fc.oneof(
 
 interface Asked {
   /** The answers of the honest nodes, the slowest first. */
-  readonly truth: readonly VoterResult[];
+  readonly truth: readonly VoterQueryResult[];
   readonly slowest: number;
   readonly newest: number;
   /** The newest revision after each log entry. */
@@ -67,7 +67,7 @@ async function askAll(
   queryAt: (revision: number) => EtcdDataQuery,
 ): Promise<Asked> {
   const node = await EtcdMachineFixture.open();
-  const truth: VoterResult[] = [];
+  const truth: VoterQueryResult[] = [];
   const revisions = new Map<number, number>();
   const first = Math.max(1, commands.length - ahead[0] - ahead[1]);
   const stops = [first, first + ahead[0], commands.length];
@@ -102,7 +102,7 @@ const clusters = fc.record({
 function firstOf<T>(
   { truth }: Asked,
   { lie, order }: { readonly lie: AnswerDistortion; readonly order: readonly number[] },
-  judge: (said: readonly VoterResult[], faults: number) => T | null,
+  judge: (said: readonly VoterQueryResult[], faults: number) => T | null,
 ): T {
   const all = [...truth, distortAnswer(truth, lie)];
   const said = order.map((at) => all[at]!);
@@ -121,7 +121,7 @@ test('W19: a state is one that the cluster has reached, and not before that of t
   await fc.assert(
     fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
       const asked = await askAll(commands, ahead, () => ({ type: 'state' }));
-      const { revision, index } = firstOf(asked, rest, agreedState);
+      const { revision, index } = firstOf(asked, rest, agreedRevision);
       expect(revision).toBeGreaterThanOrEqual(asked.slowest);
       expect(revision).toBeLessThanOrEqual(asked.newest);
       expect(index).toBeLessThanOrEqual(asked.node.index);
@@ -144,7 +144,11 @@ test('W19: a single key is shown as it was at the revision that the answer names
         withValues: true,
         isCounting: true,
       }));
-      const found = firstOf(asked, rest, (...said) => agreedKey(...said) ?? agreedState(...said));
+      const found = firstOf(
+        asked,
+        rest,
+        (...said) => agreedKeyValue(...said) ?? agreedRevision(...said),
+      );
       expect(found.revision).toBeGreaterThanOrEqual(asked.slowest);
       expect(found.revision).toBeLessThanOrEqual(asked.newest);
       if (!('type' in found)) return;
@@ -222,10 +226,10 @@ test('W19: answers of all honest nodes prove how far the history was followed, a
 });
 
 const state = { revision: 7, compacted: 0, swept: 0 };
-const say = (answer: EtcdAnswer): VoterResult => voterResultOf(7, answer);
+const say = (answer: EtcdAnswer): VoterQueryResult => voterResultOf(7, answer);
 
 test('W19: data without a history is accepted only if f+1 nodes report it for the same revision', () => {
-  const judged = (revision: number): VoterResult =>
+  const judged = (revision: number): VoterQueryResult =>
     say({ type: 'judge', ...state, revision, steps: [1] });
   expect(agreedCurrentAnswer([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
   expect(agreedCurrentAnswer([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({
@@ -234,7 +238,7 @@ test('W19: data without a history is accepted only if f+1 nodes report it for th
 });
 
 test('W19: a node that has not applied a write yet does not report it as compacted', () => {
-  const none = (revision: number): VoterResult =>
+  const none = (revision: number): VoterQueryResult =>
     say({ type: 'writes', ...state, revision, writes: [null] });
   const found = (revision: number): object | null =>
     agreedWrites([{ revision, place: 0 }], [none(7), none(9)], FAULTS);

@@ -4,7 +4,7 @@
  */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { encodeCommand } from '../../../src/etcd/machine/command.ts';
+import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
 import { MemoryNode } from '../api/memory-node.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';
@@ -12,7 +12,7 @@ import { makeGatewayNode, FakeVoters } from './voters.ts';
 async function putElsewhere(node: MemoryNode, key: string, value: string): Promise<void> {
   const put = { type: 'put', key: utf8(key), value: utf8(value), lease: 0n } as const;
   await node.client.propose(
-    encodeCommand({ type: 'transaction', compares: [], then: [put], else: [] }),
+    encodeEtcdCommand({ type: 'transaction', compares: [], then: [put], else: [] }),
   );
 }
 
@@ -96,8 +96,8 @@ const calls: readonly (readonly [string, string, object])[] = [
 async function compactElsewhere(node: MemoryNode): Promise<void> {
   await putElsewhere(node, 'b', 'x');
   const { revision } = await MemoryNode.prototype.ask.call(node, { type: 'state' });
-  await node.client.propose(encodeCommand({ type: 'compact', revision }));
-  await node.client.propose(encodeCommand({ type: 'sweep', from: 0 }));
+  await node.client.propose(encodeEtcdCommand({ type: 'compact', revision }));
+  await node.client.propose(encodeEtcdCommand({ type: 'sweep', from: 0 }));
 }
 
 test.each(kinds.flatMap((kind) => calls.map((call) => [kind, ...call] as const)))(

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
 import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
 import {
-  decodeQuery,
+  decodeEtcdQuery,
   type EtcdAnswer,
   type EtcdDataQuery,
   type RangeQuery,
@@ -43,7 +43,7 @@ interface Reading {
 function readingFrom(nodes: readonly EtcdMachineFixture[], revision: number): Reading {
   const asked = { polls: 0, ordered: 0 };
   const answersTo = async (bytes: Uint8Array) => {
-    const query = decodeQuery(bytes, 3);
+    const query = decodeEtcdQuery(bytes, 3);
     if (!query.ok) throw new Error(query.reason);
     return Promise.all(nodes.map((node) => queryVoter(node, query.value as EtcdDataQuery)));
   };

@@ -1,10 +1,10 @@
 /** W4, W12, W19: a gateway finishes its work although nobody writes any more, and the fastest voter lies. */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import type { QuorumPoller, VoterResult } from '../../../src/client/reads/polls.ts';
-import { encodeCommand } from '../../../src/etcd/machine/command.ts';
+import type { QuorumPoller, VoterQueryResult } from '../../../src/client/reads/polls.ts';
+import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import {
-  decodeQuery,
+  decodeEtcdQuery,
   type EtcdAnswer,
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
@@ -43,14 +43,14 @@ class Cluster {
   async #answers(
     node: MemoryNode,
     { query, since, isPatient = false }: Parameters<QuorumPoller['ask']>[0],
-  ): Promise<readonly [VoterResult, VoterResult]> {
+  ): Promise<readonly [VoterQueryResult, VoterQueryResult]> {
     if (node.applied < (since ?? 0)) {
       this.isAwaited = true;
       await new Promise((resolve) => node.watch(resolve));
     }
     do await turn();
     while (isPatient && this.isSlow);
-    const { value: question } = decodeQuery(query, 3) as { readonly value: EtcdDataQuery };
+    const { value: question } = decodeEtcdQuery(query, 3) as { readonly value: EtcdDataQuery };
     const truth = await node.ask(question);
     const lie = this.#lie(truth, question, isPatient);
     return [voterResultOf(node.applied, lie), voterResultOf(node.applied, truth)];
@@ -75,7 +75,9 @@ async function put(
   value = utf8('1'),
 ): Promise<void> {
   const then = keys.map((key) => ({ type: 'put', key: utf8(key), value, lease: 0n }) as const);
-  await node.client.propose(encodeCommand({ type: 'transaction', compares: [], then, else: [] }));
+  await node.client.propose(
+    encodeEtcdCommand({ type: 'transaction', compares: [], then, else: [] }),
+  );
 }
 
 test('W12: a watch gets the last event of a burst that fills several answers', async () => {

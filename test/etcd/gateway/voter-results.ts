@@ -1,15 +1,15 @@
 /** The answers that a gateway gets: true ones from real nodes, and nearly true ones from a faulty node. */
 import { ByteWriter } from '../../../src/base/writer.ts';
-import type { VoterResult } from '../../../src/client/reads/polls.ts';
+import type { VoterQueryResult } from '../../../src/client/reads/polls.ts';
 import {
-  decodeAnswer,
+  decodeEtcdAnswer,
   etcdAnswerWriter,
   type EtcdAnswer,
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import type { EtcdMachineFixture } from '../machine/support.ts';
 
-export function voterResultOf(applied: number, answer: EtcdAnswer): VoterResult {
+export function voterResultOf(applied: number, answer: EtcdAnswer): VoterQueryResult {
   return {
     applied,
     result: { type: 'answer', bytes: ByteWriter.toBytes(etcdAnswerWriter(answer)) },
@@ -19,7 +19,7 @@ export function voterResultOf(applied: number, answer: EtcdAnswer): VoterResult 
 export async function queryVoter(
   node: EtcdMachineFixture,
   query: EtcdDataQuery,
-): Promise<VoterResult> {
+): Promise<VoterQueryResult> {
   const found = await node.askRaw(query);
   const applied = node.index;
   return typeof found === 'string'
@@ -37,11 +37,11 @@ export interface AnswerDistortion {
 }
 
 export function distortAnswer(
-  truth: readonly VoterResult[],
+  truth: readonly VoterQueryResult[],
   { of, hidden, ...more }: AnswerDistortion,
-): VoterResult {
+): VoterQueryResult {
   const { applied, result } = truth[of]!;
-  const answer = result.type === 'answer' ? decodeAnswer(result.bytes) : null;
+  const answer = result.type === 'answer' ? decodeEtcdAnswer(result.bytes) : null;
   if (answer?.ok !== true) return { applied: applied + more.applied, result };
   const { value } = answer;
   const revision = Math.max(1, value.revision + more.revision);

@@ -2,7 +2,7 @@
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
 import {
-  decodeQuery,
+  decodeEtcdQuery,
   etcdAnswerWriter,
   type EtcdAnswer,
   type EtcdDataQuery,
@@ -11,7 +11,7 @@ import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { ByteWriter } from '../../../src/base/writer.ts';
 import { Rejected } from '../../../src/machine/api.ts';
-import type { FramedResult } from '../../../src/machine/frame.ts';
+import type { CustomMachineResult } from '../../../src/machine/frame.ts';
 import { GatewayBackend } from '../../../src/etcd/gateway/backend.ts';
 import type { MemoryNode } from '../api/memory-node.ts';
 
@@ -44,8 +44,8 @@ export class FakeVoters implements Pick<QuorumPoller, 'ask' | 'ordered'> {
     });
   }
 
-  async #answer(bytes: Uint8Array, isLie: boolean): Promise<FramedResult> {
-    const query = decodeQuery(bytes, 3);
+  async #answer(bytes: Uint8Array, isLie: boolean): Promise<CustomMachineResult> {
+    const query = decodeEtcdQuery(bytes, 3);
     if (!query.ok) throw new Error(query.reason);
     try {
       const answer = await this.#node.ask(query.value as EtcdDataQuery);

@@ -1,7 +1,7 @@
 /** W12, W19: one voter that lies must not make the watches of a gateway lose events. */
 import { expect, test, vi } from 'vitest';
 import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
-import { decodeQuery, type EtcdAnswer } from '../../../src/etcd/machine/query.ts';
+import { decodeEtcdQuery, type EtcdAnswer } from '../../../src/etcd/machine/query.ts';
 import type { KeyWrite } from '../../../src/etcd/machine/write.ts';
 import type { EtcdTestStream } from '../api/etcd-client.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
@@ -15,7 +15,7 @@ test('a faulty node repeats the answer of a voter that is behind, and names a la
     const voters = new FakeVoters(node);
     const { ask: usual } = voters;
     const ask: QuorumPoller['ask'] = async (poll) => {
-      const query = decodeQuery(poll.query, 3);
+      const query = decodeEtcdQuery(poll.query, 3);
       if (!query.ok || query.value.type !== 'history') return usual(poll);
       while (node.applied < (poll.since ?? 0) + 1)
         await new Promise((resolve) => setTimeout(resolve, 1));

@@ -2,17 +2,17 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { HTTP2_ERROR_CODE } from '../../../src/etcd/http2/failure.ts';
 import {
-  FRAME_FLAG,
-  FRAME_PAYLOAD_BYTES_MAX,
+  HTTP2_FRAME_FLAG,
+  HTTP2_PAYLOAD_BYTES_MAX,
   HTTP2_SETTING,
-  FRAME_TYPE,
-  type FrameWriter,
+  HTTP2_FRAME_TYPE,
+  type Http2FrameWriter,
 } from '../../../src/etcd/http2/frames.ts';
-import { encodeHeaders } from '../../../src/etcd/http2/hpack.ts';
+import { encodeHpackHeaders } from '../../../src/etcd/http2/hpack.ts';
 import { Http2TestClient, REQUEST_HEADERS } from './test-client.ts';
 
-const OK = encodeHeaders({ ':status': '200' });
-const TRAILERS = encodeHeaders({ 'grpc-status': '0' });
+const OK = encodeHpackHeaders({ ':status': '200' });
+const TRAILERS = encodeHpackHeaders({ 'grpc-status': '0' });
 const hex = (...numbers: number[]): string =>
   numbers.map((number) => number.toString(16).padStart(8, '0')).join('');
 const uint32 = (number: number): Buffer => Buffer.from(hex(number), 'hex');
@@ -21,7 +21,7 @@ test('a request is answered with headers, a body and trailers', () => {
   const dialogue = new Http2TestClient();
   dialogue.request(1);
   dialogue.data(1, 'kia', 0);
-  dialogue.data(1, ' ora', FRAME_FLAG.endStream);
+  dialogue.data(1, ' ora', HTTP2_FRAME_FLAG.endStream);
   const [served] = dialogue.served;
   expect(served).toMatchObject({ hasEnded: true, isClosed: false });
   expect(Buffer.concat(served!.data).toString()).toBe('kia ora');
@@ -44,7 +44,7 @@ test('a client is notified that the rest of its request is not read, and may sti
   dialogue.served[0]!.stream.respond(OK);
   dialogue.served[0]!.stream.end();
   expect(dialogue.receiveFrames().map(([type]) => type)).toEqual(['headers end', 'reset']);
-  expect(dialogue.data(1, 'late', FRAME_FLAG.endStream)).toBeNull();
+  expect(dialogue.data(1, 'late', HTTP2_FRAME_FLAG.endStream)).toBeNull();
   expect(dialogue.receiveFrames()).toEqual([]);
   // Now the client has ended its request.
   dialogue.data(1, 'later');
@@ -54,8 +54,8 @@ test('a client is notified that the rest of its request is not read, and may sti
 test('a body waits for the windows of its stream and its connection', () => {
   const dialogue = new Http2TestClient();
   dialogue.settings([HTTP2_SETTING.initialWindow, 3]);
-  dialogue.request(1, {}, FRAME_FLAG.endStream);
-  dialogue.request(3, {}, FRAME_FLAG.endStream);
+  dialogue.request(1, {}, HTTP2_FRAME_FLAG.endStream);
+  dialogue.request(3, {}, HTTP2_FRAME_FLAG.endStream);
   dialogue.receiveFrames();
   let taken = 0;
   for (const { stream } of dialogue.served) {
@@ -71,7 +71,7 @@ test('a body waits for the windows of its stream and its connection', () => {
     ['data', 3, 'abc'],
   ]);
   expect(taken).toBe(0);
-  dialogue.frame(FRAME_TYPE.windowUpdate, 3, uint32(2));
+  dialogue.frame(HTTP2_FRAME_TYPE.windowUpdate, 3, uint32(2));
   expect(bodies()).toEqual([['data', 3, 'de']]);
   dialogue.settings([HTTP2_SETTING.initialWindow, 4]);
   expect(dialogue.receiveFrames()).toEqual([
@@ -86,8 +86,8 @@ test('a body waits for the windows of its stream and its connection', () => {
 test('streams send one frame in turn, and wait while their client does not read', () => {
   const dialogue = new Http2TestClient();
   dialogue.settings([HTTP2_SETTING.initialWindow, 2 ** 30]);
-  dialogue.frame(FRAME_TYPE.windowUpdate, 0, uint32(2 ** 30));
-  for (const id of [1, 3]) dialogue.request(id, {}, FRAME_FLAG.endStream);
+  dialogue.frame(HTTP2_FRAME_TYPE.windowUpdate, 0, uint32(2 ** 30));
+  for (const id of [1, 3]) dialogue.request(id, {}, HTTP2_FRAME_FLAG.endStream);
   dialogue.receiveFrames();
   dialogue.backlog = limits.http2BacklogBytesMax;
   const long = Buffer.alloc(40_000, 'x');
@@ -125,10 +125,10 @@ test('a paused stream fills its own window, and delays no other stream', () => {
 
 test('a closing server answers its present requests, and refuses later ones', () => {
   const dialogue = new Http2TestClient();
-  dialogue.request(1, {}, FRAME_FLAG.endStream);
+  dialogue.request(1, {}, HTTP2_FRAME_FLAG.endStream);
   dialogue.connection.close();
   expect(dialogue.receiveFrames()).toEqual([['goAway', 0, hex(1, HTTP2_ERROR_CODE.noError)]]);
-  dialogue.request(3, {}, FRAME_FLAG.endStream);
+  dialogue.request(3, {}, HTTP2_FRAME_FLAG.endStream);
   expect(dialogue.receiveFrames()).toEqual([['reset', 3, hex(HTTP2_ERROR_CODE.refusedStream)]]);
   expect(dialogue.hasEnded).toBe(false);
   dialogue.served[0]!.stream.end();
@@ -138,14 +138,14 @@ test('a closing server answers its present requests, and refuses later ones', ()
 
 test('a server that sends GOAWAY still serves requests that are in flight', () => {
   const dialogue = new Http2TestClient();
-  dialogue.request(1, {}, FRAME_FLAG.endStream);
+  dialogue.request(1, {}, HTTP2_FRAME_FLAG.endStream);
   dialogue.connection.leave();
   expect(dialogue.receiveFrames()).toEqual([
     ['goAway', 0, hex(2 ** 31 - 1, HTTP2_ERROR_CODE.noError)],
     ['ping', 0, hex(0, 0)],
   ]);
-  dialogue.request(3, {}, FRAME_FLAG.endStream);
-  dialogue.frame(FRAME_TYPE.ping, 0, Buffer.alloc(8), FRAME_FLAG.ack);
+  dialogue.request(3, {}, HTTP2_FRAME_FLAG.endStream);
+  dialogue.frame(HTTP2_FRAME_TYPE.ping, 0, Buffer.alloc(8), HTTP2_FRAME_FLAG.ack);
   expect(dialogue.receiveFrames()).toEqual([['goAway', 0, hex(3, HTTP2_ERROR_CODE.noError)]]);
   for (const { stream } of dialogue.served) {
     expect(dialogue.hasEnded).toBe(false);
@@ -158,7 +158,7 @@ test('requests beyond the limit are refused as not processed', () => {
   const dialogue = new Http2TestClient(2);
   for (const id of [1, 3, 5]) dialogue.request(id);
   expect(dialogue.receiveFrames()).toEqual([['reset', 5, hex(HTTP2_ERROR_CODE.refusedStream)]]);
-  dialogue.frame(FRAME_TYPE.reset, 1, uint32(HTTP2_ERROR_CODE.cancel));
+  dialogue.frame(HTTP2_FRAME_TYPE.reset, 1, uint32(HTTP2_ERROR_CODE.cancel));
   expect(dialogue.served[0]!.isClosed).toBe(true);
   dialogue.request(7);
   expect(dialogue.served).toHaveLength(3);
@@ -183,27 +183,27 @@ test.each([
 test('a request shorter than its content-length ends its stream', () => {
   const dialogue = new Http2TestClient();
   dialogue.request(1, { 'content-length': '5' });
-  dialogue.data(1, 'four', FRAME_FLAG.endStream);
+  dialogue.data(1, 'four', HTTP2_FRAME_FLAG.endStream);
   expect(dialogue.receiveFrames()).toEqual([['reset', 1, hex(HTTP2_ERROR_CODE.protocol)]]);
   expect(dialogue.served[0]).toMatchObject({ hasEnded: false, isClosed: true });
 });
 
 const NOTHING = Buffer.alloc(0);
-const BLOCK = encodeHeaders(REQUEST_HEADERS);
-const FLOODS: Readonly<Record<string, (writer: FrameWriter, at: number) => void>> = {
+const BLOCK = encodeHpackHeaders(REQUEST_HEADERS);
+const FLOODS: Readonly<Record<string, (writer: Http2FrameWriter, at: number) => void>> = {
   'streams that are cancelled at once (CVE-2023-44487)': (writer, at) => {
     writer.headers(2 * at + 3, BLOCK, 0);
-    writer.numbers(FRAME_TYPE.reset, 2 * at + 3, HTTP2_ERROR_CODE.cancel);
+    writer.numbers(HTTP2_FRAME_TYPE.reset, 2 * at + 3, HTTP2_ERROR_CODE.cancel);
   },
-  'pings (CVE-2019-9512)': (writer) => writer.numbers(FRAME_TYPE.ping, 0, 0, 0),
+  'pings (CVE-2019-9512)': (writer) => writer.numbers(HTTP2_FRAME_TYPE.ping, 0, 0, 0),
   'settings (CVE-2019-9515)': (writer) => writer.settings([]),
-  'empty data (CVE-2019-9518)': (writer) => writer.begin(FRAME_TYPE.data, 0, 1, 0),
+  'empty data (CVE-2019-9518)': (writer) => writer.begin(HTTP2_FRAME_TYPE.data, 0, 1, 0),
   'priorities (CVE-2019-9513)': (writer) => {
-    writer.begin(FRAME_TYPE.priority, 0, 1, 5);
+    writer.begin(HTTP2_FRAME_TYPE.priority, 0, 1, 5);
     writer.put(Buffer.alloc(5));
   },
   'windows that open by a byte (CVE-2019-9511)': (writer) =>
-    writer.numbers(FRAME_TYPE.windowUpdate, 1, 1),
+    writer.numbers(HTTP2_FRAME_TYPE.windowUpdate, 1, 1),
   'frames of unknown types': (writer) => writer.begin(77, 0, 0, 0),
 };
 
@@ -239,7 +239,7 @@ test('settings that change many windows count as many frames', () => {
 test('a client that requests replies but does not read them is disconnected', () => {
   const dialogue = new Http2TestClient();
   dialogue.backlog = limits.http2RepliesBytesMax + 1;
-  expect(dialogue.frame(FRAME_TYPE.ping, 0, Buffer.alloc(8))).toMatchObject({
+  expect(dialogue.frame(HTTP2_FRAME_TYPE.ping, 0, Buffer.alloc(8))).toMatchObject({
     code: HTTP2_ERROR_CODE.enhanceYourCalm,
   });
 });
@@ -250,7 +250,7 @@ test.each([
 ])('a request with %s beyond the limit is refused without affecting others', (_, headers) => {
   const dialogue = new Http2TestClient();
   dialogue.request(1);
-  expect(dialogue.request(3, { ...headers, last: 'z' }, FRAME_FLAG.endStream)).toBeNull();
+  expect(dialogue.request(3, { ...headers, last: 'z' }, HTTP2_FRAME_FLAG.endStream)).toBeNull();
   dialogue.request(5, { x: 'y' });
   expect(dialogue.served.map(({ isRefused }) => isRefused)).toEqual([false, true, false]);
   expect(dialogue.served.some(({ isClosed }) => isClosed)).toBe(false);
@@ -262,21 +262,21 @@ test.each([
 test('headers without an end are refused (CVE-2024-27316)', () => {
   const endless = (part: Buffer): number => {
     const dialogue = new Http2TestClient();
-    dialogue.frame(FRAME_TYPE.headers, 1, NOTHING);
+    dialogue.frame(HTTP2_FRAME_TYPE.headers, 1, NOTHING);
     let frames = 1;
-    while (dialogue.frame(FRAME_TYPE.continuation, 1, part) === null) frames++;
+    while (dialogue.frame(HTTP2_FRAME_TYPE.continuation, 1, part) === null) frames++;
     expect(dialogue.receiveFrames().at(-1)?.[0]).toBe('goAway');
     return frames;
   };
-  const full = Buffer.alloc(FRAME_PAYLOAD_BYTES_MAX, 0x82);
-  expect(endless(full)).toBe(limits.http2BlockBytesMax / FRAME_PAYLOAD_BYTES_MAX + 1);
+  const full = Buffer.alloc(HTTP2_PAYLOAD_BYTES_MAX, 0x82);
+  expect(endless(full)).toBe(limits.http2BlockBytesMax / HTTP2_PAYLOAD_BYTES_MAX + 1);
   expect(endless(NOTHING)).toBeLessThan(limits.http2IdleFramesPerSecond / 10);
 });
 
 test('RFC 7541, 4.2: whenever a client sets the size of its table, the next block of headers acknowledges it', () => {
   const dialogue = new Http2TestClient();
   const answers = (id: number): unknown => {
-    dialogue.request(id, {}, FRAME_FLAG.endStream);
+    dialogue.request(id, {}, HTTP2_FRAME_FLAG.endStream);
     dialogue.served.at(-1)!.stream.respond(OK);
     dialogue.served.at(-1)!.stream.end(TRAILERS);
     return dialogue.receiveFrames().map(([, , payload]) => payload);
@@ -294,7 +294,7 @@ test('RFC 7541, 4.2: whenever a client sets the size of its table, the next bloc
 test('a malformed priority ends only the stream that it names', () => {
   const dialogue = new Http2TestClient();
   for (const id of [1, 3]) dialogue.request(id);
-  expect(dialogue.frame(FRAME_TYPE.priority, 3, NOTHING)).toBeNull();
+  expect(dialogue.frame(HTTP2_FRAME_TYPE.priority, 3, NOTHING)).toBeNull();
   expect(dialogue.receiveFrames()).toEqual([['reset', 3, hex(HTTP2_ERROR_CODE.frameSize)]]);
   expect(dialogue.served.map(({ isClosed }) => isClosed)).toEqual([false, true]);
 });
@@ -305,7 +305,7 @@ test.each([
 ])('a window %s that overflows is refused', (_, id) => {
   const dialogue = new Http2TestClient();
   dialogue.request(1);
-  const failure = dialogue.frame(FRAME_TYPE.windowUpdate, id, uint32(2 ** 31 - 1));
+  const failure = dialogue.frame(HTTP2_FRAME_TYPE.windowUpdate, id, uint32(2 ** 31 - 1));
   if (id === 0) expect(failure).toMatchObject({ code: HTTP2_ERROR_CODE.flowControl });
   else expect(dialogue.receiveFrames()).toEqual([['reset', 1, hex(HTTP2_ERROR_CODE.flowControl)]]);
 });

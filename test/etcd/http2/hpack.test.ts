@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { encodeHeaders, HpackDecoder, type HeaderBlock } from '../../../src/etcd/http2/hpack.ts';
+import {
+  encodeHpackHeaders,
+  HpackDecoder,
+  type DecodedHeaderBlock,
+} from '../../../src/etcd/http2/hpack.ts';
 
 const text = (...lines: string[]): Buffer => Buffer.from(lines.join('').replaceAll(' ', ''), 'hex');
 
@@ -91,7 +95,7 @@ test('written headers are read again', () => {
   const value = fc.string({ maxLength: 300, unit: 'binary-ascii' });
   fc.assert(
     fc.property(fc.dictionary(fc.stringMatching(/^[a-z-]{1,20}$/u), value), (headers) => {
-      const read = new HpackDecoder().read(encodeHeaders(headers));
+      const read = new HpackDecoder().read(encodeHpackHeaders(headers));
       expect(read).toEqual({ headers: Object.entries(headers), isTooLong: false });
     }),
   );
@@ -105,7 +109,7 @@ test('a block may be split anywhere, also in a header that is too long', () => {
     headers: fc.array(header, { maxLength: 5 }),
     cuts: fc.array(fc.nat()),
   });
-  const summary = ({ headers, isTooLong }: HeaderBlock): unknown => {
+  const summary = ({ headers, isTooLong }: DecodedHeaderBlock): unknown => {
     const texts = headers.map(([name, value]) => `${name.length} ${value.length}`);
     return { texts, isTooLong };
   };
@@ -166,7 +170,7 @@ test('a block that becomes too large by decoding keeps only what fits', () => {
 
 /** Encodes a literal that the reader keeps in its table. */
 function encodeKept(name: string, value: string): Buffer {
-  const block = Buffer.from(encodeHeaders({ [name]: value }));
+  const block = Buffer.from(encodeHpackHeaders({ [name]: value }));
   block[0] = 0x40;
   return block;
 }

@@ -7,9 +7,9 @@ import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { serveHttp2 } from '../../../src/etcd/http2/accept.ts';
-import { encodeHeaders } from '../../../src/etcd/http2/hpack.ts';
+import { encodeHpackHeaders } from '../../../src/etcd/http2/hpack.ts';
 
-const OK = encodeHeaders({ ':status': '200' });
+const OK = encodeHpackHeaders({ ':status': '200' });
 
 /** Answers each request with its header `x` and its body. */
 function echo(socket: Duplex): void {
@@ -26,7 +26,7 @@ function echo(socket: Duplex): void {
           stream.write([chunk]);
           stream.whenFlushed(() => stream.resume());
         },
-        onEnd: () => stream.end(encodeHeaders({ sum: headers.get('x') ?? '' })),
+        onEnd: () => stream.end(encodeHpackHeaders({ sum: headers.get('x') ?? '' })),
         onClose: () => undefined,
       };
     },

@@ -1,10 +1,14 @@
 /** A client that sends the test's frames, and reads the server's frames. */
 import { Http2Connection } from '../../../src/etcd/http2/connection.ts';
 import type { Http2Failure } from '../../../src/etcd/http2/failure.ts';
-import { FRAME_FLAG, FrameWriter, FRAME_TYPE } from '../../../src/etcd/http2/frames.ts';
-import { encodeHeaders } from '../../../src/etcd/http2/hpack.ts';
+import {
+  HTTP2_FRAME_FLAG,
+  Http2FrameWriter,
+  HTTP2_FRAME_TYPE,
+} from '../../../src/etcd/http2/frames.ts';
+import { encodeHpackHeaders } from '../../../src/etcd/http2/hpack.ts';
 import type { Http2Headers } from '../../../src/etcd/http2/request.ts';
-import type { ServerStream } from '../../../src/etcd/http2/stream.ts';
+import type { Http2Stream } from '../../../src/etcd/http2/stream.ts';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const HEAD_BYTES = 9;
@@ -12,7 +16,7 @@ export const REQUEST_HEADERS = { ':method': 'POST', ':scheme': 'http', ':path': 
 
 /** A request as the server sees it. */
 export interface ServedRequest {
-  readonly stream: ServerStream;
+  readonly stream: Http2Stream;
   readonly headers: Http2Headers;
   readonly data: Buffer[];
   /** Whether the request has too many headers. */
@@ -27,11 +31,11 @@ export class Http2TestClient {
   backlog = 0;
   nowMs = 0;
   hasEnded = false;
-  readonly #writer = new FrameWriter();
+  readonly #writer = new Http2FrameWriter();
   #begin: Buffer = PREFACE;
 
   constructor(streamsMax = 100) {
-    const answer = (stream: ServerStream, headers: Http2Headers, isRefused: boolean): void => {
+    const answer = (stream: Http2Stream, headers: Http2Headers, isRefused: boolean): void => {
       const one = { stream, headers, isRefused, data: [] as Buffer[] };
       const served: ServedRequest = Object.assign(one, { hasEnded: false, isClosed: false });
       this.served.push(served);
@@ -64,10 +68,10 @@ export class Http2TestClient {
     const frames: [string, number, string][] = [];
     for (let at = 0; at < bytes.length;) {
       const end = at + HEAD_BYTES + bytes.readUIntBE(at, 3);
-      const [type] = Object.entries(FRAME_TYPE).find(([, value]) => value === bytes[at + 3]) ?? [
-        '?',
-      ];
-      const ends = type !== 'settings' && ((bytes[at + 4] ?? 0) & FRAME_FLAG.endStream) !== 0;
+      const [type] = Object.entries(HTTP2_FRAME_TYPE).find(
+        ([, value]) => value === bytes[at + 3],
+      ) ?? ['?'];
+      const ends = type !== 'settings' && ((bytes[at + 4] ?? 0) & HTTP2_FRAME_FLAG.endStream) !== 0;
       const payload = bytes
         .subarray(at + HEAD_BYTES, end)
         .toString(type === 'data' ? 'utf8' : 'hex');
@@ -78,7 +82,7 @@ export class Http2TestClient {
   }
 
   /** Sends frames. @returns why the server ended the connection */
-  sendFrames(write: (writer: FrameWriter) => void): Http2Failure | null {
+  sendFrames(write: (writer: Http2FrameWriter) => void): Http2Failure | null {
     write(this.#writer);
     const bytes = Buffer.concat([this.#begin, this.#writer.take()]);
     this.#begin = Buffer.alloc(0);
@@ -95,12 +99,12 @@ export class Http2TestClient {
     flags = 0,
   ): Http2Failure | null {
     return this.sendFrames((writer) =>
-      writer.headers(stream, encodeHeaders({ ...REQUEST_HEADERS, ...more }), flags),
+      writer.headers(stream, encodeHpackHeaders({ ...REQUEST_HEADERS, ...more }), flags),
     );
   }
 
   data(stream: number, text: string, flags = 0): Http2Failure | null {
-    return this.frame(FRAME_TYPE.data, stream, Buffer.from(text), flags);
+    return this.frame(HTTP2_FRAME_TYPE.data, stream, Buffer.from(text), flags);
   }
 
   frame(type: number, stream: number, payload: Buffer, flags = 0): Http2Failure | null {

@@ -5,7 +5,7 @@ import { limits } from '../../../src/base/limits.ts';
 import type {
   EtcdCompare,
   EtcdOperation,
-  Transaction,
+  EtcdTransaction,
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
@@ -20,7 +20,7 @@ const exists = (start: string, end: string | null): EtcdCompare => ({
 });
 
 /** Both branches have the same shape, so that each level doubles the number of operations. */
-function doubled(levels: number, leaf: () => EtcdOperation): Transaction {
+function doubled(levels: number, leaf: () => EtcdOperation): EtcdTransaction {
   const branch = (): readonly EtcdOperation[] => [
     levels === 0 ? leaf() : doubled(levels - 1, leaf),
   ];
@@ -54,7 +54,7 @@ test('in a query, the ranges of its transaction count', async () => {
   const compares = Array.from({ length: limits.operationsPerTransactionMax }, () =>
     exists('a', 'b'),
   );
-  const inner = (): Transaction => txn([], compares);
+  const inner = (): EtcdTransaction => txn([], compares);
   const query: EtcdQuery = { type: 'judge', transaction: txn(Array.from({ length: 4 }, inner)) };
   expect(await etcd.askRaw(query)).toBe('too-many-operations');
 });
@@ -63,7 +63,8 @@ test('a put that keeps the value counts as a write of this value', async () => {
   const etcd = await EtcdMachineFixture.open();
   const names = Array.from({ length: 17 }, (_, at) => `k${at}`);
   for (const name of names) await etcd.run(txn([put(name, MIB)]));
-  const keep = (some: readonly string[]): Transaction => txn(some.map((name) => put(name, null)));
+  const keep = (some: readonly string[]): EtcdTransaction =>
+    txn(some.map((name) => put(name, null)));
   expect(await etcd.run(keep(names))).toBe('too-many-operations');
   expect(await etcd.run(keep(names.slice(0, 15)))).toMatchObject({ revision: 19 });
   const outcomes = await etcd.runAll(Array.from({ length: 33 }, () => keep(['k0'])));
@@ -80,7 +81,7 @@ test('compared values count', async () => {
     relation: 'greater',
     value: utf8(''),
   };
-  const some = (count: number): Transaction =>
+  const some = (count: number): EtcdTransaction =>
     txn(
       [],
       Array.from({ length: count }, () => compare),

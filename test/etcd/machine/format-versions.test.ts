@@ -1,14 +1,17 @@
 /** W7: tests commands that the newest format version executes like etcd, and that earlier versions refuse as before. */
 import { expect, test } from 'vitest';
 import {
-  encodeCommand,
-  PIECE_BYTES_MAX,
+  encodeEtcdCommand,
+  TRANSACTION_PIECE_BYTES_MAX,
   type EtcdCommand,
 } from '../../../src/etcd/machine/command.ts';
-import type { EtcdOperation, Transaction } from '../../../src/etcd/machine/transaction-layout.ts';
+import type {
+  EtcdOperation,
+  EtcdTransaction,
+} from '../../../src/etcd/machine/transaction-layout.ts';
 import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
 
-const nested = (levels: number): Transaction =>
+const nested = (levels: number): EtcdTransaction =>
   txn([levels === 0 ? put('deep', '') : nested(levels - 1)]);
 const deleteFrom = (start: string): EtcdOperation => ({ type: 'delete', keys: range(start, null) });
 const many = (count: number, name: string): readonly EtcdOperation[] =>
@@ -21,7 +24,7 @@ async function found(etcd: EtcdMachineFixture): Promise<readonly string[]> {
   );
 }
 
-test.each<[string, Transaction]>([
+test.each<[string, EtcdTransaction]>([
   ['nested nine times', nested(9)],
   ['nested as deep as etcd allows', nested(127)],
   ['with 2,000 puts', txn(Array.from({ length: 20 }, (_, at) => txn(many(100, `${at}/`))))],
@@ -96,14 +99,17 @@ test('W2: if a nested transaction deletes keys of an earlier one, they are count
 });
 
 /** The pieces of a transaction, followed by the command that executes it. */
-function inPieces(transaction: Transaction, of = 1n): readonly EtcdCommand[] {
-  const encoded = encodeCommand(transaction);
-  const count = Math.ceil(encoded.length / PIECE_BYTES_MAX);
+function inPieces(transaction: EtcdTransaction, of = 1n): readonly EtcdCommand[] {
+  const encoded = encodeEtcdCommand(transaction);
+  const count = Math.ceil(encoded.length / TRANSACTION_PIECE_BYTES_MAX);
   const piece = (place: number): EtcdCommand => ({
     type: 'piece',
     of,
     place,
-    bytes: encoded.subarray(place * PIECE_BYTES_MAX, (place + 1) * PIECE_BYTES_MAX),
+    bytes: encoded.subarray(
+      place * TRANSACTION_PIECE_BYTES_MAX,
+      (place + 1) * TRANSACTION_PIECE_BYTES_MAX,
+    ),
   });
   return [
     ...Array.from({ length: count }, (_, place) => piece(place)),

@@ -1,9 +1,9 @@
 /** P2, P4: tests the commands and queries that a role allows. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { encodeCommand, type EtcdCommand } from '../../../src/etcd/machine/command.ts';
+import { encodeEtcdCommand, type EtcdCommand } from '../../../src/etcd/machine/command.ts';
 import type { EtcdCompare } from '../../../src/etcd/machine/transaction-layout.ts';
 import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
-import { decodeAnswer, type EtcdQuery } from '../../../src/etcd/machine/query.ts';
+import { decodeEtcdAnswer, type EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
 import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
@@ -61,7 +61,7 @@ describe('P2: commands', () => {
 
   test('a transaction in pieces is checked when it is complete', async () => {
     const assembled = async (key: string): Promise<unknown> => {
-      const bytes = encodeCommand(txn([put(key, '2')]));
+      const bytes = encodeEtcdCommand(txn([put(key, '2')]));
       await etcd.run({ type: 'piece', of: 1n, place: 0, bytes }, 'writer:a/');
       return etcd.run({ type: 'assemble', of: 1n, pieces: 1 }, 'writer:a/');
     };
@@ -97,7 +97,7 @@ describe('P2: the answer of one node', () => {
   /** The keys or leases in the answer. */
   async function shown(query: EtcdQuery, role: string): Promise<readonly string[]> {
     const result = await etcd.askRaw(query, role);
-    const answer = typeof result === 'string' ? null : decodeAnswer(result);
+    const answer = typeof result === 'string' ? null : decodeEtcdAnswer(result);
     if (answer?.ok !== true) throw new Error(String(result));
     if ('leases' in answer.value) return answer.value.leases.map(({ lease }) => String(lease));
     if (!('writes' in answer.value)) return [];

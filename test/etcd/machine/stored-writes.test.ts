@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { findNewestWrite, findWrite } from '../../../src/etcd/machine/stored-writes.ts';
-import { DamagedState, type RawReader } from '../../../src/machine/raw.ts';
+import { DamagedState, type RawStoreReader } from '../../../src/machine/raw.ts';
 
 test('D1: the error for a damaged record names its key', () => {
-  const state = { find: () => Uint8Array.of(1) } as Partial<RawReader> as RawReader;
+  const state = { find: () => Uint8Array.of(1) } as Partial<RawStoreReader> as RawStoreReader;
   const id = { revision: 2, place: 0 };
   expect(() => findWrite(state, id)).toThrow(DamagedState);
   expect(() => findWrite(state, id)).toThrow('record of a write (76000000000000000200000000)');

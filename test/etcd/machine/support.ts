@@ -6,26 +6,26 @@ import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
 import {
   decodeCommandResult,
-  encodeCommand,
+  encodeEtcdCommand,
   type EtcdCommand,
 } from '../../../src/etcd/machine/command.ts';
 import {
   type EtcdCompare,
   type EtcdOperation,
-  type Transaction,
+  type EtcdTransaction,
   type EtcdFormatVersion,
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
-  decodeAnswer,
-  encodeQuery,
+  decodeEtcdAnswer,
+  encodeEtcdQuery,
   type EtcdAnswer,
   type EtcdQuery,
 } from '../../../src/etcd/machine/query.ts';
 import {
   decodeEtcdRecord,
   recordRangeFrom,
-  WRITE_RECORD,
+  HISTORY_RECORD,
   historyRecordKey,
 } from '../../../src/etcd/machine/records.ts';
 import {
@@ -34,8 +34,11 @@ import {
   type KeyWrite,
   type WriteId,
 } from '../../../src/etcd/machine/write.ts';
-import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
-import { itemRange, markKey, STATE_RECORDS_RANGE } from '../../../src/machine/layout.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineCommand,
+} from '../../../src/machine/frame.ts';
+import { itemDbRange, localIndexDbKey, STATE_RECORDS_RANGE } from '../../../src/machine/layout.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
 import { withDeterminismCheck } from '../../../src/machine/determinism-check.ts';
 import type { ServiceName } from '../../../src/wire/service.ts';
@@ -72,7 +75,7 @@ export function txn(
   then: readonly EtcdOperation[],
   compares: readonly EtcdCompare[] = [],
   otherwise: readonly EtcdOperation[] = [],
-): Transaction {
+): EtcdTransaction {
   return { type: 'transaction', compares, then, else: otherwise };
 }
 
@@ -82,7 +85,7 @@ export type EtcdCommandOutcome =
   | string;
 
 function resultOf(bytes: Uint8Array | undefined): Uint8Array | string {
-  const result = decodeFramedResult(bytes ?? new Uint8Array());
+  const result = decodeCustomMachineResult(bytes ?? new Uint8Array());
   assert(result.ok, 'a result of a machine');
   switch (result.value.type) {
     case 'answer':
@@ -160,7 +163,9 @@ export class EtcdMachineFixture {
     commands: readonly EtcdCommand[],
     role = 'writer',
   ): Promise<readonly EtcdCommandOutcome[]> {
-    const raw = commands.map((command) => encodeFramedCommand('command', encodeCommand(command)));
+    const raw = commands.map((command) =>
+      encodeCustomMachineCommand('command', encodeEtcdCommand(command)),
+    );
     const first = this.#first;
     this.#first += BigInt(raw.length);
     const parts = { first, acknowledged: first - 1n, raw, role };
@@ -182,14 +187,14 @@ export class EtcdMachineFixture {
 
   /** The raw answer, or the code of an error. */
   async askRaw(query: EtcdQuery, role = 'reader'): Promise<Uint8Array | string> {
-    const framed = encodeFramedCommand('query', encodeQuery(query));
+    const framed = encodeCustomMachineCommand('query', encodeEtcdQuery(query));
     const { result } = await this.#machine.query(framed, { id: ALICE, role });
     return resultOf(result);
   }
 
   /** The raw answer to a query that is ordered in the log. */
   async askInLog(query: EtcdQuery, role = 'writer'): Promise<Uint8Array | string> {
-    const raw = [encodeFramedCommand('query', encodeQuery(query))];
+    const raw = [encodeCustomMachineCommand('query', encodeEtcdQuery(query))];
     const parts = { first: this.#first++, acknowledged: this.#first - 2n, raw, role };
     const [outcome] = await applyNext(this.#machine, request(parts));
     return resultOf(outcome?.results?.[0]);
@@ -197,7 +202,7 @@ export class EtcdMachineFixture {
 
   /** The number of reads for a query. */
   async workOf(query: EtcdQuery): Promise<number> {
-    const framed = encodeFramedCommand('query', encodeQuery(query));
+    const framed = encodeCustomMachineCommand('query', encodeEtcdQuery(query));
     return (await this.#machine.query(framed, { id: ALICE, role: 'reader' })).work;
   }
 
@@ -206,7 +211,7 @@ export class EtcdMachineFixture {
   ): Promise<Extract<EtcdAnswer, { readonly type: T }>> {
     const result = await this.askRaw(query);
     if (typeof result === 'string') throw new Error(result);
-    const answer = decodeAnswer(result);
+    const answer = decodeEtcdAnswer(result);
     assert(answer.ok, answer.ok ? '' : answer.reason);
     return answer.value as Extract<EtcdAnswer, { readonly type: T }>;
   }
@@ -236,13 +241,13 @@ export class EtcdMachineFixture {
   /** All writes that are still in the history. */
   async writes(): Promise<readonly Pick<KeyWrite, 'key' | 'value'>[]> {
     const { start, end } = recordRangeFrom(historyRecordKey({ revision: 0, place: 0 }));
-    const rows = await this.#database.iterator(itemRange(start, end)).all();
-    return rows.map(([at, record]) => decodeEtcdRecord(at, WRITE_RECORD, record));
+    const rows = await this.#database.iterator(itemDbRange(start, end)).all();
+    return rows.map(([at, record]) => decodeEtcdRecord(at, HISTORY_RECORD, record));
   }
 
   /** The number of marked writes (W3). */
   async marks(): Promise<number> {
-    const marks = { gte: markKey(new Uint8Array()), lt: STATE_RECORDS_RANGE.gte };
+    const marks = { gte: localIndexDbKey(new Uint8Array()), lt: STATE_RECORDS_RANGE.gte };
     return (await this.#database.keys(marks).all()).length;
   }
 

@@ -3,20 +3,23 @@ import { equalBytes } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { DecodeResult } from '../../../src/base/binary.ts';
 import {
-  decodeCommand,
+  decodeEtcdCommand,
   decodeCommandResult,
-  encodeCommand,
+  encodeEtcdCommand,
   type EtcdCommand,
 } from '../../../src/etcd/machine/command.ts';
 import type { EtcdCompare } from '../../../src/etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import {
-  decodeAnswer,
-  decodeQuery,
-  encodeQuery,
+  decodeEtcdAnswer,
+  decodeEtcdQuery,
+  encodeEtcdQuery,
   type EtcdQuery,
 } from '../../../src/etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramedCommand } from '../../../src/machine/frame.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineCommand,
+} from '../../../src/machine/frame.ts';
 import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
 import { singleKey, put, range, txn } from '../../etcd/machine/support.ts';
 import { ALICE, applyNext, memoryDatabase, open, request } from '../../machine/support.ts';
@@ -51,13 +54,13 @@ function checkCanonical<T>(
 }
 
 function checkResult(result: Uint8Array, isCommand: boolean): FuzzVerdict {
-  const framed = decodeFramedResult(result);
+  const framed = decodeCustomMachineResult(result);
   if (!framed.ok) throw new FuzzInvariantError(`a result that cannot be read: ${framed.reason}`);
   const { value } = framed;
   if (value.type !== 'answer') return value.code;
   // This is the answer to `nothing`.
   if (!isCommand && value.bytes.length === 0) return '';
-  const answer = isCommand ? decodeCommandResult(value.bytes) : decodeAnswer(value.bytes);
+  const answer = isCommand ? decodeCommandResult(value.bytes) : decodeEtcdAnswer(value.bytes);
   if (!answer.ok) throw new FuzzInvariantError(`an answer that cannot be read: ${answer.reason}`);
   return 'type' in answer.value ? answer.value.type : `${answer.value.steps.length > 0}`;
 }
@@ -71,9 +74,9 @@ async function playOne(
   const kind = kindOf(played);
   const isCommand = kind === 'command';
   const reason = isCommand
-    ? checkCanonical(bytes, decodeCommand(bytes, EDITION), encodeCommand)
-    : checkCanonical(bytes, decodeQuery(bytes, EDITION), encodeQuery);
-  const framed = encodeFramedCommand(isCommand ? 'command' : 'query', bytes);
+    ? checkCanonical(bytes, decodeEtcdCommand(bytes, EDITION), encodeEtcdCommand)
+    : checkCanonical(bytes, decodeEtcdQuery(bytes, EDITION), encodeEtcdQuery);
+  const framed = encodeCustomMachineCommand(isCommand ? 'command' : 'query', bytes);
   if (kind === 'query') {
     const { result, work } = await machine.query(framed, { id: ALICE, role: 'reader' });
     checkWork(work);
@@ -138,14 +141,14 @@ const QUERIES: readonly EtcdQuery[] = [
 ];
 
 function seeds(): readonly Uint8Array[] {
-  const commands = COMMANDS.map((command) => step('command', encodeCommand(command)));
+  const commands = COMMANDS.map((command) => step('command', encodeEtcdCommand(command)));
   return QUERIES.flatMap((query) =>
     (['query', 'ordered query'] as const).map((kind) =>
       encodeSteps([
         ...commands.slice(0, 4),
-        step(kind, encodeQuery(query)),
+        step(kind, encodeEtcdQuery(query)),
         ...commands.slice(4),
-        step(kind, encodeQuery(query)),
+        step(kind, encodeEtcdQuery(query)),
       ]),
     ),
   );

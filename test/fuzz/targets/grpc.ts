@@ -7,7 +7,7 @@ import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 import { AccessControl } from '../../../src/etcd/api/net/access.ts';
 import { JsonGateway } from '../../../src/etcd/api/net/gateway.ts';
 import { Http2Server } from '../../../src/etcd/api/net/http2.ts';
-import { LeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
+import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import type { HttpProtocolServer } from '../../../src/etcd/api/net/listener.ts';
 import { MemoryPools } from '../../../src/etcd/api/pool.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
@@ -105,7 +105,7 @@ class Serving {
       check: () => Promise.resolve(status),
       watch: ({ send }: { readonly send: (one: object) => Promise<void> }) => send(status),
     };
-    const guard = new LeaderGuard(new CommitIndexReader(node.client));
+    const guard = new RequireLeaderGuard(new CommitIndexReader(node.client));
     const access = new AccessControl({
       ownRole: () => 'writer',
       roleOf: null,

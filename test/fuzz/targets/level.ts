@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openNodeDatabase } from '../../../src/storage/databases.ts';
 import { DiskError } from '../../../src/storage/disk-error.ts';
-import { checkJournal } from '../../../src/storage/journal.ts';
+import { checkLevelDbJournal } from '../../../src/storage/journal.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
 import type { FuzzStep } from '../steps.ts';
 import { FuzzInvariantError } from '../target.ts';
@@ -58,13 +58,13 @@ async function filesLike(pattern: RegExp): Promise<readonly Uint8Array[]> {
 
 export const journalsTarget: FuzzTarget = {
   name: 'journals',
-  takes: 'write-ahead logs and manifests: `checkJournal`',
+  takes: 'write-ahead logs and manifests: `checkLevelDbJournal`',
   holds: 'without its unfinished write a journal is as damaged as with it',
   shape: 'bytes',
   seeds: () => filesLike(/^MANIFEST|\.log$/u),
   run: (input) => {
-    const { isDamaged, end } = checkJournal(input);
-    const again = checkJournal(input.subarray(0, end));
+    const { isDamaged, end } = checkLevelDbJournal(input);
+    const again = checkLevelDbJournal(input.subarray(0, end));
     if (again.isDamaged !== isDamaged || again.end !== end)
       throw new FuzzInvariantError('an unfinished write hides damage');
     return `${isDamaged} ${end === input.length}`;

@@ -5,9 +5,9 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import type { HandshakeFrame } from '../../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { HandshakeAcceptor } from '../../../src/crypto/acceptor.ts';
-import type { AcceptorStep } from '../../../src/crypto/acceptor.ts';
+import type { HandshakeAcceptorStep } from '../../../src/crypto/acceptor.ts';
 import { HandshakeInitiator } from '../../../src/crypto/initiator.ts';
-import type { InitiatorStep } from '../../../src/crypto/initiator.ts';
+import type { HandshakeInitiatorStep } from '../../../src/crypto/initiator.ts';
 import { NodeLinks } from '../../../src/network/peer-links.ts';
 import { encodeHandshake } from '../../../src/wire/handshake.ts';
 import {
@@ -65,7 +65,7 @@ const write = (...parts: readonly Uint8Array[]): FuzzStep => ({
 const WAIT: FuzzStep = { kind: KIND.wait, who: 0, bytes: new Uint8Array(0) };
 
 /** The next frame of an end, if both ends know the same epochs. */
-function onlyFrame(step: AcceptorStep | InitiatorStep): HandshakeFrame {
+function onlyFrame(step: HandshakeAcceptorStep | HandshakeInitiatorStep): HandshakeFrame {
   const [frame] = 'frames' in step ? step.frames : [];
   if (frame === undefined) throw new Error('an honest end answers');
   return frame;

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { findLeaderPeriods } from '../../../src/monitoring/dashboard/reigns.ts';
-import type { NumberedEvent } from '../../../src/monitoring/health/events.ts';
+import type { NumberedClusterEvent } from '../../../src/monitoring/health/events.ts';
 
 test('for the time when the node was down, no leader and no failure is shown', () => {
   const event = (
     number: number,
     timeMs: number,
-    detail: NumberedEvent['detail'],
-  ): NumberedEvent => {
+    detail: NumberedClusterEvent['detail'],
+  ): NumberedClusterEvent => {
     const type = 'cause' in detail ? 'writes' : 'leader';
     return { number, timeMs, type, text: '', detail };
   };

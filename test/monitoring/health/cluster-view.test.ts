@@ -5,7 +5,7 @@ import {
   findDivergedNodes,
   nodeHealth,
   confirmedLeadership,
-  remainingTolerance,
+  remainingFaultTolerance,
 } from '../../../src/monitoring/health/cluster-view.ts';
 import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
 import { CONFIGURATION, viewOf, NODES } from './reports.ts';
@@ -22,7 +22,7 @@ const GONE = { forMs: 9_000 };
 test("one node's report is enough to derive the state of the others, and how many more faults are tolerated", () => {
   const whole = viewOf({ node1: {} });
   expect(NODES.map((id) => nodeHealth(whole, id).state)).toEqual(['up', 'up', 'up', 'up']);
-  expect(remainingTolerance(whole)).toEqual({
+  expect(remainingFaultTolerance(whole)).toEqual({
     voters: 4,
     quorum: 3,
     healthy: 4,
@@ -34,7 +34,7 @@ test("one node's report is enough to derive the state of the others, and how man
     state: 'silent',
     fault: 'has been unreachable from node1 for 9 s',
   });
-  expect(remainingTolerance(less)).toMatchObject({ healthy: 2, mayStop: -1, mayLie: 0 });
+  expect(remainingFaultTolerance(less)).toMatchObject({ healthy: 2, mayStop: -1, mayLie: 0 });
 });
 
 test('a node whose link broke a moment ago does not count as silent yet', () => {
@@ -46,7 +46,7 @@ test('a convicted node counts as a fault of the cluster, though it still runs', 
   const evidence = [{ id: '7f3a'.padEnd(64, '0'), culprit: 'node2' }];
   const known = viewOf({ node1: { evidence } });
   expect(nodeHealth(known, node2)).toEqual({ state: 'faulty', fault: 'is convicted (7f3a)' });
-  expect(remainingTolerance(known)).toMatchObject({ healthy: 3, mayStop: 0, mayLie: 0 });
+  expect(remainingFaultTolerance(known)).toMatchObject({ healthy: 3, mayStop: 0, mayLie: 0 });
 });
 
 test('a node that holds evidence against its own key says so', () => {

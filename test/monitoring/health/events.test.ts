@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { eventsBetween } from '../../../src/monitoring/health/events.ts';
+import { clusterEventsBetween } from '../../../src/monitoring/health/events.ts';
 import { FakeMonitoredNode } from '../port/admin-port-fixture.ts';
 import { CONTRADICTION } from './reports.ts';
 
@@ -11,7 +11,7 @@ test('an outage is reported when it begins and when it ends', () => {
   node.said = { missing };
   const during = node.overview();
   const writes = (now: typeof before, then: typeof before | null) =>
-    eventsBetween(now, then).filter(({ type }) => type === 'writes');
+    clusterEventsBetween(now, then).filter(({ type }) => type === 'writes');
   const [began] = writes(during, before);
   expect(began?.text).toMatch(/^no write succeeds: 3 of 4/u);
   expect(began?.detail).toEqual({ cause: 'no-quorum' });
@@ -22,15 +22,15 @@ test('an outage is reported when it begins and when it ends', () => {
 test('evidence, a divergence and the node that became faulty by it are reported once', () => {
   const node = new FakeMonitoredNode();
   const before = node.overview();
-  expect(eventsBetween(before, null).map(({ text }) => text)).toEqual([
+  expect(clusterEventsBetween(before, null).map(({ text }) => text)).toEqual([
     'node1 starts in term 5',
     'node1 leads term 5',
   ]);
-  expect(eventsBetween(node.overview(), before)).toEqual([]);
+  expect(clusterEventsBetween(node.overview(), before)).toEqual([]);
   node.said = { evidence: [{ ...CONTRADICTION, culprit: 'node4' }] };
   node.diverged = [{ node: 'node3' as NodeId, index: 64 }];
   const after = node.overview();
-  expect(eventsBetween(after, before).map(({ type, text }) => [type, text])).toEqual([
+  expect(clusterEventsBetween(after, before).map(({ type, text }) => [type, text])).toEqual([
     ['member', expect.stringMatching(/^node4 is convicted \([0-9a-f]{4}\)$/u)],
     [
       'evidence',
@@ -38,7 +38,7 @@ test('evidence, a divergence and the node that became faulty by it are reported 
     ],
     ['divergence', 'node3 has another state than a quorum at index 64'],
   ]);
-  expect(eventsBetween(node.overview(), after)).toEqual([]);
+  expect(clusterEventsBetween(node.overview(), after)).toEqual([]);
   // The node returned with another key.
   node.keySince = 1 as Epoch;
   expect(node.overview().evidence).toEqual([]);
@@ -56,11 +56,13 @@ test('G10: a node reports which standby replaced a voter, and again at its start
     text: 'node5 votes in the place of node4',
     detail: { node: node4, by: 'node5' },
   };
-  expect(eventsBetween(after, before)).toContainEqual({ type: 'exchange', ...exchange });
-  expect(eventsBetween(node.overview(), after)).toEqual([]);
-  expect(eventsBetween(after, null).map(({ type }) => type)).toContain('exchange');
+  expect(clusterEventsBetween(after, before)).toContainEqual({ type: 'exchange', ...exchange });
+  expect(clusterEventsBetween(node.overview(), after)).toEqual([]);
+  expect(clusterEventsBetween(after, null).map(({ type }) => type)).toContain('exchange');
   // G9: a dead node that came back is a standby, and needs no action.
   const standbys = [node4];
   node.configuration = { ...node.configuration, suspended: [], standbys };
-  expect(eventsBetween(node.overview(), null).map(({ type }) => type)).not.toContain('exchange');
+  expect(clusterEventsBetween(node.overview(), null).map(({ type }) => type)).not.toContain(
+    'exchange',
+  );
 });

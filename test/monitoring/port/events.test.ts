@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
-import { EventStreams } from '../../../src/monitoring/port/event-streams.ts';
+import { ServerSentEventHub } from '../../../src/monitoring/port/event-streams.ts';
 import { AdminPortFixture, until } from './admin-port-fixture.ts';
 
 interface Told {
@@ -62,7 +62,7 @@ test('after an id of another run or of a forgotten event, the client gets a gap 
 });
 
 test('the number of stored events is limited', () => {
-  const streams = new EventStreams(0);
+  const streams = new ServerSentEventHub(0);
   for (let count = 0; count < limits.adminEventsMax + 5; count++)
     streams.publish({ type: 'term', text: String(count), detail: {} }, count);
   expect(streams.kept).toHaveLength(limits.adminEventsMax);

@@ -12,7 +12,7 @@ import { Certificate, Extension } from 'pkijs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   issueFromRoot,
-  issueOwnCertificate,
+  issueFromNodeAuthority,
   createRootAuthority,
 } from '../../../src/network/certificates/authority.ts';
 import {
@@ -27,8 +27,8 @@ import {
   installPendingCertificate,
 } from '../../../src/network/certificates/answers.ts';
 import {
-  issuePendingCertificate,
-  readPendingCertificate,
+  answerCertRequest,
+  validateCertRequest,
   requestCertificate,
 } from '../../../src/network/certificates/requests.ts';
 import {
@@ -81,7 +81,7 @@ async function verdictOn(
 
 it('a node can certify itself for its own hosts', async () => {
   const issuer = await authorityOf('n1', ['n1.example']);
-  const own = await issueOwnCertificate('n1', issuer);
+  const own = await issueFromNodeAuthority('n1', issuer);
   expect(subjectAltNamesOf(new X509Certificate(own.certificate))).toEqual({
     uris: ['spiffe://acme.example/node/n1'],
     hosts: ['n1.example'],
@@ -130,9 +130,9 @@ it('W1: a node also certifies its client, and renews that at half its lifetime',
   expect((await readCredentials(files, owner)).endMs).toBeGreaterThan(first.endMs + 45 * DAY_MS);
 });
 
-async function answerRequest(...of: Parameters<typeof readPendingCertificate>) {
-  const order = await readPendingCertificate(...of);
-  return { ...order, answer: await issuePendingCertificate(order) };
+async function answerRequest(...of: Parameters<typeof validateCertRequest>) {
+  const order = await validateCertRequest(...of);
+  return { ...order, answer: await answerCertRequest(order) };
 }
 
 it("the root answers a node's request, and no secret leaves the node", async () => {

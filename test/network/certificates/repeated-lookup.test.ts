@@ -6,7 +6,7 @@ import { connect, createServer, type TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
 import {
   issueFromRoot,
-  issueOwnCertificate,
+  issueFromNodeAuthority,
   createRootAuthority,
 } from '../../../src/network/certificates/authority.ts';
 import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
@@ -20,8 +20,8 @@ test.each([1, 2])('W14: the authority of a node certifies no client: lookup %i',
   const node = { kind: 'node', name: 'n4', hosts: ['127.0.0.1'], publicKey } as const;
   const authority = { certificate: await issueFromRoot(node, root), key };
   const [own, forged] = [
-    await issueOwnCertificate('n4', authority),
-    await issueOwnCertificate('app', authority, 'client'),
+    await issueFromNodeAuthority('n4', authority),
+    await issueFromNodeAuthority('app', authority, 'client'),
   ];
   const ca = root.certificate;
   await using server = createServer({ ca, cert: own.certificate, key: own.key, requestCert: true });

@@ -4,15 +4,15 @@ import { compareBytes, utf8 } from '../../../src/base/bytes.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { SnapshotLayout } from '../../../src/replica/snapshots/snapshot-layout.ts';
-import type { SnapshotSizes } from '../../../src/replica/snapshots/ports.ts';
+import { SnapshotRangeTracker } from '../../../src/replica/snapshots/snapshot-layout.ts';
+import type { SnapshotSizeSettings } from '../../../src/replica/snapshots/ports.ts';
 import { SnapshotBuilder } from '../../../src/replica/snapshots/snapshot-builder.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
 import { MemoryPartStore } from './memory-parts.ts';
 
 const { genesis } = makeTestCluster();
 /** With these sizes, parts are small, and a snapshot is due after each entry. */
-export const sizes: SnapshotSizes = {
+export const sizes: SnapshotSizeSettings = {
   spacingBytesMin: 0,
   spacingOfState: 0,
   partBytesMin: 60,
@@ -22,7 +22,7 @@ export const sizes: SnapshotSizes = {
 /** A state, and a node that takes snapshots of it. */
 export class SnapshotBuilderFixture {
   readonly state = new Map<string, string>();
-  readonly layout = new SnapshotLayout();
+  readonly layout = new SnapshotRangeTracker();
   readonly parts = new MemoryPartStore();
   /** The keys that were read for snapshots. */
   read: string[] = [];

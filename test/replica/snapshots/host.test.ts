@@ -8,7 +8,7 @@ import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { HostFailure } from '../../../src/replica/failure.ts';
 import { Host } from '../../../src/replica/host.ts';
 import type { AnyReplica, HostDeps } from '../../../src/replica/host.ts';
-import type { NextEpochState } from '../../../src/replica/replica.ts';
+import type { NextReplicaState } from '../../../src/replica/replica.ts';
 import type { SnapshotManager } from '../../../src/replica/snapshots/snapshots.ts';
 import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
@@ -21,8 +21,8 @@ const recovered = { commit: null } as RecoveredState;
 
 /** A replica that ends on request, with `successor` if there is one by then. */
 class LazyReplica {
-  successor: NextEpochState | null = null;
-  readonly stopped: Promise<NextEpochState | null>;
+  successor: NextReplicaState | null = null;
+  readonly stopped: Promise<NextReplicaState | null>;
   end!: (error?: Error) => void;
 
   constructor() {
@@ -34,7 +34,7 @@ class LazyReplica {
   start = (): void => undefined;
   resign = (): void => undefined;
   announce = (): void => undefined;
-  stop = (): Promise<NextEpochState | null> => {
+  stop = (): Promise<NextReplicaState | null> => {
     this.end();
     return this.stopped;
   };
@@ -87,7 +87,7 @@ function makeHost(own: Partial<HostDeps> = {}) {
     whileAbsent: (_, frame) => void answered.push(frame),
     ...own,
   });
-  const successor: NextEpochState = { proof, recovered };
+  const successor: NextReplicaState = { proof, recovered };
   const heard = { take, entered, answered };
   return { host, replicas, caughtUp, catchUp, snapshots, epochs, successor, ...heard };
 }

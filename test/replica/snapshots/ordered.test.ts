@@ -7,7 +7,7 @@ import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import { SNAPSHOT_COMMAND } from '../../../src/machine/host-query.ts';
 import type { RawMachine } from '../../../src/machine/raw.ts';
 import { EntryApplier } from '../../../src/replica/applier.ts';
-import { createRoleLookup } from '../../../src/replica/machine-entry.ts';
+import { createClientRoleLookup } from '../../../src/replica/machine-entry.ts';
 import { snapshotInfoCodec } from '../../../src/wire/snapshot-query.ts';
 import { batchOf, entryOn, makeTestCluster, requestOf } from '../../fixtures-crypto.ts';
 import { entryAt, memoryDatabase, open, request } from '../../machine/support.ts';
@@ -29,7 +29,7 @@ async function orderedIn(...batches: readonly (readonly (typeof order)[])[]): Pr
       machine,
       store: new FakeStore(),
       configuration: cluster.configuration,
-      roleOf: createRoleLookup(cluster.configuration),
+      roleOf: createClientRoleLookup(cluster.configuration),
       onApplied: () => undefined,
       onWritten: () => undefined,
       onExecuted: () => undefined,

@@ -4,14 +4,14 @@ import { expect, test } from 'vitest';
 import type { PageRoute } from '../../../src/tools/playground/run/link.ts';
 import {
   PlaygroundLinkError,
-  formatRoute,
-  parseRoute,
+  formatPageRoute,
+  parsePageRoute,
 } from '../../../src/tools/playground/run/link.ts';
 import type { PlaygroundAction, PlaygroundSetup } from '../../../src/tools/playground/run/setup.ts';
 import {
   CLIENT_NAMES,
   allNodeNames,
-  TEXT_LIMITS,
+  PLAYGROUND_INPUT_LIMITS,
 } from '../../../src/tools/playground/run/setup.ts';
 import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 
@@ -22,8 +22,8 @@ const characters = (max: number): fc.Arbitrary<string> =>
   fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: max })
     .filter((text) => [...text].length <= max);
-const key = characters(TEXT_LIMITS.keyMax).filter((text) => !/\s/u.test(text));
-const value = characters(TEXT_LIMITS.valueMax).filter((text) => text.trim() === text);
+const key = characters(PLAYGROUND_INPUT_LIMITS.keyMax).filter((text) => !/\s/u.test(text));
+const value = characters(PLAYGROUND_INPUT_LIMITS.valueMax).filter((text) => text.trim() === text);
 const client = fc.constantFrom(...CLIENT_NAMES);
 const asked = fc.option(node);
 
@@ -53,7 +53,7 @@ test('a link restores its run', () => {
     fc.property(fc.array(timed, { maxLength: 8 }), fc.nat(60_000), (some, atMs) => {
       const actions = some.sort((a, b) => a.atMs - b.atMs);
       const place: PageRoute = { type: 'run', setup, actions, atMs };
-      expect(parseRoute(formatRoute(place))).toEqual(place);
+      expect(parsePageRoute(formatPageRoute(place))).toEqual(place);
     }),
   );
 });
@@ -63,7 +63,7 @@ test('a value may have several lines', () => {
     const who = { client: CLIENT_NAMES[0], node: null };
     const write = { type: 'write', ...who, key: 'k', value: lines } as const;
     const place: PageRoute = { type: 'run', setup, actions: [{ atMs: 0, action: write }], atMs: 0 };
-    expect(parseRoute(formatRoute(place))).toEqual(place);
+    expect(parsePageRoute(formatPageRoute(place))).toEqual(place);
   }
 });
 
@@ -83,8 +83,8 @@ test('links restore lessons, and seeds with the options of npm run sim', () => {
     { type: 'seed', seed: 402, fixed: NO_PLAN_OVERRIDES },
     { type: 'seed', seed: 3, fixed },
   ] as const)
-    expect(parseRoute(formatRoute(place))).toEqual(place);
-  expect(parseRoute('')).toBeNull();
+    expect(parsePageRoute(formatPageRoute(place))).toEqual(place);
+  expect(parsePageRoute('')).toBeNull();
 });
 
 test('any other text is refused with a reason', () => {
@@ -96,16 +96,20 @@ test('any other text is refused with a reason', () => {
       ),
       (text) => {
         try {
-          parseRoute(`#${text}`);
+          parsePageRoute(`#${text}`);
         } catch (error) {
           expect(error).toBeInstanceOf(PlaygroundLinkError);
         }
       },
     ),
   );
-  expect(() => parseRoute('#seed=1&do=5 kill n9')).toThrow('no such action: “5 kill n9”');
-  expect(() => parseRoute('#seed=x')).toThrow('“seed” is “x”; it is a number from 0 to 4294967295');
-  expect(() => parseRoute('#seed=1&do=9 heal&do=8 heal')).toThrow('not in the order');
-  expect(() => parseRoute('#sim=1&attacks=kindness')).toThrow('which the simulator does not have');
-  expect(() => parseRoute('#sim=1&nodes=3&traitors=3')).toThrow('there must be an honest node');
+  expect(() => parsePageRoute('#seed=1&do=5 kill n9')).toThrow('no such action: “5 kill n9”');
+  expect(() => parsePageRoute('#seed=x')).toThrow(
+    '“seed” is “x”; it is a number from 0 to 4294967295',
+  );
+  expect(() => parsePageRoute('#seed=1&do=9 heal&do=8 heal')).toThrow('not in the order');
+  expect(() => parsePageRoute('#sim=1&attacks=kindness')).toThrow(
+    'which the simulator does not have',
+  );
+  expect(() => parsePageRoute('#sim=1&nodes=3&traitors=3')).toThrow('there must be an honest node');
 });

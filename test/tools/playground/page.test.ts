@@ -12,7 +12,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LESSONS } from '../../../src/tools/playground/lessons/lessons.ts';
-import { formatRoute } from '../../../src/tools/playground/run/link.ts';
+import { formatPageRoute } from '../../../src/tools/playground/run/link.ts';
 import { allNodeNames } from '../../../src/tools/playground/run/setup.ts';
 import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { runSeed } from '../../../src/tools/simulator/run.ts';
@@ -71,7 +71,7 @@ test.skipIf(browser === null).for(LESSONS)(
   `lesson $name ends as described in its text${why}`,
   async (lesson) => {
     const steps = await open(
-      formatRoute({ type: 'lesson', name: lesson.name }),
+      formatPageRoute({ type: 'lesson', name: lesson.name }),
       `const steps = [];
     for (;;) {
       const title = await until(() => document.querySelector('#guide h2'));
@@ -109,7 +109,7 @@ test.skipIf(browser === null).for([
     const fixed = { ...NO_PLAN_OVERRIDES, protocol };
     const { steps, schedule } = await runSeed(seed, NODE_RUNTIME, fixed);
     const said = await open(
-      formatRoute({ type: 'seed', seed, fixed }),
+      formatPageRoute({ type: 'seed', seed, fixed }),
       `return until(() => textsOf('#outcome').find((text) => text.includes('schedule')));`,
     );
     expect(said).toContain(`steps ${steps}, schedule ${schedule}.`);
@@ -120,7 +120,7 @@ test.skipIf(browser === null)(
   `the time continues after a minute, and can start again${why}`,
   async () => {
     const said = await open(
-      formatRoute({ type: 'run', setup: { seed: 41, nodes: 4 }, actions: [], atMs: 59_990 }),
+      formatPageRoute({ type: 'run', setup: { seed: 41, nodes: 4 }, actions: [], atMs: 59_990 }),
       `const shown = () => parseFloat(document.querySelector('#clock .time')?.textContent);
     await until(() => shown() > 60);
     const legend = document.querySelector('.legend').textContent;
@@ -146,7 +146,7 @@ test.skipIf(browser === null)(`the last node that can be added can be removed${w
     return { atMs: 600 + 900 * i, action: { type: 'add', node } } as const;
   });
   const said = await open(
-    formatRoute({ type: 'run', setup, actions, atMs: 4_000 }),
+    formatPageRoute({ type: 'run', setup, actions, atMs: 4_000 }),
     `const boxes = () => $$('.choices input');
     await until(() => boxes().length === 7);
     const last = boxes()[6];
@@ -173,7 +173,7 @@ test.skipIf(browser === null)(
       value: '<img src=x>',
     } as const;
     const said = await open(
-      formatRoute({ type: 'run', setup, actions: [{ atMs: 100, action }], atMs: 300 }),
+      formatPageRoute({ type: 'run', setup, actions: [{ atMs: 100, action }], atMs: 300 }),
       `await until(() => textsOf('.clients .name').some((text) => text.includes('<img')));
     return [$$('main img, main b b').length, textsOf('.clients .name')[0]];`,
     );

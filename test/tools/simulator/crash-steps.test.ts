@@ -8,9 +8,9 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
 import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
 import {
-  addClient,
+  addRandomClient,
   changeFirstLeader,
-  removeClient,
+  removeRandomClient,
 } from '../../../src/tools/simulator/changes/next-change.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
@@ -90,7 +90,7 @@ const comesBack: Play = async (steps) => {
   if (voter === undefined) throw new Error('all lead');
   voter.loseDisk();
   const hasCrashed = crashAfter(voter, steps, world);
-  await completes(world, addClient);
+  await completes(world, addRandomClient);
   world.checkers.finished();
   return hasCrashed();
 };
@@ -104,7 +104,7 @@ const goesBack: Play = async (steps) => {
   await world.run(world.scheduler.nowMs + 1_000);
   const hasCrashed = crashAfter(leaderOf(world), steps, world);
   voter.restartFromOldDisk();
-  await completes(world, addClient);
+  await completes(world, addRandomClient);
   world.checkers.finished();
   expect(world.trace.lines.filter((line) => line.includes('loses its disk'))).toHaveLength(1);
   return hasCrashed();
@@ -118,7 +118,7 @@ const losesEntry: Play = async (steps) => {
   follower.damageLog(world.random);
   const hasCrashed = crashAfter(follower, steps, world);
   world.scheduler.after(DOWN_MS, () => follower.start());
-  await completes(world, addClient);
+  await completes(world, addRandomClient);
   world.checkers.finished();
   expect(world.checkers.tallies['logs repaired']).toBeGreaterThan(0);
   return hasCrashed();
@@ -137,7 +137,7 @@ const exchange: Play = async (steps) => {
   await world.run(world.scheduler.nowMs + 15_000, () => isVoter(world, JOINING));
   expect(isVoter(world, JOINING)).toBe(true);
   network.partition(new Set());
-  await completes(world, addClient);
+  await completes(world, addRandomClient);
   expect(history.configuration.standbys).toEqual([dead]);
   return hasCrashed();
 };
@@ -153,7 +153,7 @@ const conviction: Play = async (steps) => {
   expect(world.history.configuration).toMatchObject({ suspended: ['n4'], standbys: [] });
   // The faulty node keeps the leader busy, so later steps are skipped.
   const isInTime = hasCrashed();
-  await completes(world, addClient);
+  await completes(world, addRandomClient);
   world.checkers.finished();
   return isInTime;
 };
@@ -163,8 +163,8 @@ function isVoter({ history }: SimCluster, id: NodeId): boolean {
 }
 
 const KINDS: readonly (readonly [string, Play])[] = [
-  ['the leader, while a client is added', changing(addClient)],
-  ['the leader, while a client is removed', changing(removeClient)],
+  ['the leader, while a client is added', changing(addRandomClient)],
+  ['the leader, while a client is removed', changing(removeRandomClient)],
   ['the leader, while a node is added', changing(replaceRandomVoters(0, 1))],
   ['the node that is added', changing(replaceRandomVoters(0, 1), 'the joining node')],
   ['the leader, while a node is removed', changing(replaceRandomVoters(1, 0))],

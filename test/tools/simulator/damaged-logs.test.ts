@@ -3,7 +3,7 @@
  * the others.
  */
 import { expect, test } from 'vitest';
-import { addClient } from '../../../src/tools/simulator/changes/next-change.ts';
+import { addRandomClient } from '../../../src/tools/simulator/changes/next-change.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
 import type { SimCluster } from '../../../src/tools/simulator/world.ts';
@@ -20,7 +20,7 @@ const BOUND_MS = 60_000;
 async function goOn(world: SimCluster): Promise<void> {
   const { nodes, scheduler, checkers, clients } = world;
   scheduler.after(100, () => nodes.forEach((node) => node.start()));
-  clients.administrator?.conclude(addClient);
+  clients.administrator?.conclude(addRandomClient);
   await world.run(scheduler.nowMs + 2_000);
   clients.pause();
   await world.run(scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));

@@ -5,7 +5,7 @@ import type { TraitorPlan } from '../../../src/tools/simulator/adversary/drawing
 import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import type { SimSnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
 import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
@@ -43,7 +43,7 @@ export async function faultlessCluster(
   snapshots: SimSnapshotPlan | null = null,
   traitors: readonly TraitorPlan[] = [],
 ): Promise<SimCluster> {
-  const drawn = drawSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
+  const drawn = randomSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
   const quick = {
     syncMsMax: 1,
     skewMs: 0,

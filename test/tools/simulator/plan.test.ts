@@ -1,7 +1,7 @@
 /** Tests the random plans of seeds: some seed of an ordinary run has each combination of two features. */
 import { expect, test } from 'vitest';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
 
 /** The number of seeds that `npm run sim` runs. */
@@ -9,7 +9,7 @@ const SEEDS = 100;
 
 test.each(PROTOCOL_NAMES)('an ordinary run of %s has every pair of its features', (protocol) => {
   const plans = Array.from({ length: SEEDS }, (_, i) =>
-    drawSimPlan(i + 1, { ...NO_PLAN_OVERRIDES, protocol }),
+    randomSimPlan(i + 1, { ...NO_PLAN_OVERRIDES, protocol }),
   );
   const features = Object.entries(SIM_FEATURES).filter(([, feature]) =>
     [null, protocol].includes(feature.protocol),

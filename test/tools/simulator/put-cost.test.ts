@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { openClientInSimulator } from '../../../src/tools/simulator/clients/library.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
@@ -12,7 +12,7 @@ const SETTLED_MS = 2_000;
 
 /** Clients of a cluster without faults, each with one put at a time. Returns the cost of a put. */
 async function costOf(clients: number, seconds: number) {
-  const drawn = drawSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
+  const drawn = randomSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
   const quick = {
     syncMsMax: 1,
     skewMs: 0,

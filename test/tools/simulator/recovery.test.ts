@@ -6,10 +6,10 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { auditLog } from '../../../src/backup/audit-log.ts';
 import { BackupError } from '../../../src/backup/backup-error.ts';
-import { chooseChain } from '../../../src/backup/choose-chain.ts';
-import type { ChosenChain } from '../../../src/backup/choose-chain.ts';
+import { chooseRecoveryChain } from '../../../src/backup/choose-chain.ts';
+import type { RecoveryChain } from '../../../src/backup/choose-chain.ts';
 import { readOfflineLog } from '../../../src/backup/offline-log.ts';
-import type { LogCopy, OfflineLog } from '../../../src/backup/offline-log.ts';
+import type { OfflineLogCopy, OfflineLog } from '../../../src/backup/offline-log.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Epoch } from '../../../src/consensus/model/ids.ts';
@@ -17,7 +17,7 @@ import { LostEntriesError } from '../../../src/storage/log-errors.ts';
 import { fakeEd25519 } from '../../../src/tools/simulator/fake-ed25519.ts';
 import { FaultInjector } from '../../../src/tools/simulator/faults.ts';
 import type { DiskImage } from '../../../src/tools/simulator/node/disk.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { memoryDatabase } from '../../machine/support.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
@@ -37,14 +37,14 @@ async function copyOf(
   path: string,
   image: DiskImage,
   proofs: readonly EpochProof[] = [],
-): Promise<LogCopy> {
+): Promise<OfflineLogCopy> {
   const database = memoryDatabase();
   await database.open();
   await database.batch(image.map(([key, value]) => ({ type: 'put', key, value })));
   return { path, database, damage: null, proofs };
 }
 
-function hashAt({ log, tail }: ChosenChain, index: number): string | undefined {
+function hashAt({ log, tail }: RecoveryChain, index: number): string | undefined {
   return [...log.recovered.recent, ...tail].find(({ header }) => header.index === index)?.hash;
 }
 
@@ -61,7 +61,7 @@ test(
     for (let seed = 1; seed <= SEEDS; seed++) {
       const random = new Random(seed);
       const without = ['changes', 'snapshots', 'etcd'];
-      const plan = drawSimPlan(seed, {
+      const plan = randomSimPlan(seed, {
         ...NO_PLAN_OVERRIDES,
         nodes: 4,
         stormMs: STORM_MS,
@@ -80,7 +80,7 @@ test(
         const copies = await Promise.all(ids.map((id) => copyOf(id, images.get(id) ?? [])));
         const logs: OfflineLog[] = [];
         for (const copy of copies) logs.push(await readOfflineLog(copy, copies, judge));
-        const choice = await chooseChain(logs, judge);
+        const choice = await chooseRecoveryChain(logs, judge);
         for (const log of logs.filter(({ node }) => world.isHonest(node))) {
           let index = Math.min(knownTo(log), checkers.agreement.highest);
           while (checkers.agreement.hashAt(index) === null) index--;
@@ -122,7 +122,7 @@ test(
         snapshots: true,
         without: ['etcd'],
       };
-      const world = new SimCluster(drawSimPlan(seed, fixed), random, NODE_RUNTIME);
+      const world = new SimCluster(randomSimPlan(seed, fixed), random, NODE_RUNTIME);
       for (const node of world.nodes) node.start();
       world.clients.resume();
       new FaultInjector(world, random.fork(), STORM_MS);
@@ -140,7 +140,7 @@ test(
           const others = copies.length === 1 ? null : copies;
           const logs: OfflineLog[] = [];
           for (const copy of copies) logs.push(await readOfflineLog(copy, others, judge));
-          await chooseChain(logs, judge);
+          await chooseRecoveryChain(logs, judge);
           for (const log of logs) await auditLog(log, judge, () => undefined);
           judged++;
           if (logs.some(({ base }) => base !== null)) cut++;

@@ -5,10 +5,13 @@ import { ByteWriter } from '../../../src/base/writer.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import { SnapshotChunker } from '../../../src/replica/snapshots/parts.ts';
 import type { StateRecord } from '../../../src/replica/snapshots/parts.ts';
-import { APPLIED_LAYOUT, APPLIED_KEY } from '../../../src/machine/layout.ts';
+import { APPLIED_POSITION_LAYOUT, APPLIED_POSITION_KEY } from '../../../src/machine/layout.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { NodeProxy, type NodeProxyDeps } from '../../../src/server/etcd/node-proxy.ts';
-import { SharedProgress, shareProgress } from '../../../src/server/etcd/shared-progress.ts';
+import { EtcdNodeProxy, type EtcdNodeProxyDeps } from '../../../src/server/etcd/node-proxy.ts';
+import {
+  SharedMemoryProgress,
+  publishProgressToThread,
+} from '../../../src/server/etcd/shared-progress.ts';
 import { NodeProgressFeed } from '../../../src/server/progress.ts';
 import { dropIncompleteState, restoreState } from '../../../src/storage/restore-state.ts';
 import type { SnapshotManifest } from '../../../src/wire/snapshot.ts';
@@ -31,8 +34,12 @@ function recordsOf(state: number): readonly StateRecord[] {
 /** The disk's content after the entry with this index. */
 function imageOf(state: number): DiskImage {
   const hash = digest(Uint8Array.of(state));
-  const position = APPLIED_LAYOUT.encode(new ByteWriter(), { index: state, hash, digest: hash });
-  return [[APPLIED_KEY, position], ...recordsOf(state)];
+  const position = APPLIED_POSITION_LAYOUT.encode(new ByteWriter(), {
+    index: state,
+    hash,
+    digest: hash,
+  });
+  return [[APPLIED_POSITION_KEY, position], ...recordsOf(state)];
 }
 
 async function snapshotOf(state: number, store: MemoryPartStore): Promise<SnapshotManifest> {
@@ -86,17 +93,17 @@ test('K6: the etcd server knows of a new state as soon as it can read it, before
     leader: () => null,
     defer: () => undefined,
   });
-  const shared = new SharedProgress();
-  shareProgress(progress, shared, () => undefined);
-  const node = new NodeProxy(
+  const shared = new SharedMemoryProgress();
+  publishProgressToThread(progress, shared, () => undefined);
+  const node = new EtcdNodeProxy(
     { progress: progress.now, shared: shared.buffer },
-    {} as NodeProxyDeps,
+    {} as EtcdNodeProxyDeps,
   );
   const seen = new Set<string>();
   const look = (): void => {
-    const position = database.getSync(APPLIED_KEY);
+    const position = database.getSync(APPLIED_POSITION_KEY);
     if (position === undefined) return;
-    const { index } = APPLIED_LAYOUT.decode(APPLIED_KEY, position);
+    const { index } = APPLIED_POSITION_LAYOUT.decode(APPLIED_POSITION_KEY, position);
     seen.add(`state ${index} after ${node.progress.statesInstalled} replacements`);
   };
   const onEmptied = (): void => {

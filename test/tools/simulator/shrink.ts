@@ -2,7 +2,7 @@
 import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
 import type { SimPlanOverrides, SimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
-import { drawSimPlan } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SimFailure } from '../../../src/tools/simulator/run.ts';
 import { runScripted } from './run-scripted.ts';
 
@@ -22,7 +22,7 @@ export async function shrink(
   if (best === null) return null;
   let smallest = fixed;
   for (;;) {
-    const smaller = candidates(drawSimPlan(seed, smallest), smallest);
+    const smaller = candidates(randomSimPlan(seed, smallest), smallest);
     let found = false;
     for (const candidate of smaller) {
       const failure = await failureOf(seed, candidate, scripts);

@@ -1,7 +1,7 @@
 /** A simulated cluster with real clients in a closed loop, in which a test decides how long each frame takes. */
 import { Random } from '../../../src/base/random.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
-import { tickMsOf } from '../../../src/consensus/model/configuration.ts';
+import { tickIntervalMs } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
@@ -10,7 +10,7 @@ import { TICKS_PER_PING } from '../../../src/replica/replica.ts';
 import { openClientInSimulator } from '../../../src/tools/simulator/clients/library.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { LatencyModel } from '../../../src/tools/simulator/network.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import type { SimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../../src/tools/simulator/world.ts';
 import { decodePeerMessage } from '../../../src/wire/peer.ts';
@@ -42,7 +42,7 @@ export class TimedCluster implements LatencyModel {
   #answers: { readonly client: number; readonly atMs: number; readonly tookMs: number }[] = [];
 
   constructor(overrides: Partial<SimPlan> = {}) {
-    const drawn = drawSimPlan(1, {
+    const drawn = randomSimPlan(1, {
       ...NO_PLAN_OVERRIDES,
       nodes: overrides.nodes ?? 4,
       traitors: 0,
@@ -175,7 +175,7 @@ export class TimedCluster implements LatencyModel {
         if (nonce === null) continue;
         carry(from, to, () => carry(to, from, () => timer.pong(nonce, this.nowMs)));
       }
-    scheduler.after(TICKS_PER_PING * tickMsOf(genesis.configuration.parameters), () =>
+    scheduler.after(TICKS_PER_PING * tickIntervalMs(genesis.configuration.parameters), () =>
       this.#ping(),
     );
   }

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import type { Http2Headers } from '../../http2/request.ts';
-import type { StreamReceiver, ServerStream } from '../../http2/stream.ts';
+import type { Http2StreamListener, Http2Stream } from '../../http2/stream.ts';
 import {
   retryOnLostView,
   findCallHandler,
@@ -16,11 +16,11 @@ import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
 import { toCallError } from '../net/failure.ts';
 import type { AccessControl } from '../net/access.ts';
 import { localEndpointOf } from '../net/listener.ts';
-import type { LeaderGuard } from '../net/leader-guard.ts';
+import type { RequireLeaderGuard } from '../net/leader-guard.ts';
 import type { EtcdLogger, Endpoint } from '../ports.ts';
 import { SHORT_RESPONSE_BYTES_MAX, type MemoryPools, type MemoryReservation } from '../pool.ts';
 import { toMessageParts, ChunkedMessage } from '../chunked-message.ts';
-import { encodeMessageParts, MeasuredMessage, grpcLengthPrefix } from './encode.ts';
+import { encodeMessageParts, ChunkedMessageEncoder, grpcLengthPrefix } from './encode.ts';
 import { parseGrpcTimeout } from './metadata.ts';
 import { GrpcResponseWriter } from './reply.ts';
 import { GrpcRequestReader } from './requests.ts';
@@ -28,15 +28,15 @@ import { GrpcRequestReader } from './requests.ts';
 export interface GrpcCallDeps {
   readonly services: EtcdServices;
   readonly access: AccessControl;
-  readonly guard: LeaderGuard;
+  readonly guard: RequireLeaderGuard;
   readonly pools: MemoryPools;
   readonly calls: ActiveCalls;
   readonly log: EtcdLogger;
 }
 
-export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
+export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   readonly #deps: GrpcCallDeps;
-  readonly #stream: ServerStream;
+  readonly #stream: Http2Stream;
   readonly #connection: Socket;
   readonly #sent: MemoryReservation;
   readonly #received: MemoryReservation;
@@ -51,7 +51,7 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
   #streaming: AbortController | null = null;
   #deadline: NodeJS.Timeout | undefined;
 
-  constructor(stream: ServerStream, connection: Socket, deps: GrpcCallDeps) {
+  constructor(stream: Http2Stream, connection: Socket, deps: GrpcCallDeps) {
     this.#deps = deps;
     this.#stream = stream;
     this.#connection = connection;
@@ -182,10 +182,10 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
    * Reads a response to learn its length. W17: a long response must reserve memory. If none is free, the call drops
    * what it has read, and reads it again later.
    */
-  async #measure({ response }: RpcMethod, message: ChunkedMessage): Promise<MeasuredMessage> {
+  async #measure({ response }: RpcMethod, message: ChunkedMessage): Promise<ChunkedMessageEncoder> {
     let reservation: Promise<void> | null = null;
     let isLong = false;
-    const first = new MeasuredMessage(response, message, this.#sent);
+    const first = new ChunkedMessageEncoder(response, message, this.#sent);
     await first.measure((bytes) => {
       if (!isLong && bytes > SHORT_RESPONSE_BYTES_MAX) {
         isLong = true;
@@ -202,9 +202,9 @@ export class GrpcCall implements EtcdCaller, StreamReceiver, ActiveCall {
     response: RpcMethod['response'],
     message: ChunkedMessage,
     reservation: Promise<void>,
-  ): Promise<MeasuredMessage> {
+  ): Promise<ChunkedMessageEncoder> {
     await reservation;
-    const measured = new MeasuredMessage(response, message, this.#sent);
+    const measured = new ChunkedMessageEncoder(response, message, this.#sent);
     if (!this.isOver) await measured.measure(() => this.isOver);
     return measured;
   }

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { limits } from '../../../base/limits.ts';
 import type { Http2Headers } from '../../http2/request.ts';
-import type { ServerStream } from '../../http2/stream.ts';
+import type { Http2Stream } from '../../http2/stream.ts';
 import { EtcdError } from '../errors.ts';
 import type { RpcMethod } from '../messages/schema.ts';
 import { GrpcCall, type GrpcCallDeps } from './call.ts';
@@ -20,7 +20,7 @@ export class GrpcDispatcher {
     this.#methods = new Map(methods.map((method) => [method.path, method]));
   }
 
-  begin(stream: ServerStream, headers: Http2Headers, socket: Socket): void {
+  begin(stream: Http2Stream, headers: Http2Headers, socket: Socket): void {
     const call = new GrpcCall(stream, socket, this.#deps);
     const path = headers.get(':path') ?? '';
     const method = this.#methods.get(path);
@@ -35,7 +35,7 @@ export class GrpcDispatcher {
     }
   }
 
-  refuse(stream: ServerStream, socket: Socket): void {
+  refuse(stream: Http2Stream, socket: Socket): void {
     const text = `grpc: received metadata larger than max (${limits.http2HeadersBytesMax})`;
     new GrpcCall(stream, socket, this.#deps).end(new EtcdError('RESOURCE_EXHAUSTED', text));
   }

@@ -64,7 +64,7 @@ function typeOf(type: protobuf.Type, field: string): protobuf.Type {
 }
 
 /** Measures a chunked message, and encodes it once its length is known. */
-export class MeasuredMessage {
+export class ChunkedMessageEncoder {
   readonly #type: protobuf.Type;
   readonly #message: ChunkedMessage;
   readonly #memory: Pick<MemoryReservation, 'add' | 'give' | 'isScarce'>;

@@ -1,24 +1,24 @@
 /** The answer to a gRPC call: headers, messages, and a status in the trailers. */
-import { encodeHeaders } from '../../http2/hpack.ts';
-import type { ServerStream } from '../../http2/stream.ts';
+import { encodeHpackHeaders } from '../../http2/hpack.ts';
+import type { Http2Stream } from '../../http2/stream.ts';
 import type { EtcdError } from '../errors.ts';
 import type { MemoryReservation } from '../pool.ts';
 import { GRPC_STATUS } from '../status.ts';
 import type { EncodedMessage } from './encode.ts';
 import { encodeStatusMessage } from './metadata.ts';
 
-const HEADERS = encodeHeaders({ ':status': '200', 'content-type': 'application/grpc' });
-const SUCCESS = encodeHeaders({ 'grpc-status': String(GRPC_STATUS.OK) });
+const HEADERS = encodeHpackHeaders({ ':status': '200', 'content-type': 'application/grpc' });
+const SUCCESS = encodeHpackHeaders({ 'grpc-status': String(GRPC_STATUS.OK) });
 
 export class GrpcResponseWriter {
-  readonly #stream: ServerStream;
+  readonly #stream: Http2Stream;
   readonly #memory: MemoryReservation;
   #hasBegun = false;
   /** The number of writes that flow control still holds back. */
   #unflushed = 0;
   #isOver = false;
 
-  constructor(stream: ServerStream, memory: MemoryReservation) {
+  constructor(stream: Http2Stream, memory: MemoryReservation) {
     this.#stream = stream;
     this.#memory = memory;
   }
@@ -65,7 +65,7 @@ export class GrpcResponseWriter {
   fail({ code, message }: EtcdError): void {
     if (this.#isGone) return;
     this.#isOver = true;
-    const status = encodeHeaders({
+    const status = encodeHpackHeaders({
       'grpc-status': String(code),
       'grpc-message': encodeStatusMessage(message),
     });

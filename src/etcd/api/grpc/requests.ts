@@ -2,7 +2,7 @@
  * The requests of a gRPC call. Each begins with a byte that says whether it is compressed, and four bytes for its
  * length.
  */
-import type { ServerStream } from '../../http2/stream.ts';
+import type { Http2Stream } from '../../http2/stream.ts';
 import { EtcdError } from '../errors.ts';
 import type { MemoryReservation } from '../pool.ts';
 
@@ -16,7 +16,7 @@ interface PendingRead {
 }
 
 export class GrpcRequestReader {
-  readonly #stream: ServerStream;
+  readonly #stream: Http2Stream;
   readonly #memory: MemoryReservation;
   #waiting: PendingRead | null = null;
   /** The received bytes that are not consumed yet: the current message, and possibly later ones. */
@@ -29,7 +29,7 @@ export class GrpcRequestReader {
   /** Whether the requests ended because the server is stopping, and not because the caller had no more. */
   isInterrupted = false;
 
-  constructor(stream: ServerStream, memory: MemoryReservation) {
+  constructor(stream: Http2Stream, memory: MemoryReservation) {
     this.#stream = stream;
     this.#memory = memory;
   }

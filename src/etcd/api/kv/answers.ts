@@ -3,7 +3,7 @@
  * was executed (W10).
  */
 import { assert } from '../../../base/assert.ts';
-import type { CommandResult } from '../../machine/command.ts';
+import type { EtcdCommandResult } from '../../machine/command.ts';
 import { endOfRevision, type KeySelector, type WriteId } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
 import type { ProtoMessage } from '../messages/schema.ts';
@@ -55,7 +55,7 @@ export class WriteResponseBuilder {
    */
   transaction(
     request: InboundProto<'TxnRequest'>,
-    { revision, steps }: Pick<CommandResult, 'revision' | 'steps'>,
+    { revision, steps }: Pick<EtcdCommandResult, 'revision' | 'steps'>,
   ): () => Parts {
     let next = 0;
     let writes = 0;

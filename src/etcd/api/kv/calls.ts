@@ -1,11 +1,11 @@
 /** etcd's KV service. */
-import type { CommandResult } from '../../machine/command.ts';
-import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdCommandResult } from '../../machine/command.ts';
+import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { KeySelector, WriteId } from '../../machine/write.ts';
 import type { EtcdCaller } from '../calls.ts';
 import type { HistoryCompactor } from '../compaction.ts';
 import { etcdError } from '../errors.ts';
-import type { ResponseHeaders } from '../headers.ts';
+import type { ResponseHeaderBuilder } from '../headers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { ChunkedMessage, type MessagePart } from '../chunked-message.ts';
 import type { CommandProposer } from '../state/proposer.ts';
@@ -33,7 +33,7 @@ import { singleKeyQuery, RangeReader, toResponseKeyValues } from './range.ts';
 export interface KeyValueServiceDeps {
   readonly state: EtcdStateReader;
   readonly cluster: CommandProposer;
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
   readonly compaction: HistoryCompactor;
 }
 
@@ -116,7 +116,7 @@ export class KeyValueService {
     let deleted = 0;
     let revision = 0;
     while (keys !== null) {
-      const done: CommandResult = await cluster.execute({ type: 'delete-some', keys }, caller);
+      const done: EtcdCommandResult = await cluster.execute({ type: 'delete-some', keys }, caller);
       const [count = 0] = done.steps;
       ({ revision } = done);
       deleted += count;
@@ -169,7 +169,7 @@ export class KeyValueService {
  */
 async function checkRevisions(
   request: InboundProto<'TxnRequest'>,
-  command: Transaction,
+  command: EtcdTransaction,
   state: EtcdStateReader,
 ): Promise<void> {
   const revisions = flattenOperations(request).map(({ request_range }) => request_range?.revision);
@@ -183,7 +183,7 @@ async function checkRevisions(
   }
 }
 
-function withoutWrites(transaction: Transaction): Transaction {
+function withoutWrites(transaction: EtcdTransaction): EtcdTransaction {
   const within = (operations: readonly EtcdOperation[]): readonly EtcdOperation[] =>
     operations.flatMap((each) => (each.type === 'transaction' ? [withoutWrites(each)] : []));
   return { ...transaction, then: within(transaction.then), else: within(transaction.else) };

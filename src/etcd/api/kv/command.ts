@@ -7,7 +7,7 @@ import type {
   EtcdOperation,
   PutOperation,
   CompareRelation,
-  Transaction,
+  EtcdTransaction,
 } from '../../machine/transaction-layout.ts';
 import { EtcdError } from '../errors.ts';
 import type { InboundProto } from '../messages/types.ts';
@@ -59,7 +59,7 @@ function toOperation(operation: InboundProto<'RequestOp'>): readonly EtcdOperati
   return request_txn === null ? [] : [toTransaction(request_txn)];
 }
 
-export function toTransaction(request: InboundProto<'TxnRequest'>): Transaction {
+export function toTransaction(request: InboundProto<'TxnRequest'>): EtcdTransaction {
   const { compare, success, failure } = request;
   return {
     type: 'transaction',

@@ -1,6 +1,6 @@
 /** Converts writes of the history to etcd's messages. */
 import type { KeyWrite } from '../../machine/write.ts';
-import { int64 } from '../messages/numbers.ts';
+import { toProtoInt64 } from '../messages/numbers.ts';
 import type { OutboundProto } from '../messages/types.ts';
 
 export function toKeyValue({
@@ -16,6 +16,6 @@ export function toKeyValue({
     mod_revision: revision,
     // Etcd omits these fields for deletions.
     ...(value === null ? {} : { create_revision: created, version, value }),
-    ...(lease === 0n ? {} : { lease: int64(lease) }),
+    ...(lease === 0n ? {} : { lease: toProtoInt64(lease) }),
   };
 }

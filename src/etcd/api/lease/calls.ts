@@ -6,9 +6,9 @@ import { LEASE_TTL_MAX } from '../../machine/command.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import type { EtcdCaller, CallStream } from '../calls.ts';
 import { asEtcdError, etcdError } from '../errors.ts';
-import type { ResponseHeaders } from '../headers.ts';
+import type { ResponseHeaderBuilder } from '../headers.ts';
 import { GRPC_STATUS } from '../status.ts';
-import { int64 } from '../messages/numbers.ts';
+import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
@@ -26,7 +26,7 @@ type KeepAliveResponse = OutboundProto<'LeaseKeepAliveResponse'>;
 export interface LeaseServiceDeps {
   readonly state: EtcdStateReader;
   readonly cluster: CommandProposer;
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
   readonly countdown: LeaseExpirer;
   readonly time: ServerClock;
 }
@@ -45,9 +45,9 @@ export class LeaseService {
     const requested = request.TTL.toNumber();
     if (requested > LEASE_TTL_MAX) throw etcdError('ttl-too-large');
     const ttl = Math.max(requested, TTL_SECONDS_MIN);
-    const lease = request.ID.toBigInt() || makeLeaseId();
+    const lease = request.ID.toBigInt() || randomLeaseId();
     const { revision } = await grantLease({ lease, ttl }, caller, this.#deps.cluster);
-    return { header: this.#deps.headers.of(revision), ID: int64(lease), TTL: ttl };
+    return { header: this.#deps.headers.of(revision), ID: toProtoInt64(lease), TTL: ttl };
   }
 
   async leaseRevoke(
@@ -122,12 +122,12 @@ export class LeaseService {
     const leases = all.filter(({ hasEnded }) => !hasEnded);
     return {
       header: headers.of(revision),
-      leases: leases.map(({ lease }) => ({ ID: int64(lease) })),
+      leases: leases.map(({ lease }) => ({ ID: toProtoInt64(lease) })),
     };
   }
 }
 
 /** Returns a random id. It is positive, because clients write ids in hexadecimal and compare them with 0. */
-export function makeLeaseId(): bigint {
+export function randomLeaseId(): bigint {
   return randomBytes(8).readBigUInt64BE() >> 1n || 1n;
 }

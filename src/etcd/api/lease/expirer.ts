@@ -4,7 +4,7 @@
  * cannot end a lease early.
  */
 import { mayUseLease } from '../../machine/permission.ts';
-import type { Lease } from '../../machine/query.ts';
+import type { EtcdLease } from '../../machine/query.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { etcdErrorMessage } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
@@ -44,7 +44,7 @@ export class LeaseExpirer {
   }
 
   /** The remaining seconds of a lease, by this server's count. */
-  remainingTtl({ lease, renewed, ttl }: Lease): number {
+  remainingTtl({ lease, renewed, ttl }: EtcdLease): number {
     const counted = this.#counted.get(lease);
     return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;
   }
@@ -94,7 +94,7 @@ export class LeaseExpirer {
     return { revision, leases: all };
   }
 
-  #beginExpiry({ lease, renewed }: Lease): void {
+  #beginExpiry({ lease, renewed }: EtcdLease): void {
     if (this.#ending.has(lease)) return;
     const ended = this.end(lease, renewed)
       .then(() => undefined)

@@ -2,7 +2,7 @@
 import { limits } from '../../../base/limits.ts';
 import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
-import type { CommandResult, LeaseGrantCommand } from '../../machine/command.ts';
+import type { EtcdCommandResult, LeaseGrantCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
@@ -29,7 +29,7 @@ export async function grantLease(
   { lease, ttl }: Pick<LeaseGrantCommand, 'lease' | 'ttl'>,
   caller: EtcdCaller,
   cluster: Pick<CommandProposer, 'execute'>,
-): Promise<CommandResult> {
+): Promise<EtcdCommandResult> {
   const prefix = prefixFor(caller.role);
   try {
     return await cluster.execute({ type: 'grant', lease, ttl, prefix }, caller);

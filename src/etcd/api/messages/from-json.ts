@@ -11,7 +11,7 @@ import {
   jsonExcerpt,
   type ParsedJson,
 } from './json-text.ts';
-import { int64, uint64 } from './numbers.ts';
+import { toProtoInt64, toProtoUint64 } from './numbers.ts';
 import type { ProtoMessage } from './schema.ts';
 
 /** Missing fields get their defaults. @throws EtcdError */
@@ -80,8 +80,9 @@ function scalarOf(type: string, value: ParsedJson): unknown {
   if (type === 'string') return typeof value === 'string' ? value : null;
   const number = jsonToBigInt(value);
   if (number === null) return null;
-  if (type === 'uint64') return number === BigInt.asUintN(64, number) ? uint64(number) : null;
-  return number === BigInt.asIntN(64, number) ? int64(number) : null;
+  if (type === 'uint64')
+    return number === BigInt.asUintN(64, number) ? toProtoUint64(number) : null;
+  return number === BigInt.asIntN(64, number) ? toProtoInt64(number) : null;
 }
 
 function invalid(type: string, name: string, value: ParsedJson): EtcdError {

@@ -16,10 +16,10 @@ const Long = protobuf.util.Long as unknown as {
   fromBigInt(value: bigint, isUnsigned: boolean): Int64;
 };
 
-export function int64(value: bigint): Int64 {
+export function toProtoInt64(value: bigint): Int64 {
   return Long.fromBigInt(value, false);
 }
 
-export function uint64(value: bigint): Int64 {
+export function toProtoUint64(value: bigint): Int64 {
   return Long.fromBigInt(value, true);
 }

@@ -9,7 +9,7 @@ import { TLSSocket } from 'node:tls';
 import type { AccessMode, Role } from '../../../base/role.ts';
 import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
 import { etcdError } from '../errors.ts';
-import { resourcesOfCall } from './call-resources.ts';
+import { keysAndLeasesOfCall } from './call-resources.ts';
 
 /** Returns the current role of a certificate's owner; null if it has none. */
 export type CertificateRoleLookup = (certificate: X509Certificate) => Role | null;
@@ -75,7 +75,7 @@ export class AccessControl {
     const role = this.roleOf(socket);
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
-    const { keys, leases } = resourcesOfCall(method, request);
+    const { keys, leases } = keysAndLeasesOfCall(method, request);
     if (!permitsAccesses(role, keys)) throw etcdError('forbidden');
     if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
     const usage = { role, access: leases.access };

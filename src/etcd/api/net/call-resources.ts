@@ -3,7 +3,7 @@
  * allowed.
  */
 import type { AccessMode, AccessedRange } from '../../../base/role.ts';
-import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { transactionAccesses, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import { flattenOperations, toTransaction } from '../kv/command.ts';
@@ -12,13 +12,13 @@ import type { Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import { lockQueueRange } from '../recipes/queue.ts';
 
-export interface CallResources {
+export interface CallKeysAndLeases {
   readonly keys: readonly AccessedRange[];
   /** The leases that the call reads, renews or ends, or to which it attaches keys. */
   readonly leases?: { readonly access: AccessMode; readonly ids: readonly bigint[] };
 }
 
-const NOTHING: CallResources = { keys: [] };
+const NOTHING: CallKeysAndLeases = { keys: [] };
 
 interface KeyRange {
   readonly key: Uint8Array;
@@ -29,18 +29,21 @@ function range(access: AccessMode, { key, range_end }: KeyRange): AccessedRange 
   return accessToKeys(access, toKeySelector(key, range_end));
 }
 
-function leases(access: AccessMode, ...ids: readonly bigint[]): Required<CallResources>['leases'] {
+function leases(
+  access: AccessMode,
+  ...ids: readonly bigint[]
+): Required<CallKeysAndLeases>['leases'] {
   return { access, ids: [...new Set(ids)].filter((id) => id !== NO_LEASE) };
 }
 
-function leasesIn({ then, else: otherwise }: Transaction): readonly bigint[] {
+function leasesIn({ then, else: otherwise }: EtcdTransaction): readonly bigint[] {
   return [...then, ...otherwise].flatMap((operation: EtcdOperation) => {
     if (operation.type === 'transaction') return leasesIn(operation);
     return operation.type === 'put' ? [operation.lease ?? NO_LEASE] : [];
   });
 }
 
-function transaction(request: InboundProto<'TxnRequest'>): CallResources {
+function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
   const command = toTransaction(request);
   const read = flattenOperations(request).flatMap(({ request_range }) =>
     request_range === null ? [] : [range('read', request_range)],
@@ -61,7 +64,7 @@ function queue({
 }: {
   readonly name: Uint8Array;
   readonly lease: Int64;
-}): CallResources {
+}): CallKeysAndLeases {
   return {
     keys: [accessToKeys('write', lockQueueRange(name))],
     leases: leases('write', lease.toBigInt()),
@@ -72,27 +75,27 @@ function leader({
   leader: entry,
 }: {
   readonly leader: InboundProto<'LeaderKey'> | null;
-}): CallResources {
+}): CallKeysAndLeases {
   if (entry === null) return NOTHING;
   const keys = [accessToKeys('write', { isRange: false, key: entry.key })];
   return { keys, leases: leases('write', entry.lease.toBigInt()) };
 }
 
-function onLease(access: AccessMode): (request: { readonly ID: Int64 }) => CallResources {
+function onLease(access: AccessMode): (request: { readonly ID: Int64 }) => CallKeysAndLeases {
   return ({ ID }) => ({ keys: [], leases: leases(access, ID.toBigInt()) });
 }
 
-function queueReader({ name }: InboundProto<'LeaderRequest'>): CallResources {
+function queueReader({ name }: InboundProto<'LeaderRequest'>): CallKeysAndLeases {
   return { keys: [accessToKeys('read', lockQueueRange(name))] };
 }
 
-const nothing = (): CallResources => NOTHING;
+const nothing = (): CallKeysAndLeases => NOTHING;
 
 /**
  * The keys and leases that each method uses. The parameter has the type `never`, because each method has its own
  * request type.
  */
-const CALLS: Readonly<Record<string, (request: never) => CallResources>> = {
+const CALLS: Readonly<Record<string, (request: never) => CallKeysAndLeases>> = {
   'etcdserverpb.KV.Range': (request: KeyRange) => ({ keys: [range('read', request)] }),
   'etcdserverpb.KV.Put': ({ key, lease: id }: InboundProto<'PutRequest'>) => ({
     keys: [accessToKeys('write', { isRange: false, key })],
@@ -127,7 +130,7 @@ const CALLS: Readonly<Record<string, (request: never) => CallResources>> = {
 };
 
 /** Methods that are not listed above require the right to write all keys. */
-export function resourcesOfCall(method: string, request: object): CallResources {
+export function keysAndLeasesOfCall(method: string, request: object): CallKeysAndLeases {
   const named = CALLS[method];
   return named === undefined ? { keys: [accessToAllKeys('write')] } : named(request as never);
 }

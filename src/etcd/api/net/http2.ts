@@ -6,19 +6,19 @@ import { limits } from '../../../base/limits.ts';
 import { serveHttp2 } from '../../http2/accept.ts';
 import type { Http2Connection } from '../../http2/connection.ts';
 import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
-import { encodeHeaders } from '../../http2/hpack.ts';
+import { encodeHpackHeaders } from '../../http2/hpack.ts';
 import type { Http2Headers } from '../../http2/request.ts';
-import type { StreamReceiver, ServerStream } from '../../http2/stream.ts';
+import type { Http2StreamListener, Http2Stream } from '../../http2/stream.ts';
 import { isGrpc, type GrpcDispatcher } from '../grpc/calls.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { JsonGateway } from './gateway.ts';
 import type { HttpProtocolServer } from './listener.ts';
 import type { HttpExchange } from './http-exchange.ts';
 
-const CONTINUE = encodeHeaders({ ':status': '100' });
-const TOO_LONG = encodeHeaders({ ':status': '431' });
+const CONTINUE = encodeHpackHeaders({ ':status': '100' });
+const TOO_LONG = encodeHpackHeaders({ ':status': '431' });
 
-class Http2Request implements HttpExchange, StreamReceiver {
+class Http2Request implements HttpExchange, Http2StreamListener {
   readonly isAlone = false;
   readonly socket: Socket;
   readonly method: string;
@@ -27,10 +27,10 @@ class Http2Request implements HttpExchange, StreamReceiver {
   readonly body: Readable;
   hasBegun = false;
   #head: Readonly<Record<string, string>> = {};
-  readonly #stream: ServerStream;
+  readonly #stream: Http2Stream;
   #closed: () => void = () => undefined;
 
-  constructor(stream: ServerStream, headers: Http2Headers, socket: Socket) {
+  constructor(stream: Http2Stream, headers: Http2Headers, socket: Socket) {
     this.socket = socket;
     this.method = headers.get(':method') ?? '';
     this.url = headers.get(':path') ?? '';
@@ -68,7 +68,7 @@ class Http2Request implements HttpExchange, StreamReceiver {
   }
 
   #send(more: Readonly<Record<string, string>> = {}): void {
-    if (!this.hasBegun) this.#stream.respond(encodeHeaders({ ...this.#head, ...more }));
+    if (!this.hasBegun) this.#stream.respond(encodeHpackHeaders({ ...this.#head, ...more }));
     this.hasBegun = true;
   }
 

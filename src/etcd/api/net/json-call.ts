@@ -17,7 +17,7 @@ import type { Endpoint } from '../ports.ts';
 import { ChunkedField, ChunkedMessage, joinMessageParts } from '../chunked-message.ts';
 import type { AccessControl } from './access.ts';
 import { JsonRequestReader, type JsonRequestSource } from './json-requests.ts';
-import type { LeaderGuard } from './leader-guard.ts';
+import type { RequireLeaderGuard } from './leader-guard.ts';
 import { localEndpointOf } from './listener.ts';
 
 const RESPONSE_CHUNK_CHARACTERS = 65_536;
@@ -38,7 +38,7 @@ export interface JsonCallTransport extends JsonRequestSource {
 export interface JsonCallDeps {
   readonly services: EtcdServices;
   readonly access: AccessControl;
-  readonly guard: LeaderGuard;
+  readonly guard: RequireLeaderGuard;
   readonly pools: MemoryPools;
   readonly calls: ActiveCalls;
 }

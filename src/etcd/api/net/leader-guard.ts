@@ -9,7 +9,7 @@ const PROBE_INTERVAL_MS = 1_000;
 /** The timeout is longer than an election takes, so that calls survive an election. */
 const LEADER_TIMEOUT_MS = 5_000;
 
-export class LeaderGuard {
+export class RequireLeaderGuard {
   readonly #committed: Pick<CommitIndexReader, 'silentMs' | 'probe'>;
   /** The functions that end the calls which require a leader. */
   readonly #guarded = new Set<(error: EtcdError) => void>();

@@ -2,10 +2,10 @@
 import type { KeyWrite } from '../../machine/write.ts';
 import { throwIfServerEnded, type EtcdCaller, type CallStream } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
-import type { ResponseHeaders } from '../headers.ts';
+import type { ResponseHeaderBuilder } from '../headers.ts';
 import { checkKey, checkValueSize } from '../kv/check.ts';
 import { toKeyValue } from '../kv/key-value.ts';
-import { int64 } from '../messages/numbers.ts';
+import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { unsealErrorOf } from '../state/sealing.ts';
 import { waitForWrite } from './next-write.ts';
@@ -14,7 +14,7 @@ import { lockQueueRange, LockQueues, type LockQueueEntry, type LockQueueDeps } f
 const NO_VALUE = new Uint8Array();
 
 export interface LockElectionDeps extends LockQueueDeps {
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
 }
 
 export class LockElectionService {
@@ -54,7 +54,7 @@ export class LockElectionService {
     const entry = await this.#queues.join(request, value, caller);
     await this.#queues.wait(name, entry, caller);
     const { key, created, lease } = entry;
-    const leader = { name, key, rev: created, lease: int64(lease) };
+    const leader = { name, key, rev: created, lease: toProtoInt64(lease) };
     return { header: this.#deps.headers.of(created), leader };
   }
 

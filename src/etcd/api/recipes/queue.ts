@@ -9,7 +9,7 @@ import type { EtcdCaller } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
 import { checkKey, checkValueSize } from '../kv/check.ts';
 import { readRange, type RangeReadResult } from '../kv/history.ts';
-import { makeLeaseId } from '../lease/calls.ts';
+import { randomLeaseId } from '../lease/calls.ts';
 import { grantLease } from '../lease/rights.ts';
 import type { Int64 } from '../messages/numbers.ts';
 import type { CommandProposer } from '../state/proposer.ts';
@@ -70,7 +70,7 @@ export class LockQueues {
   }
 
   async #grant(caller: EtcdCaller): Promise<bigint> {
-    const lease = makeLeaseId();
+    const lease = randomLeaseId();
     await grantLease({ lease, ttl: DEFAULT_TTL_SECONDS }, caller, this.#deps.cluster);
     return lease;
   }

@@ -1,9 +1,9 @@
 /** Asks the cluster how far the log is committed (W11). */
-import { encodeQuery } from '../../machine/query.ts';
+import { encodeEtcdQuery } from '../../machine/query.ts';
 import type { ClusterClient } from '../ports.ts';
 import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
-const NOTHING = encodeQuery({ type: 'nothing' });
+const NOTHING = encodeEtcdQuery({ type: 'nothing' });
 
 export class CommitIndexReader {
   readonly #client: Pick<ClusterClient, 'read'>;

@@ -4,19 +4,19 @@ import { limits } from '../../../base/limits.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import {
   decodeCommandResult,
-  encodeCommand,
-  PIECE_BYTES_MAX,
-  type CommandResult,
+  encodeEtcdCommand,
+  TRANSACTION_PIECE_BYTES_MAX,
+  type EtcdCommandResult,
   type SingleRequestCommand,
 } from '../../machine/command.ts';
-import type { Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { writesKeyTwice } from '../../machine/overlap.ts';
 import { writesUnsealedValue } from '../../machine/permission.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { EtcdError, etcdError } from '../errors.ts';
 import type { ClusterClient } from '../ports.ts';
 import type { EtcdStateReader } from './state-reader.ts';
-import { guardTransaction } from './sealed-compares.ts';
+import { buildGuardedTransaction } from './sealed-compares.ts';
 import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
 /** The base delay before retrying a command that the cluster did not execute. */
@@ -55,7 +55,10 @@ export class CommandProposer {
    * Executes a command through the log. Later reads wait until this node has applied it, so that clients read their own
    * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
    */
-  execute(command: SingleRequestCommand, caller: Partial<EtcdCaller> = {}): Promise<CommandResult> {
+  execute(
+    command: SingleRequestCommand,
+    caller: Partial<EtcdCaller> = {},
+  ): Promise<EtcdCommandResult> {
     const comparesSealed =
       command.type === 'transaction' && this.#state.sealing.comparesSealedValues(command);
     return comparesSealed ? this.#compareLocally(command, caller) : this.#send(command, caller);
@@ -63,15 +66,15 @@ export class CommandProposer {
 
   /** W21: evaluates the transaction's compares on this server, because nodes cannot compare sealed values. */
   async #compareLocally(
-    transaction: Transaction,
+    transaction: EtcdTransaction,
     caller: Partial<EtcdCaller>,
-  ): Promise<CommandResult> {
+  ): Promise<EtcdCommandResult> {
     // Checks both branches for duplicate keys here, because the nodes receive only the chosen branch.
     if (writesKeyTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
     const until = this.#time.now() + CALL_TIMEOUT_MS;
     for (let tries = 1; this.#time.now() < until; tries++) {
       const view = this.#state.view(tries === 1 ? 'known' : 'newest');
-      const { transaction: chosen, stepsOf } = await guardTransaction(view, transaction);
+      const { transaction: chosen, stepsOf } = await buildGuardedTransaction(view, transaction);
       const done = await this.#send(chosen, caller);
       const steps = stepsOf(done.steps);
       if (steps !== null) return { ...done, steps };
@@ -83,7 +86,10 @@ export class CommandProposer {
     throw etcdError('busy');
   }
 
-  async #send(plain: SingleRequestCommand, caller: Partial<EtcdCaller>): Promise<CommandResult> {
+  async #send(
+    plain: SingleRequestCommand,
+    caller: Partial<EtcdCaller>,
+  ): Promise<EtcdCommandResult> {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
     const { writes = 0 } = caller;
@@ -98,7 +104,9 @@ export class CommandProposer {
     caller.writes = writes + 1;
     const until = this.#time.now() + CALL_TIMEOUT_MS;
     try {
-      const sent = this.#pieces.send(encodeCommand(command), (one) => this.#propose(one, until));
+      const sent = this.#pieces.send(encodeEtcdCommand(command), (one) =>
+        this.#propose(one, until),
+      );
       const { index, result } = await sent;
       const done = decodeCommandResult(result);
       if (!done.ok) throw new EtcdError('INTERNAL', `etcdserver: no result: ${done.reason}`);
@@ -153,11 +161,11 @@ async function sendAll(command: Uint8Array, propose: Propose): Answer {
   const of = randomBytes(8).readBigInt64BE();
   let pieces = 0;
   try {
-    for (let at = 0; at < command.length; at += PIECE_BYTES_MAX) {
-      const bytes = command.subarray(at, at + PIECE_BYTES_MAX);
-      await propose(encodeCommand({ type: 'piece', of, place: pieces++, bytes }));
+    for (let at = 0; at < command.length; at += TRANSACTION_PIECE_BYTES_MAX) {
+      const bytes = command.subarray(at, at + TRANSACTION_PIECE_BYTES_MAX);
+      await propose(encodeEtcdCommand({ type: 'piece', of, place: pieces++, bytes }));
     }
-    return await propose(encodeCommand({ type: 'assemble', of, pieces }));
+    return await propose(encodeEtcdCommand({ type: 'assemble', of, pieces }));
   } catch (error) {
     // A cluster that an earlier release created does not support pieces.
     const isUnknown = error instanceof TangaroaError && error.code === 'incompatible';

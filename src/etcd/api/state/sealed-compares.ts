@@ -3,7 +3,11 @@
  * revision. The cluster then executes the chosen branches, provided that the compared keys have not changed since.
  */
 import { limits } from '../../../base/limits.ts';
-import type { EtcdCompare, EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type {
+  EtcdCompare,
+  EtcdOperation,
+  EtcdTransaction,
+} from '../../machine/transaction-layout.ts';
 import {
   branchOutcomes,
   resolveBranches,
@@ -23,7 +27,7 @@ interface LocalEvaluation {
   readonly found: ReadonlyMap<KeySelector, readonly KeyWrite[]>;
 }
 
-function comparesIn({ compares, then, else: otherwise }: Transaction): readonly EtcdCompare[] {
+function comparesIn({ compares, then, else: otherwise }: EtcdTransaction): readonly EtcdCompare[] {
   const nested = [...then, ...otherwise].filter((each) => each.type === 'transaction');
   return [...compares, ...nested.flatMap(comparesIn)];
 }
@@ -31,7 +35,7 @@ function comparesIn({ compares, then, else: otherwise }: Transaction): readonly 
 /** @throws EtcdError if a compared value cannot be opened */
 async function evaluateLocally(
   view: RevisionView,
-  transaction: Transaction,
+  transaction: EtcdTransaction,
 ): Promise<LocalEvaluation> {
   const found = new Map<KeySelector, readonly KeyWrite[]>();
   let revision = 0;
@@ -58,7 +62,7 @@ async function evaluateLocally(
  */
 export async function evaluateBranches(
   view: RevisionView,
-  transaction: Transaction,
+  transaction: EtcdTransaction,
 ): Promise<{ readonly steps: readonly number[]; readonly revision: number }> {
   const { judged, revision } = await evaluateLocally(view, transaction);
   return { steps: branchOutcomes(judged), revision };
@@ -90,7 +94,7 @@ function chosenIn({ operations }: ResolvedTransaction): readonly EtcdOperation[]
 }
 
 export interface GuardedTransaction {
-  readonly transaction: Transaction;
+  readonly transaction: EtcdTransaction;
   /**
    * Converts the `steps` in the result of the guarded transaction to those of the original transaction. Returns null if
    * a compared key has changed, and so nothing was written.
@@ -98,9 +102,9 @@ export interface GuardedTransaction {
   readonly stepsOf: (steps: readonly number[]) => readonly number[] | null;
 }
 
-export async function guardTransaction(
+export async function buildGuardedTransaction(
   view: RevisionView,
-  transaction: Transaction,
+  transaction: EtcdTransaction,
 ): Promise<GuardedTransaction> {
   const { judged, revision, found } = await evaluateLocally(view, transaction);
   const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
@@ -115,7 +119,7 @@ export async function guardTransaction(
     levels++;
   } while (levels * most < guards.length);
   return {
-    transaction: then[0] as Transaction,
+    transaction: then[0] as EtcdTransaction,
     stepsOf: (steps) => {
       const holds = steps.slice(0, levels).every((step) => step === 1);
       return holds ? [...originalSteps(judged, steps.slice(levels - 1).values())] : null;

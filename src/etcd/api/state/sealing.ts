@@ -2,9 +2,9 @@
  * W21: seals values before a command leaves this server, and opens the values in answers. The layers above see only
  * plaintext, both on a node and in a gateway.
  */
-import { MissingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
+import { MissingSealingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
-import type { EtcdOperation, Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdAnswer } from '../../machine/query.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { EtcdError } from '../errors.ts';
@@ -30,10 +30,10 @@ export function unsealErrorOf({ value }: Pick<KeyWrite, 'value'>): EtcdError | n
 }
 
 export function lacksSealingKey({ value }: Pick<KeyWrite, 'value'>): boolean {
-  return value instanceof UnopenedValue && value.error instanceof MissingKeyError;
+  return value instanceof UnopenedValue && value.error instanceof MissingSealingKeyError;
 }
 
-export class ValueSealing {
+export class EtcdValueSealer {
   readonly #sealer: Sealer | null;
 
   constructor(sealer: Sealer | null) {
@@ -46,7 +46,7 @@ export class ValueSealing {
    *
    * @throws EtcdError if a value cannot be sealed, or is too large once sealed
    */
-  seal(transaction: Transaction, required: readonly string[]): Transaction {
+  seal(transaction: EtcdTransaction, required: readonly string[]): EtcdTransaction {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return transaction;
     const within = (operation: EtcdOperation): EtcdOperation => {
@@ -71,7 +71,7 @@ export class ValueSealing {
     return { ...answer, writes: answer.writes.map(opened) };
   }
 
-  comparesSealedValues({ compares, then, else: otherwise }: Transaction): boolean {
+  comparesSealedValues({ compares, then, else: otherwise }: EtcdTransaction): boolean {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return false;
     return (

@@ -3,7 +3,7 @@
  * on which the nodes agree (W19).
  */
 import { limits } from '../../../base/limits.ts';
-import type { Transaction } from '../../machine/transaction-layout.ts';
+import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdDataQuery } from '../../machine/query.ts';
 import { Rejected } from '../../../machine/api.ts';
 import { ReadBudgetExhausted } from '../../../machine/raw.ts';
@@ -13,7 +13,7 @@ import { MemoryPool } from '../pool.ts';
 import type { EtcdBackend, BackendProgress } from '../ports.ts';
 import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateBranches } from './sealed-compares.ts';
-import { ValueSealing } from './sealing.ts';
+import { EtcdValueSealer } from './sealing.ts';
 import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './clock.ts';
 import { RevisionView, type AnswerToQuery, type ReadFreshness } from './view.ts';
 
@@ -68,7 +68,7 @@ export class EtcdStateReader {
   /** Accounts for the bytes that were read until clients have received them. */
   readonly pool: MemoryPool;
   readonly #time: ServerClock;
-  readonly sealing: ValueSealing;
+  readonly sealing: EtcdValueSealer;
   readonly #stop: () => void;
   /** Calls that wait until the node has applied an entry, in no particular order. */
   #waiting: ApplyWaiter[] = [];
@@ -92,7 +92,7 @@ export class EtcdStateReader {
     committed: Pick<CommitIndexReader, 'index'>,
     pool: MemoryPool = new MemoryPool(limits.apiAnswersBytesMax),
     time: ServerClock = REAL_SERVER_CLOCK,
-    sealing: ValueSealing = new ValueSealing(null),
+    sealing: EtcdValueSealer = new EtcdValueSealer(null),
   ) {
     this.#node = node;
     this.#committed = committed;
@@ -160,7 +160,7 @@ export class EtcdStateReader {
   }
 
   async #judge(
-    transaction: Transaction,
+    transaction: EtcdTransaction,
     freshness: ReadFreshness,
     caller: Pick<EtcdCaller, 'isOver'>,
   ): Promise<AnswerToQuery<'judge'>> {

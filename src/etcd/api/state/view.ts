@@ -1,6 +1,6 @@
 /** A call's consistent view of the state, at one revision (W11). */
 import type { EtcdAnswer, EtcdDataQuery } from '../../machine/query.ts';
-import { endOfRevision, requiredRevision } from '../../machine/write.ts';
+import { endOfRevision, revisionRequiredFor } from '../../machine/write.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { etcdError, isEtcdError, ViewLostError } from '../errors.ts';
 import type { MemoryPool } from '../pool.ts';
@@ -68,7 +68,7 @@ export class RevisionView {
   async #askLater<Q extends EtcdDataQuery>(query: Q): Promise<AnswerToQuery<Q['type']>> {
     const revision = this.#revision;
     const at = query.type === 'range' ? (query.at ?? endOfRevision(revision)) : null;
-    if (at !== null && requiredRevision(at) > revision) throw etcdError('future-revision');
+    if (at !== null && revisionRequiredFor(at) > revision) throw etcdError('future-revision');
     try {
       const pinned = at === null ? query : { ...query, at };
       const answer = await this.#state.ask(pinned, 'known', this.#caller);
@@ -79,7 +79,7 @@ export class RevisionView {
       return at === null ? answer : { ...answer, revision };
     } catch (error) {
       const isLost =
-        isEtcdError(error, 'compacted') && at !== null && requiredRevision(at) === revision;
+        isEtcdError(error, 'compacted') && at !== null && revisionRequiredFor(at) === revision;
       throw isLost ? new ViewLostError(error) : error;
     }
   }

@@ -4,9 +4,9 @@ import { permitsAccesses, accessToKeys } from '../../machine/permission.ts';
 import { FIRST_REVISION, type KeySelector } from '../../machine/write.ts';
 import { throwIfServerEnded } from '../calls.ts';
 import { etcdError } from '../errors.ts';
-import type { ResponseHeaders } from '../headers.ts';
+import type { ResponseHeaderBuilder } from '../headers.ts';
 import { toKeySelector } from '../kv/keys.ts';
-import { int64, type Int64 } from '../messages/numbers.ts';
+import { toProtoInt64, type Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import { untilAborted, type ServerClock } from '../state/clock.ts';
@@ -23,12 +23,12 @@ const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
 export interface WatchServiceDeps {
   readonly state: EtcdStateReader;
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
   readonly hub: WatchHub;
   readonly time: ServerClock;
 }
 
-export function watchService(deps: WatchServiceDeps): object {
+export function createWatchService(deps: WatchServiceDeps): object {
   return { watch: (exchange: WatchCallStream) => new WatchStream(deps, exchange).run() };
 }
 
@@ -81,7 +81,7 @@ class WatchStream {
     const requestedId = request.watch_id.toBigInt();
     const cancel_reason = this.#refusalReason(keys, requestedId, request.start_revision);
     if (cancel_reason !== null) {
-      const watch_id = int64(NO_WATCH_ID);
+      const watch_id = toProtoInt64(NO_WATCH_ID);
       void this.#outbox.send({ header, watch_id, created: true, canceled: true, cancel_reason });
       return;
     }
@@ -98,7 +98,7 @@ class WatchStream {
     const start = request.start_revision.toNumber() || revision + 1;
     const watch = new EtcdWatch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
     this.#watches.set(id, watch);
-    void this.#outbox.send({ header, watch_id: int64(id), created: true });
+    void this.#outbox.send({ header, watch_id: toProtoInt64(id), created: true });
     hub.add(watch, revision);
   }
 
@@ -123,7 +123,7 @@ class WatchStream {
     this.#watches.delete(id);
     this.#deps.hub.remove(watch);
     const header = this.#deps.headers.of(revision);
-    void this.#outbox.send({ header, watch_id: int64(id), canceled: true });
+    void this.#outbox.send({ header, watch_id: toProtoInt64(id), canceled: true });
   }
 }
 

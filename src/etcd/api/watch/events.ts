@@ -1,11 +1,11 @@
 /** Converts writes to the messages of watches. */
 import type { KeyWrite } from '../../machine/write.ts';
 import { toKeyValue } from '../kv/key-value.ts';
-import { int64 } from '../messages/numbers.ts';
+import { toProtoInt64 } from '../messages/numbers.ts';
 import type { OutboundProto } from '../messages/types.ts';
 import type { MemoryPool, MemoryReservation } from '../pool.ts';
 import { SharedMessagePart } from '../chunked-message.ts';
-import type { PreviousValues } from './history.ts';
+import type { PreviousValuesByWrite } from './history.ts';
 import type { EtcdWatch } from './watch.ts';
 
 /** Larger responses are fragmented if the client allows it. The size is etcd's limit for a request. */
@@ -33,14 +33,14 @@ function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
 
 /** The events of a batch. All watches share them, so each event is encoded, held and counted only once. */
 export class SharedWatchEvents {
-  readonly #previous: PreviousValues;
+  readonly #previous: PreviousValuesByWrite;
   readonly #memory: MemoryReservation;
   /** A reference count: one for each unsent response, plus one that the hub holds until it has served all watches. */
   #unsent = 1;
   readonly #bare = new Map<KeyWrite, Event>();
   readonly #withPrevious = new Map<KeyWrite, Event>();
 
-  constructor(previous: PreviousValues, pool: MemoryPool) {
+  constructor(previous: PreviousValuesByWrite, pool: MemoryPool) {
     this.#previous = previous;
     // The callback does nothing, because the pool must not drop these events for one slow client: other watches share
     // them.
@@ -76,7 +76,7 @@ export class SharedWatchEvents {
     const events = writes.map((write) => this.#of(write, withPrevious));
     const parts = mayFragment ? divide(events) : [events];
     for (const [at, some] of parts.entries()) {
-      const first = { header, watch_id: int64(id), fragment: at < parts.length - 1 };
+      const first = { header, watch_id: toProtoInt64(id), fragment: at < parts.length - 1 };
       const bytes = some.reduce((sum, event) => sum + event.bytes, 0);
       this.#unsent++;
       void watch.outbox

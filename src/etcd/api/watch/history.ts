@@ -44,7 +44,7 @@ function upTo(to: number, writes: readonly KeyWrite[]): Pick<HistoryBatch, 'writ
 }
 
 /** Maps each write to the write that it replaced. A write is missing if its previous value was compacted. */
-export type PreviousValues = ReadonlyMap<KeyWrite, KeyWrite>;
+export type PreviousValuesByWrite = ReadonlyMap<KeyWrite, KeyWrite>;
 
 function replacedValue({ value, created, revision, previous }: KeyWrite): boolean {
   return previous !== null && (value === null || created !== revision);
@@ -57,7 +57,7 @@ function replacedValue({ value, created, revision, previous }: KeyWrite): boolea
 export async function readPreviousValues(
   state: EtcdStateReader,
   writes: Iterable<KeyWrite>,
-): Promise<{ readonly previous: PreviousValues; readonly to: number }> {
+): Promise<{ readonly previous: PreviousValuesByWrite; readonly to: number }> {
   const previous = new Map<KeyWrite, KeyWrite>();
   const replaced = [...writes].filter(replacedValue);
   if (replaced.length === 0) return { previous, to: Infinity };

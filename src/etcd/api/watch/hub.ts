@@ -6,9 +6,9 @@
 import { limits } from '../../../base/limits.ts';
 import type { KeyWrite } from '../../machine/write.ts';
 import { EtcdError, etcdErrorMessage } from '../errors.ts';
-import type { ResponseHeaders } from '../headers.ts';
+import type { ResponseHeaderBuilder } from '../headers.ts';
 import { GRPC_STATUS } from '../status.ts';
-import { int64 } from '../messages/numbers.ts';
+import { toProtoInt64 } from '../messages/numbers.ts';
 import type { OutboundProto } from '../messages/types.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
@@ -28,7 +28,7 @@ export const NO_WATCH_ID = -1n;
 
 export interface WatchHubDeps {
   readonly state: EtcdStateReader;
-  readonly headers: ResponseHeaders;
+  readonly headers: ResponseHeaderBuilder;
   readonly log: EtcdLogger;
   readonly time: ServerClock;
 }
@@ -295,14 +295,14 @@ export class WatchHub {
   #refuse(watch: EtcdWatch, unopened: KeyWrite, header: OutboundProto<'ResponseHeader'>): void {
     this.remove(watch);
     const cancel_reason = unsealErrorOf(unopened)?.message;
-    const watch_id = int64(watch.options.id);
+    const watch_id = toProtoInt64(watch.options.id);
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
   }
 
   #cancelCompacted(watch: EtcdWatch, compacted: number): void {
     this.remove(watch);
     const header = this.#deps.headers.of(Math.max(this.#head - 1, compacted));
-    const watch_id = int64(watch.options.id);
+    const watch_id = toProtoInt64(watch.options.id);
     void watch.outbox.send({ header, watch_id, canceled: true, compact_revision: compacted });
   }
 
@@ -328,7 +328,7 @@ export class WatchHub {
       this.#progressRequests.delete(outbox);
       void outbox.send({
         header: this.#deps.headers.of(this.#head - 1),
-        watch_id: int64(NO_WATCH_ID),
+        watch_id: toProtoInt64(NO_WATCH_ID),
       });
     }
   }
@@ -339,7 +339,7 @@ export class WatchHub {
       if (now - watch.notifiedMs < PROGRESS_MS || !this.#isAtHead(watch)) continue;
       watch.notifiedMs = now;
       const header = this.#deps.headers.of(this.#head - 1);
-      void watch.outbox.send({ header, watch_id: int64(watch.options.id) });
+      void watch.outbox.send({ header, watch_id: toProtoInt64(watch.options.id) });
     }
   }
 

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { PlaygroundAction, ClientName, PlaygroundSetup } from '../run/setup.ts';
 import { findLeaderView } from '../run/scene.ts';
-import type { ExpectedEvent, LessonStep } from './lesson.ts';
+import type { ExpectedLessonEvent, LessonStep } from './lesson.ts';
 import { findRequestView } from './lesson.ts';
 
 /**
@@ -16,11 +16,15 @@ export const NODE_2: NodeId = 'n2' as NodeId;
 export const NODE_3: NodeId = 'n3' as NodeId;
 export const NODE_4: NodeId = 'n4' as NodeId;
 
-export function clientWrite(client: ClientName, key: string, value: string): PlaygroundAction {
+export function clientWriteAction(
+  client: ClientName,
+  key: string,
+  value: string,
+): PlaygroundAction {
   return { type: 'write', client, node: null, key, value };
 }
 
-export function clientRead(
+export function clientReadAction(
   client: ClientName,
   key: string,
   node: NodeId | null = null,
@@ -28,23 +32,23 @@ export function clientRead(
   return { type: 'read', client, node, key };
 }
 
-export const RAFT_LEADER_ELECTED: ExpectedEvent = {
+export const RAFT_LEADER_ELECTED: ExpectedLessonEvent = {
   text: 'Raft: n1 leads',
   isSeen: ({ raft }) => findLeaderView(raft)?.id === NODE_1,
 };
 
-export const TANGAROA_LEADER_ELECTED: ExpectedEvent = {
+export const TANGAROA_LEADER_ELECTED: ExpectedLessonEvent = {
   text: 'Tangaroa: n1 leads',
   isSeen: ({ tangaroa }) => findLeaderView(tangaroa)?.id === NODE_1,
 };
 
-export function expectAnswer(
+export function expectClientAnswer(
   protocol: 'raft' | 'tangaroa',
   client: ClientName,
   request: string,
   answer: string,
   text: string,
-): ExpectedEvent {
+): ExpectedLessonEvent {
   return {
     text,
     isSeen: (scenes) => findRequestView(scenes[protocol], client, request)?.answer === answer,

@@ -1,13 +1,13 @@
 /** The lesson about a dead leader, which both protocols replace. */
 import { hasCommittedEntry, findLeaderView } from '../run/scene.ts';
 import {
-  expectAnswer,
+  expectClientAnswer,
   FIRST_ELECTION_STEP,
   NODE_1,
   NODE_2,
-  clientRead,
+  clientReadAction,
   LESSON_SETUP,
-  clientWrite,
+  clientWriteAction,
 } from './common.ts';
 import type { Lesson } from './lesson.ts';
 import { findNodeView } from './lesson.ts';
@@ -23,10 +23,10 @@ export const DEAD_LEADER_LESSON: Lesson = {
       title: 'A write',
       preferredCluster: 'tangaroa',
       text: 'Ana writes x=1, and both clusters tell her that it is done. From now on it must never be lost.',
-      actions: [clientWrite('Ana', 'x', '1')],
+      actions: [clientWriteAction('Ana', 'x', '1')],
       expectedEvents: [
-        expectAnswer('raft', 'Ana', 'x=1', 'done', 'Raft: Ana has her answer'),
-        expectAnswer('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
+        expectClientAnswer('raft', 'Ana', 'x=1', 'done', 'Raft: Ana has her answer'),
+        expectClientAnswer('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
       ],
     },
     {
@@ -65,10 +65,10 @@ export const DEAD_LEADER_LESSON: Lesson = {
       title: 'Nothing is lost',
       preferredCluster: 'tangaroa',
       text: 'Ben asks for x. Then n1 gets its power back, and catches up with what it missed.',
-      actions: [clientRead('Ben', 'x'), { type: 'restart', node: NODE_1 }],
+      actions: [clientReadAction('Ben', 'x'), { type: 'restart', node: NODE_1 }],
       expectedEvents: [
-        expectAnswer('raft', 'Ben', 'x?', '1', 'Raft: Ben reads 1'),
-        expectAnswer('tangaroa', 'Ben', 'x?', '1', 'Tangaroa: Ben reads 1'),
+        expectClientAnswer('raft', 'Ben', 'x?', '1', 'Raft: Ben reads 1'),
+        expectClientAnswer('tangaroa', 'Ben', 'x?', '1', 'Tangaroa: Ben reads 1'),
         {
           text: 'n1 has caught up in both clusters',
           isSeen: (scenes) =>

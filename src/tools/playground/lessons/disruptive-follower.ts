@@ -5,12 +5,12 @@
 import { findLeaderView } from '../run/scene.ts';
 import type { ClusterScene } from '../run/scene.ts';
 import {
-  expectAnswer,
+  expectClientAnswer,
   FIRST_ELECTION_STEP,
   NODE_1,
   NODE_4,
   LESSON_SETUP,
-  clientWrite,
+  clientWriteAction,
 } from './common.ts';
 import type { Lesson } from './lesson.ts';
 import { findRequestView } from './lesson.ts';
@@ -44,9 +44,9 @@ export const DISRUPTIVE_FOLLOWER_LESSON: Lesson = {
       title: 'Three must agree',
       preferredCluster: 'tangaroa',
       text: 'In Tangaroa a term begins only when three of four nodes have signed that they want it, and n4 is only one. The others hear heartbeats, and their requests are served, so they do not ask for a new term.',
-      actions: [clientWrite('Ana', 'x', '1')],
+      actions: [clientWriteAction('Ana', 'x', '1')],
       expectedEvents: [
-        expectAnswer('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
+        expectClientAnswer('tangaroa', 'Ana', 'x=1', 'done', 'Tangaroa: Ana has her answer'),
         {
           text: 'Tangaroa is still in term 1, and n1 leads',
           isSeen: ({ tangaroa }) =>

@@ -1,6 +1,12 @@
 /** The lesson that compares the elections of plain Raft and Tangaroa. */
 import { hasCommittedEntry, findLeaderView } from '../run/scene.ts';
-import { expectAnswer, NODE_1, RAFT_LEADER_ELECTED, LESSON_SETUP, clientWrite } from './common.ts';
+import {
+  expectClientAnswer,
+  NODE_1,
+  RAFT_LEADER_ELECTED,
+  LESSON_SETUP,
+  clientWriteAction,
+} from './common.ts';
 import type { Lesson } from './lesson.ts';
 
 export const ELECTION_LESSON: Lesson = {
@@ -48,10 +54,10 @@ export const ELECTION_LESSON: Lesson = {
       title: 'A first write',
       preferredCluster: 'tangaroa',
       text: 'Ana writes x=1 to both. Raft’s leader counts the nodes that have the entry, and Ana believes what it says about the result. In Tangaroa all nodes send signed answers to each other, and each node counts them itself. This takes two rounds: first three nodes accept the entry, then three nodes prepare it.',
-      actions: [clientWrite('Ana', 'x', '1')],
+      actions: [clientWriteAction('Ana', 'x', '1')],
       expectedEvents: [
-        expectAnswer('raft', 'Ana', 'x=1', 'done', 'Raft: one node told Ana that it is done'),
-        expectAnswer(
+        expectClientAnswer('raft', 'Ana', 'x=1', 'done', 'Raft: one node told Ana that it is done'),
+        expectClientAnswer(
           'tangaroa',
           'Ana',
           'x=1',

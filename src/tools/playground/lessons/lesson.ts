@@ -4,12 +4,12 @@
  */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { PlaygroundRun } from '../run/run.ts';
-import type { ClientView, NodeView, RequestView, ClusterScene } from '../run/scene.ts';
+import type { ClientView, NodeView, ClientRequestView, ClusterScene } from '../run/scene.ts';
 import type { PlaygroundAction, ClientName, PlaygroundSetup } from '../run/setup.ts';
 
 export type ClusterScenes = Readonly<Record<ProtocolName, ClusterScene>>;
 
-export interface ExpectedEvent {
+export interface ExpectedLessonEvent {
   readonly text: string;
   readonly isSeen: (scenes: ClusterScenes) => boolean;
 }
@@ -20,7 +20,7 @@ export interface LessonStep {
   readonly actions?: readonly PlaygroundAction[];
   /** The cluster to show if only one fits on the screen. */
   readonly preferredCluster: ProtocolName;
-  readonly expectedEvents: readonly ExpectedEvent[];
+  readonly expectedEvents: readonly ExpectedLessonEvent[];
 }
 
 export interface Lesson {
@@ -33,7 +33,7 @@ export interface Lesson {
 
 const EMPTY_SCENE: ClusterScene = { nodes: [], clients: [], cut: [], slow: [] };
 
-export function currentScenes(run: PlaygroundRun): ClusterScenes {
+export function currentClusterScenes(run: PlaygroundRun): ClusterScenes {
   const sceneOf = (protocol: ProtocolName): ClusterScene =>
     run.clusters
       .find((cluster) => cluster.protocol === protocol)
@@ -44,7 +44,7 @@ export function currentScenes(run: PlaygroundRun): ClusterScenes {
 export class LessonProgress {
   readonly lesson: Lesson;
   readonly #run: PlaygroundRun;
-  #seen: ReadonlySet<ExpectedEvent> = new Set();
+  #seen: ReadonlySet<ExpectedLessonEvent> = new Set();
   /** The start time of each step, up to the current one. */
   readonly #beganMs: number[] = [0];
 
@@ -69,7 +69,7 @@ export class LessonProgress {
     return this.#beganMs[index] ?? 0;
   }
 
-  hasSeen(event: ExpectedEvent): boolean {
+  hasSeen(event: ExpectedLessonEvent): boolean {
     return this.#seen.has(event);
   }
 
@@ -102,7 +102,7 @@ export class LessonProgress {
   }
 
   #detectEvents(): boolean {
-    const scenes = currentScenes(this.#run);
+    const scenes = currentClusterScenes(this.#run);
     const more = this.step.expectedEvents.filter(
       (event) => !this.#seen.has(event) && event.isSeen(scenes),
     );
@@ -124,7 +124,7 @@ export function findRequestView(
   { clients }: ClusterScene,
   name: ClientName,
   text: string,
-): RequestView | undefined {
+): ClientRequestView | undefined {
   const client: ClientView | undefined = clients.find((each) => each.name === name);
   return client?.requests.findLast((request) => request.text === text);
 }

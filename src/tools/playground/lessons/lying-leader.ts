@@ -1,14 +1,14 @@
 /** The lesson about a lying leader, which plain Raft does not tolerate. */
 import { hasCommittedEntry, findLeaderView, findDivergedIndexes } from '../run/scene.ts';
 import {
-  expectAnswer,
+  expectClientAnswer,
   NODE_1,
   NODE_2,
   NODE_3,
   RAFT_LEADER_ELECTED,
-  clientRead,
+  clientReadAction,
   LESSON_SETUP,
-  clientWrite,
+  clientWriteAction,
 } from './common.ts';
 import type { Lesson } from './lesson.ts';
 import { findNodeView, findRequestView } from './lesson.ts';
@@ -31,10 +31,10 @@ export const LYING_LEADER_LESSON: Lesson = {
       text: 'Ana writes x=blue. From now on n1 lies: it sends n3 the value “fake”, and the others “blue”. Both entries have the same index and term, and Raft’s followers compare nothing else.',
       actions: [
         { type: 'lie', node: NODE_1, attacks: { raft: 'double-talk', tangaroa: 'equivocate' } },
-        clientWrite('Ana', 'x', 'blue'),
+        clientWriteAction('Ana', 'x', 'blue'),
       ],
       expectedEvents: [
-        expectAnswer('raft', 'Ana', 'x=blue', 'done', 'Ana is told that x=blue is done'),
+        expectClientAnswer('raft', 'Ana', 'x=blue', 'done', 'Ana is told that x=blue is done'),
         {
           text: 'n3 has committed x=fake in its place',
           isSeen: ({ raft }) => hasCommittedEntry(findNodeView(raft, NODE_3), 'x=fake'),
@@ -45,19 +45,19 @@ export const LYING_LEADER_LESSON: Lesson = {
       title: 'Who is right?',
       preferredCluster: 'raft',
       text: 'Ana and Ben ask different nodes for x. Both nodes are honest, and answer with what they have.',
-      actions: [clientRead('Ana', 'x', NODE_2), clientRead('Ben', 'x', NODE_3)],
+      actions: [clientReadAction('Ana', 'x', NODE_2), clientReadAction('Ben', 'x', NODE_3)],
       expectedEvents: [
-        expectAnswer('raft', 'Ana', 'x?', 'blue', 'n2 tells Ana: blue'),
-        expectAnswer('raft', 'Ben', 'x?', 'fake', 'n3 tells Ben: fake'),
+        expectClientAnswer('raft', 'Ana', 'x?', 'blue', 'n2 tells Ana: blue'),
+        expectClientAnswer('raft', 'Ben', 'x?', 'fake', 'n3 tells Ben: fake'),
       ],
     },
     {
       title: 'Nobody notices',
       preferredCluster: 'raft',
       text: 'The nodes now hold different data permanently. No node can tell, since each has a log that looks right. Even if an operator finds out one day, nothing proves which node lied, because no message was signed.',
-      actions: [clientWrite('Ben', 'y', '2')],
+      actions: [clientWriteAction('Ben', 'y', '2')],
       expectedEvents: [
-        expectAnswer(
+        expectClientAnswer(
           'raft',
           'Ben',
           'y=2',

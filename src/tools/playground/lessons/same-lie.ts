@@ -2,14 +2,14 @@
 import { hasCommittedEntry, findLeaderView, findDivergedIndexes } from '../run/scene.ts';
 import type { ClusterScene } from '../run/scene.ts';
 import {
-  expectAnswer,
+  expectClientAnswer,
   FIRST_ELECTION_STEP,
   NODE_1,
   NODE_2,
   NODE_3,
-  clientRead,
+  clientReadAction,
   LESSON_SETUP,
-  clientWrite,
+  clientWriteAction,
 } from './common.ts';
 import type { Lesson } from './lesson.ts';
 
@@ -38,8 +38,8 @@ export const EQUIVOCATION_LESSON: Lesson = {
       text: 'Ana and Ben write, and n1 lies in both clusters. In Tangaroa it cannot alter what they wrote, because they signed it. But it can sign two different logs, and send each to some of the followers.',
       actions: [
         { type: 'lie', node: NODE_1, attacks: { raft: 'double-talk', tangaroa: 'equivocate' } },
-        clientWrite('Ana', 'x', 'blue'),
-        clientWrite('Ben', 'y', 'red'),
+        clientWriteAction('Ana', 'x', 'blue'),
+        clientWriteAction('Ben', 'y', 'red'),
       ],
       expectedEvents: [
         {
@@ -89,12 +89,12 @@ export const EQUIVOCATION_LESSON: Lesson = {
       title: 'One faulty node, two outcomes',
       preferredCluster: 'tangaroa',
       text: 'Ana and Ben ask two honest nodes for x. Raft gives them different values, no node notices, and n1 still leads. Tangaroa gives both the value that Ana wrote, and the operator has a proof of who lied. That is what the signatures, the hashes and the fourth node are for.',
-      actions: [clientRead('Ana', 'x', NODE_2), clientRead('Ben', 'x', NODE_3)],
+      actions: [clientReadAction('Ana', 'x', NODE_2), clientReadAction('Ben', 'x', NODE_3)],
       expectedEvents: [
-        expectAnswer('raft', 'Ana', 'x?', 'blue', 'Raft: Ana is told that x is blue'),
-        expectAnswer('raft', 'Ben', 'x?', 'fake', 'Raft: Ben is told that x is fake'),
-        expectAnswer('tangaroa', 'Ana', 'x?', 'blue', 'Tangaroa: Ana is told that x is blue'),
-        expectAnswer('tangaroa', 'Ben', 'x?', 'blue', 'Tangaroa: Ben is told that x is blue'),
+        expectClientAnswer('raft', 'Ana', 'x?', 'blue', 'Raft: Ana is told that x is blue'),
+        expectClientAnswer('raft', 'Ben', 'x?', 'fake', 'Raft: Ben is told that x is fake'),
+        expectClientAnswer('tangaroa', 'Ana', 'x?', 'blue', 'Tangaroa: Ana is told that x is blue'),
+        expectClientAnswer('tangaroa', 'Ben', 'x?', 'blue', 'Tangaroa: Ben is told that x is blue'),
       ],
     },
   ],

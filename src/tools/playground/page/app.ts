@@ -1,14 +1,14 @@
 /** The playground page. It connects the components and handles the user's input. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';
 import type { SimRunResult, SimFailure } from '../../simulator/run.ts';
 import type { SimRuntime } from '../../simulator/runtime.ts';
 import type { PageRoute } from '../run/link.ts';
-import { formatRoute } from '../run/link.ts';
+import { formatPageRoute } from '../run/link.ts';
 import type { PlaygroundAction } from '../run/setup.ts';
 import { allNodeNames } from '../run/setup.ts';
-import { browserRuntime } from './browser-runtime.ts';
+import { browserSimRuntime } from './browser-runtime.ts';
 import { PlaybackControls } from './playback-controls.ts';
 import { ClusterPanels } from './clusters.ts';
 import { MessageDetailsPanel } from './details.ts';
@@ -16,10 +16,10 @@ import { FreePlayForm } from './free-play.ts';
 import { bindKeyboardShortcuts } from './keys.ts';
 import { renderLessonGuide } from './lesson-guide.ts';
 import { LessonLinks } from './lesson-links.ts';
-import { createEmptyPlayback, openRoute, resolveRoute } from './open-route.ts';
-import { RunPlayer } from './player.ts';
-import { renderSeedForm, renderSeedGuide } from './seed-form.ts';
-import type { PlaybackRun } from './playback-run.ts';
+import { createEmptyPlayback, openPageRoute, resolvePageRoute } from './open-route.ts';
+import { SimulationPlayer } from './player.ts';
+import { renderSeedForm, renderSeedSummary } from './seed-form.ts';
+import type { PlayableSimulation } from './playback-run.ts';
 import { SerialJobQueue } from './job-queue.ts';
 
 /** If the user prefers reduced motion, the page shows still pictures at this interval. */
@@ -29,16 +29,16 @@ const SKIP_MS = 20_000;
 
 export class PlaygroundApp {
   readonly #root: HTMLElement;
-  readonly #runtime: SimRuntime = browserRuntime();
-  readonly #player: RunPlayer = new RunPlayer(createEmptyPlayback(this.#runtime));
+  readonly #runtime: SimRuntime = browserSimRuntime();
+  readonly #player: SimulationPlayer = new SimulationPlayer(createEmptyPlayback(this.#runtime));
   readonly #clock: PlaybackControls;
   readonly #free: FreePlayForm;
   readonly #clusters: ClusterPanels;
   readonly #work: SerialJobQueue;
   readonly #links: LessonLinks = new LessonLinks(() => this.#restart());
   readonly #details: MessageDetailsPanel = new MessageDetailsPanel(() => this.#draw());
-  readonly #guide: HTMLElement = el('section', { id: 'guide', 'aria-label': 'Lesson' });
-  readonly #heartbeats: HTMLInputElement = el('input', { type: 'checkbox' });
+  readonly #guide: HTMLElement = htmlElement('section', { id: 'guide', 'aria-label': 'Lesson' });
+  readonly #heartbeats: HTMLInputElement = htmlElement('input', { type: 'checkbox' });
   /** The nodes that the user has selected for the next action. */
   readonly #chosen = new Set<string>();
   readonly #still = matchMedia('(prefers-reduced-motion: reduce)');
@@ -90,7 +90,7 @@ export class PlaygroundApp {
     );
     this.#free.element.append(watch);
     this.#heartbeats.addEventListener('change', changed);
-    const heartbeats = el(
+    const heartbeats = htmlElement(
       'label',
       { class: 'heartbeats' },
       this.#heartbeats,
@@ -98,7 +98,7 @@ export class PlaygroundApp {
     );
     root.replaceChildren(
       this.#links.element,
-      el('div', { class: 'side' }, this.#guide, this.#details.element, heartbeats),
+      htmlElement('div', { class: 'side' }, this.#guide, this.#details.element, heartbeats),
       this.#clusters.element,
       this.#clock.element,
     );
@@ -108,7 +108,7 @@ export class PlaygroundApp {
   open(hash: string): void {
     if (hash === this.#link && hash !== '') return;
     this.#link = hash;
-    const { route, fault } = resolveRoute(hash);
+    const { route, fault } = resolvePageRoute(hash);
     this.#enqueue(async () => {
       await this.#show(route);
       if (fault !== null) this.#details.showNotice(fault);
@@ -117,8 +117,10 @@ export class PlaygroundApp {
 
   async #show(route: PageRoute): Promise<void> {
     if (route.type === 'run' && route.actions.length > 0)
-      this.#guide.replaceChildren(el('p', {}, 'One moment: this run is made again, as it was.'));
-    const playback = await openRoute(route, this.#runtime);
+      this.#guide.replaceChildren(
+        htmlElement('p', {}, 'One moment: this run is made again, as it was.'),
+      );
+    const playback = await openPageRoute(route, this.#runtime);
     this.#route = route;
     this.#ended = null;
     this.#guideShown = '';
@@ -132,7 +134,7 @@ export class PlaygroundApp {
   }
 
   #navigate(route: PageRoute): void {
-    const link = formatRoute(route);
+    const link = formatPageRoute(route);
     // Show the route directly if the URL stays the same, because the browser then fires no `hashchange` event.
     if (link === location.hash) this.#enqueue(() => this.#show(route));
     else location.hash = link;
@@ -233,11 +235,11 @@ export class PlaygroundApp {
   }
 
   /** Writes the run's setup, actions and time to the URL, so that the URL always reproduces the run. */
-  #updateUrl(playback: PlaybackRun, atMs: number): void {
+  #updateUrl(playback: PlayableSimulation, atMs: number): void {
     if (playback.type !== 'run') return;
     const { setup, actions } = playback.run;
     this.#route = { type: 'run', setup, actions, atMs };
-    this.#link = formatRoute(this.#route);
+    this.#link = formatPageRoute(this.#route);
     history.replaceState(null, '', this.#link);
   }
 
@@ -296,7 +298,7 @@ export class PlaygroundApp {
     this.#isWatching = false;
   }
 
-  #drawForm(playback: PlaybackRun): void {
+  #drawForm(playback: PlayableSimulation): void {
     if (playback.type !== 'run') return;
     const { shownMs, isAtEnd } = this.#player;
     const nodes = playback.parts().at(-1)?.recorder.record.sceneAt(shownMs).nodes ?? [];
@@ -310,7 +312,7 @@ export class PlaygroundApp {
   }
 
   /** Redraws the lesson guide only if its content has changed, to keep the user's scroll position and input. */
-  #drawGuide(playback: PlaybackRun): void {
+  #drawGuide(playback: PlayableSimulation): void {
     const progress = playback.type === 'lesson' ? playback.progress : null;
     const number = progress?.stepIndexAt(this.#player.shownMs) ?? 0;
     // Only the newest step's events can change. In a replayed earlier step, all events count as seen.
@@ -335,12 +337,12 @@ export class PlaygroundApp {
     this.#guide.replaceChildren(...this.#guideOf(playback));
   }
 
-  #guideOf(playback: PlaybackRun): readonly Node[] {
+  #guideOf(playback: PlayableSimulation): readonly Node[] {
     switch (playback.type) {
       case 'run':
         return [this.#free.element];
       case 'seed':
-        return renderSeedGuide(
+        return renderSeedSummary(
           this.#route?.type === 'seed' ? this.#route.seed : 0,
           playback.seed,
           this.#ended,

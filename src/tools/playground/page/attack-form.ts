@@ -1,19 +1,19 @@
 /** The form that starts any of the simulator's attacks on the selected nodes. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import { TANGAROA_ATTACKS } from '../../simulator/adversary/catalogue.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
 import { EQUIVALENT_ATTACK_PAIRS } from '../run/attack-pairs.ts';
-import type { AttackByProtocol } from '../run/setup.ts';
+import type { AttackNameByProtocol } from '../run/setup.ts';
 import { createButton } from './lesson-guide.ts';
 
 export interface AttackFormDeps {
-  readonly lie: (attacks: AttackByProtocol) => void;
+  readonly lie: (attacks: AttackNameByProtocol) => void;
   readonly stop: () => void;
 }
 
 interface Choice {
   readonly text: string;
-  readonly attacks: AttackByProtocol;
+  readonly attacks: AttackNameByProtocol;
 }
 
 const GROUPS: readonly (readonly [string, readonly Choice[]])[] = [
@@ -40,15 +40,15 @@ export class AttackForm {
   readonly #buttons: readonly HTMLButtonElement[];
 
   constructor({ lie, stop }: AttackFormDeps) {
-    const select = el(
+    const select = htmlElement(
       'select',
       { id: 'lie' },
       ...GROUPS.map(([label, choices]) =>
-        el(
+        htmlElement(
           'optgroup',
           { label },
           ...choices.map((choice) =>
-            el('option', { value: `${CHOICES.indexOf(choice)}` }, choice.text),
+            htmlElement('option', { value: `${CHOICES.indexOf(choice)}` }, choice.text),
           ),
         ),
       ),
@@ -60,12 +60,12 @@ export class AttackForm {
       }),
       createButton('Make it honest', '', stop),
     ];
-    this.element = el(
+    this.element = htmlElement(
       'div',
       { class: 'lies' },
-      el('label', { for: 'lie' }, 'How it lies'),
+      htmlElement('label', { for: 'lie' }, 'How it lies'),
       select,
-      el('div', { class: 'deeds' }, ...this.#buttons),
+      htmlElement('div', { class: 'deeds' }, ...this.#buttons),
     );
   }
 

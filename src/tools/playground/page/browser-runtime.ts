@@ -6,7 +6,7 @@ import type { SimRuntime } from '../../simulator/runtime.ts';
  * Creates the browser's `SimRuntime`. Its `settled` posts to a `MessageChannel`, because the message arrives after all
  * pending microtasks, without the minimum delay of a timer.
  */
-export function browserRuntime(): SimRuntime {
+export function browserSimRuntime(): SimRuntime {
   const { port1, port2 } = new MessageChannel();
   let waiting: (() => void)[] = [];
   port1.onmessage = () => {

@@ -1,50 +1,50 @@
 /** The form in which the user sends writes and reads as one of the simulated clients. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { isValidPlaygroundKey, isValidPlaygroundValue } from '../run/action-text.ts';
 import type { PlaygroundAction, ClientName } from '../run/setup.ts';
-import { CLIENT_NAMES, TEXT_LIMITS } from '../run/setup.ts';
+import { CLIENT_NAMES, PLAYGROUND_INPUT_LIMITS } from '../run/setup.ts';
 import { createButton } from './lesson-guide.ts';
 
-export interface ClientFormDeps {
+export interface ClientRequestFormDeps {
   readonly act: (action: PlaygroundAction) => void;
 }
 
-export class ClientForm {
+export class ClientRequestForm {
   readonly element: HTMLElement;
-  readonly #deps: ClientFormDeps;
+  readonly #deps: ClientRequestFormDeps;
   readonly #client: HTMLSelectElement;
-  readonly #node: HTMLSelectElement = el('select', { id: 'asked' });
+  readonly #node: HTMLSelectElement = htmlElement('select', { id: 'asked' });
   readonly #key: HTMLInputElement;
   readonly #value: HTMLInputElement;
-  readonly #fault: HTMLElement = el('p', { class: 'fault', role: 'alert' });
+  readonly #fault: HTMLElement = htmlElement('p', { class: 'fault', role: 'alert' });
 
-  constructor(deps: ClientFormDeps) {
+  constructor(deps: ClientRequestFormDeps) {
     this.#deps = deps;
-    this.#client = el(
+    this.#client = htmlElement(
       'select',
       { id: 'client' },
-      ...CLIENT_NAMES.map((name) => el('option', { value: name }, name)),
+      ...CLIENT_NAMES.map((name) => htmlElement('option', { value: name }, name)),
     );
-    this.#key = el('input', {
+    this.#key = htmlElement('input', {
       id: 'key',
       value: 'x',
-      maxlength: `${TEXT_LIMITS.keyMax}`,
+      maxlength: `${PLAYGROUND_INPUT_LIMITS.keyMax}`,
       size: '4',
     });
-    this.#value = el('input', {
+    this.#value = htmlElement('input', {
       id: 'value',
       value: '1',
-      maxlength: `${TEXT_LIMITS.valueMax}`,
+      maxlength: `${PLAYGROUND_INPUT_LIMITS.valueMax}`,
       size: '8',
     });
     const field = (id: string, text: string, input: HTMLElement): HTMLElement =>
-      el('div', { class: 'field' }, el('label', { for: id }, text), input);
-    this.element = el(
+      htmlElement('div', { class: 'field' }, htmlElement('label', { for: id }, text), input);
+    this.element = htmlElement(
       'fieldset',
       {},
-      el('legend', {}, 'Clients'),
-      el(
+      htmlElement('legend', {}, 'Clients'),
+      htmlElement(
         'div',
         { class: 'fields' },
         field('client', 'Who', this.#client),
@@ -52,7 +52,7 @@ export class ClientForm {
         field('key', 'Key', this.#key),
         field('value', 'Value', this.#value),
       ),
-      el(
+      htmlElement(
         'div',
         { class: 'deeds' },
         createButton('Write', '', () => this.#ask('write')),
@@ -78,8 +78,8 @@ export class ClientForm {
   offer(nodes: readonly NodeId[]): void {
     const before = this.#node.value;
     this.#node.replaceChildren(
-      el('option', { value: '' }, 'leader'),
-      ...nodes.map((id) => el('option', { value: id }, id)),
+      htmlElement('option', { value: '' }, 'leader'),
+      ...nodes.map((id) => htmlElement('option', { value: id }, id)),
     );
     if (nodes.some((id) => id === before)) this.#node.value = before;
   }
@@ -87,8 +87,8 @@ export class ClientForm {
 
 function validateInput(type: 'write' | 'read', key: string, value: string): string | null {
   if (!isValidPlaygroundKey(key))
-    return `A key is one word of up to ${TEXT_LIMITS.keyMax} characters.`;
+    return `A key is one word of up to ${PLAYGROUND_INPUT_LIMITS.keyMax} characters.`;
   if (type === 'write' && !isValidPlaygroundValue(value))
-    return `A value has 1 to ${TEXT_LIMITS.valueMax} characters.`;
+    return `A value has 1 to ${PLAYGROUND_INPUT_LIMITS.valueMax} characters.`;
   return null;
 }

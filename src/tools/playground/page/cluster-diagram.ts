@@ -11,8 +11,8 @@ import {
   DIAGRAM_SIZE,
 } from './geometry.ts';
 import type { DiagramPoint } from './geometry.ts';
-import { NodeShape } from './node-shape.ts';
-import { onShapePressed } from './keys.ts';
+import { DiagramNode } from './node-shape.ts';
+import { addSvgPressHandler } from './keys.ts';
 
 export interface ClusterDiagramDeps {
   readonly chooseFlight: (flight: RecordedFrame) => void;
@@ -43,7 +43,7 @@ export class ClusterDiagram {
   readonly #nodes: SVGElement = svgElement('g', {});
   readonly #clients: SVGElement = svgElement('g', { class: 'clients' });
   readonly #flights: SVGElement = svgElement('g', { class: 'flights' });
-  readonly #shapes = new Map<string, NodeShape>();
+  readonly #shapes = new Map<string, DiagramNode>();
   readonly #flying = new Map<number, DrawnMessage>();
   #points: ReadonlyMap<string, DiagramPoint> = new Map();
   #scene: ClusterScene | null = null;
@@ -97,7 +97,7 @@ export class ClusterDiagram {
       }
     for (const id of ids) {
       if (this.#shapes.has(id)) continue;
-      const shape = new NodeShape(id, () => this.#deps.chooseNode(id));
+      const shape = new DiagramNode(id, () => this.#deps.chooseNode(id));
       this.#shapes.set(id, shape);
       this.#nodes.append(shape.element);
     }
@@ -188,7 +188,7 @@ export class ClusterDiagram {
       svgElement('circle', { class: 'dot', r: isNew ? '10' : '4' }),
       ...(isNew ? [label] : []),
     );
-    onShapePressed(element, () => this.#deps.chooseFlight(flight));
+    addSvgPressHandler(element, () => this.#deps.chooseFlight(flight));
     this.#flights.append(element);
     const flying = { flight, element, lane };
     this.#flying.set(flight.number, flying);

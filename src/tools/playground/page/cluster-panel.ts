@@ -1,5 +1,5 @@
 /** A cluster on the page: its picture, its logs, and a sentence about its state. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { RuleViolation } from '../run/violation-detector.ts';
 import type { ClusterScene } from '../run/scene.ts';
@@ -18,16 +18,19 @@ export class ClusterPanel {
   readonly element: HTMLElement;
   readonly #ring: ClusterDiagram;
   readonly #logs: LogTable = new LogTable();
-  readonly #state: HTMLElement = el('p', { class: 'state' });
-  readonly #violations: HTMLElement = el('ul', { class: 'broken', 'aria-label': 'Broken rules' });
+  readonly #state: HTMLElement = htmlElement('p', { class: 'state' });
+  readonly #violations: HTMLElement = htmlElement('ul', {
+    class: 'broken',
+    'aria-label': 'Broken rules',
+  });
   #shown = '';
 
   constructor(protocol: ProtocolName, deps: ClusterDiagramDeps) {
     this.#ring = new ClusterDiagram(`The nodes of ${PROTOCOL_TITLES[protocol]}`, deps);
-    this.element = el(
+    this.element = htmlElement(
       'article',
       { class: 'cluster', 'data-protocol': protocol },
-      el('header', {}, el('h2', {}, PROTOCOL_TITLES[protocol]), this.#state),
+      htmlElement('header', {}, htmlElement('h2', {}, PROTOCOL_TITLES[protocol]), this.#state),
       this.#ring.element,
       this.#logs.element,
       this.#violations,
@@ -50,7 +53,7 @@ export class ClusterPanel {
     const texts = violations.map((each) => describeViolation(each));
     if (this.#shown === texts.join()) return;
     this.#shown = texts.join();
-    this.#violations.replaceChildren(...texts.map((text) => el('li', {}, text)));
+    this.#violations.replaceChildren(...texts.map((text) => htmlElement('li', {}, text)));
   }
 }
 

@@ -1,6 +1,6 @@
 /** Shows both clusters side by side, or one at a time on a narrow screen. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { RecordedFrame } from '../run/record.ts';
 import { ClusterPanel, summarizeCluster, PROTOCOL_TITLES } from './cluster-panel.ts';
@@ -25,7 +25,7 @@ export class ClusterPanels {
   constructor(deps: ClustersDeps) {
     this.#deps = deps;
     const label = { 'aria-label': 'Clusters' };
-    this.element = el('section', { id: 'clusters', ...label }, this.#tabs.element);
+    this.element = htmlElement('section', { id: 'clusters', ...label }, this.#tabs.element);
   }
 
   /** Selects the cluster to show on a narrow screen. */
@@ -77,7 +77,7 @@ export class ClusterPanels {
 }
 
 class Tabs {
-  readonly element: HTMLElement = el('div', { class: 'tabs' });
+  readonly element: HTMLElement = htmlElement('div', { class: 'tabs' });
   #shown: ProtocolName = 'tangaroa';
   #text = '';
 
@@ -99,11 +99,11 @@ class Tabs {
     this.element.replaceChildren(
       ...states.map(({ protocol, leadership, warning, isSplit }) => {
         const isShown = `${protocol === (only ?? this.#shown)}`;
-        const tab = el(
+        const tab = htmlElement(
           'button',
           { type: 'button', 'aria-pressed': isShown },
-          el('b', {}, PROTOCOL_TITLES[protocol]),
-          el('span', { class: isSplit ? 'state split' : 'state' }, warning ?? leadership),
+          htmlElement('b', {}, PROTOCOL_TITLES[protocol]),
+          htmlElement('span', { class: isSplit ? 'state split' : 'state' }, warning ?? leadership),
         );
         tab.addEventListener('click', () => this.show(protocol));
         return tab;

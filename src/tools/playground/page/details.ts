@@ -1,7 +1,7 @@
 /**
  * The panel that explains the protocol message that the user clicked. It also shows notices, such as errors in a link.
  */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { RecordedFrame } from '../run/record.ts';
 import type { RecordedCluster } from './playback-run.ts';
@@ -10,20 +10,20 @@ import { createButton } from './lesson-guide.ts';
 
 const HINT = 'Click a message on its way to read what it says, and why.';
 
-export interface SelectedMessage {
+export interface SelectedDiagramMessage {
   readonly protocol: ProtocolName;
   readonly flight: RecordedFrame;
 }
 
 export class MessageDetailsPanel {
-  readonly element: HTMLElement = el('section', {
+  readonly element: HTMLElement = htmlElement('section', {
     id: 'details',
     'aria-live': 'polite',
     'aria-label': 'Message',
   });
   readonly #closed: () => void;
-  readonly #legend: HTMLElement = el('ul', { class: 'hint legend' });
-  #chosen: SelectedMessage | null = null;
+  readonly #legend: HTMLElement = htmlElement('ul', { class: 'hint legend' });
+  #chosen: SelectedDiagramMessage | null = null;
 
   constructor(closed: () => void) {
     this.#closed = closed;
@@ -38,7 +38,7 @@ export class MessageDetailsPanel {
   clear(): void {
     this.#chosen = null;
     this.element.className = '';
-    this.element.replaceChildren(el('p', { class: 'hint' }, HINT), this.#legend);
+    this.element.replaceChildren(htmlElement('p', { class: 'hint' }, HINT), this.#legend);
   }
 
   /** The legend lists the abbreviations of all messages shown so far. */
@@ -49,20 +49,20 @@ export class MessageDetailsPanel {
         all.set(letter, new Set([...(all.get(letter) ?? []), ...names]));
     const lines = [...all].map(([letter, names]) => `${letter}: ${[...names].join(' or ')}`).sort();
     if (this.#legend.textContent !== lines.join(''))
-      this.#legend.replaceChildren(...lines.map((line) => el('li', {}, line)));
+      this.#legend.replaceChildren(...lines.map((line) => htmlElement('li', {}, line)));
   }
 
-  explain(chosen: SelectedMessage): void {
+  explain(chosen: SelectedDiagramMessage): void {
     this.#chosen = chosen;
     const { from, to, explanation, violation } = chosen.flight;
     const { name, says, signer, why, rule } = explanation;
     this.#open(
-      el('h3', {}, `${name} from ${from} to ${to}`),
-      el('p', { class: 'says' }, `“${says}”`),
-      el('p', { class: signer === null ? 'unsigned' : 'signed' }, signedBy(signer, from)),
-      violation === null ? '' : el('p', { class: 'fault' }, describeViolation(violation)),
-      el('p', {}, why),
-      el(
+      htmlElement('h3', {}, `${name} from ${from} to ${to}`),
+      htmlElement('p', { class: 'says' }, `“${says}”`),
+      htmlElement('p', { class: signer === null ? 'unsigned' : 'signed' }, signedBy(signer, from)),
+      violation === null ? '' : htmlElement('p', { class: 'fault' }, describeViolation(violation)),
+      htmlElement('p', {}, why),
+      htmlElement(
         'p',
         { class: 'rule' },
         rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/protocol.md`,
@@ -72,7 +72,7 @@ export class MessageDetailsPanel {
 
   showNotice(text: string): void {
     this.#chosen = null;
-    this.#open(el('p', { role: 'alert' }, text));
+    this.#open(htmlElement('p', { role: 'alert' }, text));
   }
 
   #open(...content: readonly (Node | string)[]): void {

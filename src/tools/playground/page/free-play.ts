@@ -1,8 +1,8 @@
 /** The form in which the user acts on both clusters: stops and attacks nodes, cuts links, and sends client requests. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { PlaygroundAction } from '../run/setup.ts';
-import { ClientForm } from './client-form.ts';
+import { ClientRequestForm } from './client-form.ts';
 import { createButton } from './lesson-guide.ts';
 import { AttackForm } from './attack-form.ts';
 
@@ -65,16 +65,16 @@ const NODE_ACTION_BUTTONS: readonly NodeActionButton[] = [
 export class FreePlayForm {
   readonly element: HTMLElement;
   readonly #deps: FreePlayFormDeps;
-  readonly #choices: HTMLElement = el('div', { class: 'choices' });
-  readonly #past: HTMLElement = el(
+  readonly #choices: HTMLElement = htmlElement('div', { class: 'choices' });
+  readonly #past: HTMLElement = htmlElement(
     'p',
     { class: 'past' },
     'This is an earlier moment. What you do now replaces what came after it.',
   );
   readonly #actionButtons: readonly (readonly [NodeActionButton, HTMLButtonElement])[];
-  readonly #members: HTMLElement = el('div', { class: 'deeds' });
+  readonly #members: HTMLElement = htmlElement('div', { class: 'deeds' });
   readonly #lie: AttackForm;
-  readonly #client: ClientForm;
+  readonly #client: ClientRequestForm;
   #shown = '';
   #offered = '';
 
@@ -89,30 +89,44 @@ export class FreePlayForm {
       lie: (attacks) => this.#act(this.#nodes.map((node) => ({ type: 'lie', node, attacks }))),
       stop: () => this.#act(each('honest')(this.#nodes)),
     });
-    this.#client = new ClientForm({ act: deps.act });
+    this.#client = new ClientRequestForm({ act: deps.act });
     const heal = createButton('Restore all links', '', () => deps.act({ type: 'heal' }));
-    this.element = el(
+    this.element = htmlElement(
       'div',
       { class: 'free' },
-      el('h2', {}, 'Play'),
-      el('p', {}, 'What you do happens to both clusters. Choose nodes here or in the picture.'),
+      htmlElement('h2', {}, 'Play'),
+      htmlElement(
+        'p',
+        {},
+        'What you do happens to both clusters. Choose nodes here or in the picture.',
+      ),
       this.#past,
       this.#client.element,
-      el(
+      htmlElement(
         'fieldset',
         {},
-        el('legend', {}, 'Nodes'),
+        htmlElement('legend', {}, 'Nodes'),
         this.#choices,
         this.#buttons(heal),
         this.#lie.element,
       ),
-      el('fieldset', {}, el('legend', {}, 'Members, in Tangaroa alone'), this.#members),
+      htmlElement(
+        'fieldset',
+        {},
+        htmlElement('legend', {}, 'Members, in Tangaroa alone'),
+        this.#members,
+      ),
       createButton('Copy a link to this moment', '', deps.copyLink),
     );
   }
 
   #buttons(heal: HTMLElement): HTMLElement {
-    return el('div', { class: 'deeds' }, ...this.#actionButtons.map(([, button]) => button), heal);
+    return htmlElement(
+      'div',
+      { class: 'deeds' },
+      ...this.#actionButtons.map(([, button]) => button),
+      heal,
+    );
   }
 
   get #nodes(): readonly NodeId[] {
@@ -149,13 +163,13 @@ export class FreePlayForm {
 
   #choice(id: NodeId): HTMLElement {
     const { chosen, changed } = this.#deps;
-    const box = el('input', { type: 'checkbox', value: id });
+    const box = htmlElement('input', { type: 'checkbox', value: id });
     box.addEventListener('change', () => {
       if (box.checked) chosen.add(id);
       else chosen.delete(id);
       changed();
     });
-    return el('label', {}, box, ` ${id}`);
+    return htmlElement('label', {}, box, ` ${id}`);
   }
 
   /**
@@ -179,7 +193,7 @@ export class FreePlayForm {
         : [button(`Replace ${only} by ${fresh}`, { type: 'replace', nodes: [only, fresh] })]),
       isOne
         ? button(`Remove ${only}`, { type: 'remove', node: only })
-        : el('small', {}, 'Choose one node to replace or remove it.'),
+        : htmlElement('small', {}, 'Choose one node to replace or remove it.'),
     ];
   }
 }

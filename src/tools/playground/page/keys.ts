@@ -29,7 +29,7 @@ export function bindKeyboardShortcuts({ clock, next }: KeyboardShortcutDeps): vo
 }
 
 /** Makes an SVG shape respond to clicks, Enter and the space bar, like a button. */
-export function onShapePressed(shape: SVGElement, act: () => void): void {
+export function addSvgPressHandler(shape: SVGElement, act: () => void): void {
   shape.addEventListener('click', act);
   shape.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;

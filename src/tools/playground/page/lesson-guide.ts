@@ -1,5 +1,5 @@
 /** The text of a lesson beside the picture, one step at a time. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
 import type { LessonProgress } from '../lessons/lesson.ts';
 
@@ -27,15 +27,23 @@ export function renderLessonGuide(
   const step = lesson.steps[number] ?? progress.step;
   const events = step.expectedEvents.map((event) => {
     const isSeen = isPast || progress.hasSeen(event);
-    const state = el('span', { class: 'unseen' }, isSeen ? ' (seen)' : ' (not yet)');
-    return el('li', { class: isSeen ? 'seen' : 'awaited' }, event.text, state);
+    const state = htmlElement('span', { class: 'unseen' }, isSeen ? ' (seen)' : ' (not yet)');
+    return htmlElement('li', { class: isSeen ? 'seen' : 'awaited' }, event.text, state);
   });
   return [
-    el('p', { class: 'place' }, `${lesson.title} · ${number + 1} of ${lesson.steps.length}`),
-    el('h2', {}, step.title),
-    el('p', {}, step.text),
-    el('ul', { class: 'sights' }, ...events),
-    el('div', { class: 'onwards' }, ...navigationButtons(progress, isPast, hasBegun, deps)),
+    htmlElement(
+      'p',
+      { class: 'place' },
+      `${lesson.title} · ${number + 1} of ${lesson.steps.length}`,
+    ),
+    htmlElement('h2', {}, step.title),
+    htmlElement('p', {}, step.text),
+    htmlElement('ul', { class: 'sights' }, ...events),
+    htmlElement(
+      'div',
+      { class: 'onwards' },
+      ...navigationButtons(progress, isPast, hasBegun, deps),
+    ),
   ];
 }
 
@@ -63,7 +71,7 @@ function navigationButtons(
 }
 
 export function createButton(text: string, kind: string, act: () => void): HTMLButtonElement {
-  const element = el('button', { type: 'button', class: kind }, text);
+  const element = htmlElement('button', { type: 'button', class: kind }, text);
   element.addEventListener('click', act);
   return element;
 }

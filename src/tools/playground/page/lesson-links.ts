@@ -1,10 +1,10 @@
 /** The navigation bar at the top of the page, with a link to each lesson and one to free play. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
 import type { PageRoute } from '../run/link.ts';
-import { formatRoute } from '../run/link.ts';
+import { formatPageRoute } from '../run/link.ts';
 import { NEW_RUN_ROUTE } from './open-route.ts';
-import type { PlaybackRun } from './playback-run.ts';
+import type { PlayableSimulation } from './playback-run.ts';
 
 /** When the bar scrolls to the current link, this many pixels before it stay visible. */
 const SCROLL_MARGIN_PX = 40;
@@ -24,15 +24,15 @@ export class LessonLinks {
       ...LESSONS.map(({ name, title }) => [name, link(title, { type: 'lesson', name })] as const),
       ['play', link('Play', NEW_RUN_ROUTE)],
     ]);
-    const items = [...this.#links.values()].map((each) => el('li', {}, each));
-    this.#list = el('ol', { id: 'lessons' }, ...items);
-    this.element = el('nav', { 'aria-label': 'Lessons' }, this.#list);
+    const items = [...this.#links.values()].map((each) => htmlElement('li', {}, each));
+    this.#list = htmlElement('ol', { id: 'lessons' }, ...items);
+    this.element = htmlElement('nav', { 'aria-label': 'Lessons' }, this.#list);
     this.#list.addEventListener('click', ({ target }) => {
       if (target instanceof HTMLAnchorElement && target.hash === location.hash) again();
     });
   }
 
-  draw(playback: PlaybackRun): void {
+  draw(playback: PlayableSimulation): void {
     const shown =
       playback.type === 'lesson'
         ? playback.progress.lesson.name
@@ -46,5 +46,5 @@ export class LessonLinks {
 }
 
 function link(title: string, route: PageRoute): HTMLElement {
-  return el('a', { href: formatRoute(route) }, title);
+  return htmlElement('a', { href: formatPageRoute(route) }, title);
 }

@@ -2,7 +2,7 @@
  * The logs of all nodes as chains of entries. Entries at the same index have different colours if their hashes or
  * contents differ.
  */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ClusterRecording } from '../run/record.ts';
 import type { LogEntryView, NodeView, ClusterScene } from '../run/scene.ts';
 import { findDivergedIndexes } from '../run/scene.ts';
@@ -15,7 +15,7 @@ const COLUMNS_MIN = 4;
 const VERSIONS = 3;
 
 export class LogTable {
-  readonly element: HTMLElement = el('div', { class: 'logs' });
+  readonly element: HTMLElement = htmlElement('div', { class: 'logs' });
   #scene: ClusterScene | null = null;
   #record: ClusterRecording | null = null;
   #width = 0;
@@ -37,20 +37,20 @@ export class LogTable {
     const splits = findDivergedIndexes(scene);
     const heads = indexes.map((index) =>
       splits.includes(index)
-        ? el('th', { scope: 'col', class: 'split' }, `${index} split`)
-        : el('th', { scope: 'col' }, `${index}`),
+        ? htmlElement('th', { scope: 'col', class: 'split' }, `${index} split`)
+        : htmlElement('th', { scope: 'col' }, `${index}`),
     );
     this.element.replaceChildren(
-      el(
+      htmlElement(
         'table',
         {},
-        el(
+        htmlElement(
           'caption',
           { class: 'unseen' },
           'Logs: one row for each node, one column for each entry',
         ),
-        el('thead', {}, el('tr', {}, el('td', {}), ...heads)),
-        el('tbody', {}, ...scene.nodes.map((node) => this.#row(node, indexes, scene))),
+        htmlElement('thead', {}, htmlElement('tr', {}, htmlElement('td', {}), ...heads)),
+        htmlElement('tbody', {}, ...scene.nodes.map((node) => this.#row(node, indexes, scene))),
       ),
     );
   }
@@ -62,7 +62,7 @@ export class LogTable {
   ): HTMLElement {
     const cells = indexes.map((index) => {
       const block = log.find((each) => each.index === index);
-      if (block === undefined) return el('td', {});
+      if (block === undefined) return htmlElement('td', {});
       const areEqual = nodes.every((node) => {
         const other = node.log.find((each) => each.index === index);
         return other === undefined || other.content === block.content;
@@ -70,7 +70,7 @@ export class LogTable {
       return this.#cell(block, areEqual);
     });
     const state = [isLying ? 'lying' : '', isUp ? '' : 'down'].join(' ').trim();
-    return el('tr', { class: state }, el('th', { scope: 'row' }, id), ...cells);
+    return htmlElement('tr', { class: state }, htmlElement('th', { scope: 'row' }, id), ...cells);
   }
 
   /** Builds the table cell of an entry. `areEqual` is true if no node has a different entry at this index. */
@@ -80,15 +80,15 @@ export class LogTable {
     this.#versions.set(index, versions);
     const version = areEqual ? 0 : Math.min(versions.indexOf(content), VERSIONS - 1);
     const title = `${text}, ${name}: ${phase}`;
-    return el(
+    return htmlElement(
       'td',
       {},
-      el(
+      htmlElement(
         'span',
         { class: `block ${phase} version${version}`, title },
-        el('b', {}, text),
-        el('small', {}, name),
-        el('span', { class: 'unseen' }, phase),
+        htmlElement('b', {}, text),
+        htmlElement('small', {}, name),
+        htmlElement('span', { class: 'unseen' }, phase),
       ),
     );
   }

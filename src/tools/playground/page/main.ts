@@ -1,5 +1,5 @@
 /** The playground's entry point: opens the route in the URL, and runs the animation loop. */
-import { el, elementById } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement, elementById } from '../../../monitoring/dashboard/elements.ts';
 import { PlaygroundApp } from './app.ts';
 
 const app = new PlaygroundApp(elementById('app'));
@@ -31,7 +31,7 @@ async function go(): Promise<void> {
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     elementById('app').prepend(
-      el('p', { class: 'fault', role: 'alert' }, `The run ended: ${text}`),
+      htmlElement('p', { class: 'fault', role: 'alert' }, `The run ended: ${text}`),
     );
     throw error;
   }

@@ -3,7 +3,7 @@ import { svgElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeView, QuorumProgress } from '../run/scene.ts';
 import type { DiagramPoint } from './geometry.ts';
 import { hasLabelsAbove, NODE_RADIUS } from './geometry.ts';
-import { onShapePressed } from './keys.ts';
+import { addSvgPressHandler } from './keys.ts';
 
 const TALLY_TEXT: Readonly<Record<QuorumProgress['what'], (of: number) => string>> = {
   vote: () => 'votes',
@@ -15,7 +15,7 @@ const TALLY_TEXT: Readonly<Record<QuorumProgress['what'], (of: number) => string
 
 const MARK_SPACING = 11;
 
-export class NodeShape {
+export class DiagramNode {
   readonly element: SVGElement;
   readonly #timer: SVGElement;
   #view: NodeView | null = null;
@@ -34,7 +34,7 @@ export class NodeShape {
       tabindex: '0',
       'data-node': id,
     });
-    onShapePressed(this.element, choose);
+    addSvgPressHandler(this.element, choose);
   }
 
   show(view: NodeView, point: DiagramPoint, isChosen: boolean): void {

@@ -4,32 +4,36 @@ import { LESSON_SETUP } from '../lessons/common.ts';
 import { lessonActions, LessonProgress } from '../lessons/lesson.ts';
 import { LESSONS } from '../lessons/lessons.ts';
 import type { PageRoute } from '../run/link.ts';
-import { PlaygroundLinkError, parseRoute } from '../run/link.ts';
+import { PlaygroundLinkError, parsePageRoute } from '../run/link.ts';
 import { PlaygroundRun } from '../run/run.ts';
 import { RecordedSeedRun } from '../run/seed-run.ts';
-import type { PlaybackRun } from './playback-run.ts';
-import { lessonPlayback, freePlayPlayback, seedPlayback } from './playback-run.ts';
+import type { PlayableSimulation } from './playback-run.ts';
+import {
+  createLessonPlayback,
+  createFreePlayPlayback,
+  createSeedPlayback,
+} from './playback-run.ts';
 
 const PROTOCOLS = ['raft', 'tangaroa'] as const;
 
 export const NEW_RUN_ROUTE: PageRoute = { type: 'run', setup: LESSON_SETUP, actions: [], atMs: 0 };
 
-export function createEmptyPlayback(runtime: SimRuntime): PlaybackRun {
-  return freePlayPlayback(
+export function createEmptyPlayback(runtime: SimRuntime): PlayableSimulation {
+  return createFreePlayPlayback(
     new PlaygroundRun({ setup: LESSON_SETUP, protocols: PROTOCOLS, runtime }),
   );
 }
 
-export interface ResolvedRoute {
+export interface ResolvedPageRoute {
   readonly route: PageRoute;
   /** Why the requested route was replaced by a fallback; null if it was not. */
   readonly fault: string | null;
 }
 
 /** Parses a URL fragment. An empty fragment means the first lesson. */
-export function resolveRoute(hash: string): ResolvedRoute {
+export function resolvePageRoute(hash: string): ResolvedPageRoute {
   try {
-    const route = parseRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
+    const route = parsePageRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
     const isKnown = route.type !== 'lesson' || LESSONS.some(({ name }) => name === route.name);
     if (isKnown) return { route, fault: null };
     return { route: NEW_RUN_ROUTE, fault: 'There is no such lesson. Choose one above.' };
@@ -41,12 +45,15 @@ export function resolveRoute(hash: string): ResolvedRoute {
 }
 
 /** Starts the run of a route, and first replays the route's actions. */
-export async function openRoute(route: PageRoute, runtime: SimRuntime): Promise<PlaybackRun> {
+export async function openPageRoute(
+  route: PageRoute,
+  runtime: SimRuntime,
+): Promise<PlayableSimulation> {
   switch (route.type) {
     case 'lesson':
       return openLesson(route.name, runtime);
     case 'seed':
-      return seedPlayback(new RecordedSeedRun(route.seed, route.fixed, runtime));
+      return createSeedPlayback(new RecordedSeedRun(route.seed, route.fixed, runtime));
     case 'run': {
       const { setup, actions, atMs } = route;
       const planned = actions.map(({ action }) => action);
@@ -56,17 +63,17 @@ export async function openRoute(route: PageRoute, runtime: SimRuntime): Promise<
         await run.act(timed.action, timed.atMs);
       }
       await run.advance(atMs);
-      return freePlayPlayback(run);
+      return createFreePlayPlayback(run);
     }
   }
 }
 
-async function openLesson(name: string, runtime: SimRuntime): Promise<PlaybackRun> {
+async function openLesson(name: string, runtime: SimRuntime): Promise<PlayableSimulation> {
   const lesson = LESSONS.find((each) => each.name === name);
   if (lesson === undefined) return createEmptyPlayback(runtime);
   const { setup, protocols } = lesson;
   const run = new PlaygroundRun({ setup, protocols, runtime, planned: lessonActions(lesson) });
   const progress = new LessonProgress(lesson, run);
   await progress.begin();
-  return lessonPlayback(progress, run);
+  return createLessonPlayback(progress, run);
 }

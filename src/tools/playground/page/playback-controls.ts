@@ -1,11 +1,11 @@
 /** The playback controls, and a time line with the terms of each cluster. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
-import type { RunPlayer } from './player.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
+import type { SimulationPlayer } from './player.ts';
 import { PLAYBACK_SPEEDS } from './player.ts';
 import { TermTimeline } from './terms.ts';
 
 export interface PlaybackControlsDeps {
-  readonly player: RunPlayer;
+  readonly player: SimulationPlayer;
   readonly restart: () => void;
   /** Returns the callback that continues a paused lesson; null if no lesson is waiting. */
   readonly goOn: () => (() => void) | null;
@@ -21,26 +21,31 @@ export class PlaybackControls {
   readonly element: HTMLElement;
   readonly #deps: PlaybackControlsDeps;
   readonly #play: HTMLButtonElement;
-  readonly #time: HTMLElement = el('output', { class: 'time' });
-  readonly #speed: HTMLElement = el('output', { class: 'speed' });
+  readonly #time: HTMLElement = htmlElement('output', { class: 'time' });
+  readonly #speed: HTMLElement = htmlElement('output', { class: 'speed' });
   readonly #slider: HTMLInputElement;
-  readonly #terms: HTMLElement = el('div', {});
+  readonly #terms: HTMLElement = htmlElement('div', {});
   readonly #bars = new Map<string, TermTimeline>();
 
   constructor(deps: PlaybackControlsDeps) {
     this.#deps = deps;
     const { player } = deps;
     this.#play = button('Play', 'play', () => this.toggle());
-    this.#slider = el('input', { type: 'range', min: '0', step: '1', 'aria-label': 'Moment' });
+    this.#slider = htmlElement('input', {
+      type: 'range',
+      min: '0',
+      step: '1',
+      'aria-label': 'Moment',
+    });
     this.#slider.addEventListener('input', () => {
       player.isPlaying = false;
       player.seek(this.#slider.valueAsNumber);
       deps.changed();
     });
-    this.element = el(
+    this.element = htmlElement(
       'section',
       { id: 'clock', 'aria-label': 'Time' },
-      el(
+      htmlElement(
         'div',
         { class: 'buttons' },
         button('Start over', 'restart', deps.restart),
@@ -52,7 +57,7 @@ export class PlaybackControls {
         button('Faster', 'faster', () => this.#change(1)),
         this.#time,
       ),
-      el('div', { class: 'line' }, this.#terms, this.#slider),
+      htmlElement('div', { class: 'line' }, this.#terms, this.#slider),
     );
   }
 
@@ -127,7 +132,7 @@ function button(label: string, icon: string, act: () => void): HTMLButtonElement
   picture.setAttribute('viewBox', '0 0 16 16');
   picture.setAttribute('aria-hidden', 'true');
   picture.append(document.createElementNS('http://www.w3.org/2000/svg', 'path'));
-  const element = el('button', { type: 'button', class: `icon ${icon}` }, picture);
+  const element = htmlElement('button', { type: 'button', class: `icon ${icon}` }, picture);
   name(element, label, icon);
   element.addEventListener('click', act);
   return element;

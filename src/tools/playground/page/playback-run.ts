@@ -20,14 +20,17 @@ interface PlaybackSource {
   readonly advance: (toMs: number) => Promise<void>;
 }
 
-export type PlaybackRun = PlaybackSource &
+export type PlayableSimulation = PlaybackSource &
   (
     | { readonly type: 'lesson'; readonly progress: LessonProgress; readonly run: PlaygroundRun }
     | { readonly type: 'run'; readonly run: PlaygroundRun }
     | { readonly type: 'seed'; readonly seed: RecordedSeedRun }
   );
 
-export function lessonPlayback(progress: LessonProgress, run: PlaygroundRun): PlaybackRun {
+export function createLessonPlayback(
+  progress: LessonProgress,
+  run: PlaygroundRun,
+): PlayableSimulation {
   return {
     type: 'lesson',
     progress,
@@ -38,7 +41,7 @@ export function lessonPlayback(progress: LessonProgress, run: PlaygroundRun): Pl
   };
 }
 
-export function freePlayPlayback(run: PlaygroundRun): PlaybackRun {
+export function createFreePlayPlayback(run: PlaygroundRun): PlayableSimulation {
   return {
     type: 'run',
     run,
@@ -52,7 +55,7 @@ export function freePlayPlayback(run: PlaygroundRun): PlaybackRun {
  * Wraps a simulator seed for playback. The seed is simulated in the background, so `advance` does nothing, and the page
  * shows what is finished.
  */
-export function seedPlayback(seed: RecordedSeedRun): PlaybackRun {
+export function createSeedPlayback(seed: RecordedSeedRun): PlayableSimulation {
   return {
     type: 'seed',
     seed,

@@ -2,7 +2,7 @@
  * Controls playback. Time passes slowly while new messages are in flight, and quickly while the nodes are idle. The
  * user can seek to any time that was already simulated.
  */
-import type { RecordedCluster, PlaybackRun } from './playback-run.ts';
+import type { RecordedCluster, PlayableSimulation } from './playback-run.ts';
 
 /** Simulated milliseconds per real second. At this pace, a message is in flight for about a second. */
 const PACE = 24;
@@ -22,23 +22,23 @@ export const PLAYBACK_SPEEDS: readonly number[] = [0.25, 0.5, 1, 2, 4];
 const STEP_MS = 8;
 const STEP_MS_MAX = 5_000;
 
-export class RunPlayer {
-  #playback: PlaybackRun;
+export class SimulationPlayer {
+  #playback: PlayableSimulation;
   #shownMs = 0;
   /** Counts seeks, so that `goTo` can detect one that happened while it waited. */
   #seeks = 0;
   isPlaying = false;
   speed = 1;
 
-  constructor(playback: PlaybackRun) {
+  constructor(playback: PlayableSimulation) {
     this.#playback = playback;
   }
 
-  get playback(): PlaybackRun {
+  get playback(): PlayableSimulation {
     return this.#playback;
   }
 
-  show(playback: PlaybackRun, atMs: number): void {
+  show(playback: PlayableSimulation, atMs: number): void {
     this.#playback = playback;
     this.#shownMs = atMs;
   }

@@ -1,5 +1,5 @@
 /** The form in which the user enters a simulator seed to watch, and the panel that reports that run's result. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import { SimFailure } from '../../simulator/run.ts';
 import type { SimRunResult } from '../../simulator/run.ts';
 import type { RecordedSeedRun } from '../run/seed-run.ts';
@@ -8,19 +8,35 @@ import { createButton } from './lesson-guide.ts';
 export function renderSeedForm(
   watch: (seed: number, protocol: 'tangaroa' | 'raft') => void,
 ): HTMLElement {
-  const seed = el('input', { id: 'sim', type: 'number', min: '0', max: '4294967295', value: '3' });
-  const protocol = el(
+  const seed = htmlElement('input', {
+    id: 'sim',
+    type: 'number',
+    min: '0',
+    max: '4294967295',
+    value: '3',
+  });
+  const protocol = htmlElement(
     'select',
     { id: 'protocol', 'aria-label': 'Protocol' },
-    el('option', { value: 'tangaroa' }, 'Tangaroa'),
-    el('option', { value: 'raft' }, 'plain Raft'),
+    htmlElement('option', { value: 'tangaroa' }, 'Tangaroa'),
+    htmlElement('option', { value: 'raft' }, 'plain Raft'),
   );
-  return el(
+  return htmlElement(
     'fieldset',
     {},
-    el('legend', {}, 'A seed of the simulator'),
-    el('p', {}, 'The same run as that of npm run sim -- --seed: random faults, with traitors.'),
-    el('div', { class: 'fields' }, el('label', { for: 'sim' }, 'Seed'), seed, protocol),
+    htmlElement('legend', {}, 'A seed of the simulator'),
+    htmlElement(
+      'p',
+      {},
+      'The same run as that of npm run sim -- --seed: random faults, with traitors.',
+    ),
+    htmlElement(
+      'div',
+      { class: 'fields' },
+      htmlElement('label', { for: 'sim' }, 'Seed'),
+      seed,
+      protocol,
+    ),
     createButton('Watch it', '', () => {
       if (Number.isInteger(seed.valueAsNumber) && seed.validity.valid)
         watch(seed.valueAsNumber, protocol.value === 'raft' ? 'raft' : 'tangaroa');
@@ -29,17 +45,21 @@ export function renderSeedForm(
   );
 }
 
-export function renderSeedGuide(
+export function renderSeedSummary(
   seed: number,
   run: RecordedSeedRun,
   ended: SimRunResult | SimFailure | null,
 ): readonly Node[] {
   return [
-    el('p', { class: 'place' }, 'A seed of the simulator'),
-    el('h2', {}, `Seed ${seed}`),
-    el('p', {}, 'Everything here was drawn from the seed: nodes, faults, clients and traitors.'),
+    htmlElement('p', { class: 'place' }, 'A seed of the simulator'),
+    htmlElement('h2', {}, `Seed ${seed}`),
+    htmlElement(
+      'p',
+      {},
+      'Everything here was drawn from the seed: nodes, faults, clients and traitors.',
+    ),
     ended === null
-      ? el('p', { id: 'outcome' }, 'It is still being simulated.')
+      ? htmlElement('p', { id: 'outcome' }, 'It is still being simulated.')
       : outcomeText(ended, run),
   ];
 }
@@ -49,10 +69,14 @@ function outcomeText(
   { protocol, replay }: RecordedSeedRun,
 ): HTMLElement {
   if (ended instanceof SimFailure)
-    return el('p', { id: 'outcome', class: 'fault' }, `A checker stopped it. ${ended.broken}`);
+    return htmlElement(
+      'p',
+      { id: 'outcome', class: 'fault' },
+      `A checker stopped it. ${ended.broken}`,
+    );
   const { steps, schedule, answered, terms } = ended;
   const name = protocol === 'raft' ? 'Plain Raft' : 'Tangaroa';
-  return el(
+  return htmlElement(
     'p',
     { id: 'outcome' },
     `${name} answered ${answered} requests in ${terms} terms. ${replay} prints the same: steps ${steps}, schedule ${schedule}.`,

@@ -1,5 +1,5 @@
 /** The terms of a cluster on a time line, with their leaders. */
-import { el } from '../../../monitoring/dashboard/elements.ts';
+import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ClusterRecording } from '../run/record.ts';
 import type { ClusterScene } from '../run/scene.ts';
 import { findLeaderView } from '../run/scene.ts';
@@ -22,14 +22,19 @@ function currentTermSpan(scene: ClusterScene): Omit<TermSpan, 'fromMs'> {
 
 export class TermTimeline {
   readonly element: HTMLElement;
-  readonly #bar: HTMLElement = el('div', { class: 'reigns' });
+  readonly #bar: HTMLElement = htmlElement('div', { class: 'reigns' });
   #record: ClusterRecording | null = null;
   #read = 0;
   #spans: TermSpan[] = [];
   #shown = '';
 
   constructor(label: string) {
-    this.element = el('div', { class: 'terms' }, el('span', { class: 'label' }, label), this.#bar);
+    this.element = htmlElement(
+      'div',
+      { class: 'terms' },
+      htmlElement('span', { class: 'label' }, label),
+      this.#bar,
+    );
   }
 
   /** `scaleMs` is the duration that the full width represents. */
@@ -60,7 +65,7 @@ export class TermTimeline {
         const width = (this.#bar.clientWidth * (untilMs - fromMs)) / scaleMs;
         const text = width < TEXT_WIDTH.all ? `${term}` : `${term} · ${leader}`;
         const isShown = leader !== null && width >= TEXT_WIDTH.term;
-        const element = el('span', { class: kind, title }, isShown ? text : '');
+        const element = htmlElement('span', { class: kind, title }, isShown ? text : '');
         element.style.left = share(fromMs);
         element.style.width = share(untilMs - fromMs);
         return element;

@@ -3,12 +3,12 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import { TANGAROA_ATTACKS } from '../../simulator/adversary/catalogue.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
 import type { PlaygroundAction, ClientName } from './setup.ts';
-import { CLIENT_NAMES, TEXT_LIMITS } from './setup.ts';
+import { CLIENT_NAMES, PLAYGROUND_INPUT_LIMITS } from './setup.ts';
 
 const LEADER = 'leader';
 const NOBODY = '-';
 
-export function formatAction(action: PlaygroundAction): string {
+export function formatPlaygroundAction(action: PlaygroundAction): string {
   switch (action.type) {
     case 'write':
       return `write ${action.client} ${action.node ?? LEADER} ${action.key} ${action.value}`;
@@ -32,7 +32,10 @@ export function formatAction(action: PlaygroundAction): string {
 }
 
 /** Parses an action, or returns null if the text is invalid. `names` lists the node names that the action may use. */
-export function parseAction(text: string, names: readonly NodeId[]): PlaygroundAction | null {
+export function parsePlaygroundAction(
+  text: string,
+  names: readonly NodeId[],
+): PlaygroundAction | null {
   const [type = '', ...words] = text.split(' ');
   const nodes = words.filter((word): word is NodeId => names.some((name) => name === word));
   const areNodes = nodes.length === words.length && new Set(nodes).size === nodes.length;
@@ -82,11 +85,13 @@ function parseRequest(
 }
 
 export function isValidPlaygroundKey(key: string): boolean {
-  return key.length > 0 && [...key].length <= TEXT_LIMITS.keyMax && !/\s/u.test(key);
+  return key.length > 0 && [...key].length <= PLAYGROUND_INPUT_LIMITS.keyMax && !/\s/u.test(key);
 }
 
 export function isValidPlaygroundValue(value: string): boolean {
-  return value.trim() === value && value !== '' && [...value].length <= TEXT_LIMITS.valueMax;
+  return (
+    value.trim() === value && value !== '' && [...value].length <= PLAYGROUND_INPUT_LIMITS.valueMax
+  );
 }
 
 function parseAttack(words: readonly string[], names: readonly NodeId[]): PlaygroundAction | null {

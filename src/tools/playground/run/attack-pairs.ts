@@ -1,9 +1,9 @@
 /** Pairs of simulator attacks, one for each protocol, that attempt the same thing. */
-import type { AttackByProtocol } from './setup.ts';
+import type { AttackNameByProtocol } from './setup.ts';
 
 export interface EquivalentAttackPair {
   readonly text: string;
-  readonly attacks: AttackByProtocol;
+  readonly attacks: AttackNameByProtocol;
 }
 
 export const EQUIVALENT_ATTACK_PAIRS: readonly EquivalentAttackPair[] = [

@@ -6,8 +6,8 @@ import { SIM_FEATURES } from '../../simulator/features.ts';
 import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';
 import { PROTOCOL_PROFILES } from '../../simulator/protocol-profiles.ts';
 import { isProtocolName } from '../../../wire/protocol.ts';
-import { formatAction, parseAction } from './action-text.ts';
-import type { PlaygroundSetup, TimedAction } from './setup.ts';
+import { formatPlaygroundAction, parsePlaygroundAction } from './action-text.ts';
+import type { PlaygroundSetup, TimedPlaygroundAction } from './setup.ts';
 import { allNodeNames, NODE_COUNT_RANGE } from './setup.ts';
 
 export type PageRoute =
@@ -15,7 +15,7 @@ export type PageRoute =
   | {
       readonly type: 'run';
       readonly setup: PlaygroundSetup;
-      readonly actions: readonly TimedAction[];
+      readonly actions: readonly TimedPlaygroundAction[];
       /** The moment that the page shows. */
       readonly atMs: number;
     }
@@ -31,7 +31,7 @@ const LINK_MS_MAX = 3_600_000;
 const ACTIONS_MAX = 200;
 const SEED_MAX = 2 ** 32 - 1;
 
-export function formatRoute(route: PageRoute): string {
+export function formatPageRoute(route: PageRoute): string {
   const params = new URLSearchParams();
   if (route.type === 'lesson') params.set('lesson', route.name);
   else if (route.type === 'seed') describeSeed(params, route.seed, route.fixed);
@@ -39,7 +39,7 @@ export function formatRoute(route: PageRoute): string {
     params.set('seed', `${route.setup.seed}`);
     params.set('nodes', `${route.setup.nodes}`);
     for (const { atMs, action } of route.actions)
-      params.append('do', `${atMs} ${formatAction(action)}`);
+      params.append('do', `${atMs} ${formatPlaygroundAction(action)}`);
     params.set('at', `${route.atMs}`);
   }
   return `#${params.toString()}`;
@@ -49,7 +49,7 @@ export function formatRoute(route: PageRoute): string {
  * Returns null if the fragment is empty.
  * @throws PlaygroundLinkError
  */
-export function parseRoute(hash: string): PageRoute | null {
+export function parsePageRoute(hash: string): PageRoute | null {
   const params = new URLSearchParams(hash.replace(/^#/u, ''));
   if ([...params].length === 0) return null;
   const lesson = params.get('lesson');
@@ -71,9 +71,9 @@ export function parseRoute(hash: string): PageRoute | null {
   return { type: 'run', setup, actions, atMs };
 }
 
-function readTimed(text: string, setup: PlaygroundSetup): TimedAction {
+function readTimed(text: string, setup: PlaygroundSetup): TimedPlaygroundAction {
   const [, time = '', rest = ''] = /^(\d{1,7}) (.+)$/su.exec(text) ?? [];
-  const action = parseAction(rest, allNodeNames(setup));
+  const action = parsePlaygroundAction(rest, allNodeNames(setup));
   if (action === null || Number(time) > LINK_MS_MAX)
     throw new PlaygroundLinkError(`no such action: “${sanitize(text, 60)}”`);
   return { atMs: Number(time), action };

@@ -6,7 +6,7 @@ import type { LogIndex } from '../../../consensus/model/ids.ts';
 import { noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
 import type { RaftState } from '../../../consensus/raft/state.ts';
 import type { TangaroaState } from '../../../consensus/tangaroa/state.ts';
-import { withBackoff } from '../../../consensus/tangaroa/state.ts';
+import { timeoutWithBackoff } from '../../../consensus/tangaroa/state.ts';
 import type { CoreOfEitherProtocol } from '../../simulator/protocol.ts';
 import { describeLogEntry } from './entry-text.ts';
 import type {
@@ -163,6 +163,6 @@ function tangaroaTimer(s: TangaroaState): ElectionTimerView | null {
   const { electionTimeoutMs } = s.configuration.parameters;
   return {
     sinceMs: Math.max(contactMs, s.enteredAtMs),
-    lastsMs: withBackoff(s, electionTimeoutMs),
+    lastsMs: timeoutWithBackoff(s, electionTimeoutMs),
   };
 }

@@ -7,10 +7,10 @@ import type { ClientId, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientReply, NodeToClientMessage } from '../../../consensus/model/message.ts';
 import type { KeyValueCommand } from '../../../key-value/command.ts';
 import { encodeCommand } from '../../../key-value/command.ts';
-import type { SimClientDeps, HonestClient } from '../../simulator/clients/client.ts';
+import type { SimClientDeps, HonestSimClient } from '../../simulator/clients/client.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { describeClientRequest, describeCommandResult } from './entry-text.ts';
-import type { ReplyView, RequestView } from './scene.ts';
+import type { NodeReplyView, ClientRequestView } from './scene.ts';
 
 /**
  * C4: after this time without an answer, the client sends the request to all nodes, and repeats that at the same
@@ -26,14 +26,14 @@ interface SentRequest {
   answer: string | null;
 }
 
-export class PlaygroundClient implements HonestClient {
+export class PlaygroundClient implements HonestSimClient {
   readonly id: ClientId;
   readonly #deps: SimClientDeps;
   readonly #leader: () => NodeId | null;
   readonly #asked = new Map<Hash, SentRequest>();
   #next = 1n;
   /** The cached result of `requests`; null after a change. */
-  #requests: readonly RequestView[] | null = [];
+  #requests: readonly ClientRequestView[] | null = [];
 
   /** `leader` returns the node that the client takes to be the leader. */
   constructor(id: ClientId, deps: SimClientDeps, leader: () => NodeId | null) {
@@ -122,15 +122,18 @@ export class PlaygroundClient implements HonestClient {
   }
 
   /** The client's requests, for display. The same array is returned until a request changes. */
-  get requests(): readonly RequestView[] {
+  get requests(): readonly ClientRequestView[] {
     this.#requests ??= this.#view();
     return this.#requests;
   }
 
-  #view(): readonly RequestView[] {
+  #view(): readonly ClientRequestView[] {
     const { repliesNeeded: needed } = this.#deps.cluster;
     return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
-      const views = [...replies].map(([node, reply]): ReplyView => ({ node, text: textOf(reply) }));
+      const views = [...replies].map(([node, reply]): NodeReplyView => ({
+        node,
+        text: textOf(reply),
+      }));
       return { text, askedMs, replies: views, needed, answer };
     });
   }

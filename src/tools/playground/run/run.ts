@@ -5,7 +5,12 @@
 import type { SimRuntime } from '../../simulator/runtime.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { PlaygroundCluster } from './cluster.ts';
-import type { PlaygroundAction, StartAttackAction, PlaygroundSetup, TimedAction } from './setup.ts';
+import type {
+  PlaygroundAction,
+  StartAttackAction,
+  PlaygroundSetup,
+  TimedPlaygroundAction,
+} from './setup.ts';
 
 export interface PlaygroundRunOptions {
   readonly setup: PlaygroundSetup;
@@ -18,7 +23,7 @@ export interface PlaygroundRunOptions {
 export class PlaygroundRun {
   readonly #options: PlaygroundRunOptions;
   #clusters: readonly PlaygroundCluster[] = [];
-  #actions: readonly TimedAction[] = [];
+  #actions: readonly TimedPlaygroundAction[] = [];
   #nowMs = 0;
 
   constructor(options: PlaygroundRunOptions) {
@@ -43,7 +48,7 @@ export class PlaygroundRun {
     return this.#clusters;
   }
 
-  get actions(): readonly TimedAction[] {
+  get actions(): readonly TimedPlaygroundAction[] {
     return this.#actions;
   }
 
@@ -80,7 +85,7 @@ export class PlaygroundRun {
   }
 
   async #replay(
-    before: readonly TimedAction[],
+    before: readonly TimedPlaygroundAction[],
     next: PlaygroundAction,
     atMs: number,
   ): Promise<void> {

@@ -53,15 +53,15 @@ export interface NodeView {
   readonly convicted: readonly NodeId[];
 }
 
-export interface ReplyView {
+export interface NodeReplyView {
   readonly node: NodeId;
   readonly text: string;
 }
 
-export interface RequestView {
+export interface ClientRequestView {
   readonly text: string;
   readonly askedMs: number;
-  readonly replies: readonly ReplyView[];
+  readonly replies: readonly NodeReplyView[];
   /** How many equal replies the client needs to accept them. */
   readonly needed: number;
   /** The accepted answer; null while the client waits. */
@@ -71,7 +71,7 @@ export interface RequestView {
 export interface ClientView {
   readonly name: ClientName;
   /** The requests, the oldest first. */
-  readonly requests: readonly RequestView[];
+  readonly requests: readonly ClientRequestView[];
 }
 
 export interface ClusterScene {

@@ -4,7 +4,7 @@
  */
 import type { ClientId } from '../../../consensus/model/ids.ts';
 import { nodeIdOfAddress } from '../../simulator/network.ts';
-import { drawSimPlan, type SimPlanOverrides } from '../../simulator/plan.ts';
+import { randomSimPlan, type SimPlanOverrides } from '../../simulator/plan.ts';
 import { formatReplayCommand, runSeed, SimFailure } from '../../simulator/run.ts';
 import type { SimRunResult } from '../../simulator/run.ts';
 import type { SimRuntime } from '../../simulator/runtime.ts';
@@ -23,7 +23,7 @@ export class RecordedSeedRun {
 
   /** The run starts at once, and continues in the background. */
   constructor(seed: number, overrides: SimPlanOverrides, runtime: SimRuntime) {
-    const hasEtcd = drawSimPlan(seed, overrides).etcd !== null;
+    const hasEtcd = randomSimPlan(seed, overrides).etcd !== null;
     const fixed = hasEtcd ? { ...overrides, without: [...overrides.without, 'etcd'] } : overrides;
     this.replay = formatReplayCommand(seed, fixed);
     const begun: { world?: SimCluster; recorder?: ClusterRecorder } = {};

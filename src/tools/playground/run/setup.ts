@@ -14,13 +14,13 @@ export interface PlaygroundSetup {
 export const NODE_COUNT_RANGE = { min: 3, max: 7, usual: 4 } as const;
 
 /** How many nodes can be added later. Only the Tangaroa cluster supports that. */
-export const SPARE_NODES = 3;
+export const SPARE_NODE_COUNT = 3;
 
 export const CLIENT_NAMES = ['Ana', 'Ben'] as const;
 export type ClientName = (typeof CLIENT_NAMES)[number];
 
 /** The name of the attack to run in each protocol's cluster, or null if the node stays honest in that cluster. */
-export type AttackByProtocol = Readonly<Record<ProtocolName, string | null>>;
+export type AttackNameByProtocol = Readonly<Record<ProtocolName, string | null>>;
 
 export type PlaygroundAction =
   /** The client sends its request to `node`, or to the leader if `node` is null. */
@@ -43,7 +43,7 @@ export type PlaygroundAction =
   | { readonly type: 'split'; readonly nodes: readonly NodeId[] }
   /** Restores all links. */
   | { readonly type: 'heal' }
-  | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: AttackByProtocol }
+  | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: AttackNameByProtocol }
   | { readonly type: 'honest'; readonly node: NodeId }
   | { readonly type: 'add'; readonly node: NodeId }
   /** Adds the node as a standby, which follows the log and replaces a voter that is convicted or silent. */
@@ -53,15 +53,15 @@ export type PlaygroundAction =
 
 export type StartAttackAction = Extract<PlaygroundAction, { type: 'lie' }>;
 
-export interface TimedAction {
+export interface TimedPlaygroundAction {
   readonly atMs: number;
   readonly action: PlaygroundAction;
 }
 
 /** The nodes with which a cluster began, and those that can be added later. */
 export function allNodeNames({ nodes }: Pick<PlaygroundSetup, 'nodes'>): readonly NodeId[] {
-  return Array.from({ length: nodes + SPARE_NODES }, (_, i) => `n${i + 1}` as NodeId);
+  return Array.from({ length: nodes + SPARE_NODE_COUNT }, (_, i) => `n${i + 1}` as NodeId);
 }
 
 /** The longest key and value that the user may enter, so that they fit in the diagram. */
-export const TEXT_LIMITS = { keyMax: 12, valueMax: 24 } as const;
+export const PLAYGROUND_INPUT_LIMITS = { keyMax: 12, valueMax: 24 } as const;

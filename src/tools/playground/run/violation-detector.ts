@@ -2,7 +2,7 @@
  * Finds the rule that a faulty node violates, as far as its signatures show it. Honest nodes are not checked here,
  * because the simulator checks their code against the same rules.
  */
-import { candidateOrder } from '../../../consensus/model/configuration.ts';
+import { leaderRotation } from '../../../consensus/model/configuration.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { FrameInFlight } from '../../simulator/network.ts';
 import { SpecConformanceTracker } from '../../simulator/specification/follow.ts';
@@ -30,7 +30,7 @@ export class RuleViolationDetector {
     this.#tracker = new SpecConformanceTracker({
       isHonest: (node) => world.isHonest(node),
       votersOf: (epoch) =>
-        epoch > history.configuration.epoch ? [] : candidateOrder(history.configurationOf(epoch)),
+        epoch > history.configuration.epoch ? [] : leaderRotation(history.configurationOf(epoch)),
       genesisOf: (epoch) => history.entryOf(epoch),
     });
   }

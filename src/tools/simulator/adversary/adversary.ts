@@ -2,7 +2,7 @@
  * Sets up the traitors of a run: one coordinator, one `Traitor` for each faulty node, and their access to the network.
  */
 import type { CoreDeps } from '../../../consensus/core.ts';
-import { keyAfterChange } from '../../../consensus/model/change.ts';
+import { nextVotingKey } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration } from '../../../consensus/model/configuration.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
@@ -17,13 +17,13 @@ import { getAttackByName } from './catalogue.ts';
 import { TraitorCoordinator } from './coordination.ts';
 import type { ByzantineWrapper } from './byzantine-host.ts';
 import { Traitor } from './traitor.ts';
-import { TwinRouter } from './twins.ts';
+import { TwinNodeRouter } from './twins.ts';
 
 export class TangaroaAdversary implements SimAdversary {
   readonly ids: ReadonlySet<NodeId>;
   readonly #coordinator: TraitorCoordinator;
   readonly #traitors: ReadonlyMap<NodeId, Traitor>;
-  readonly #twins: TwinRouter;
+  readonly #twins: TwinNodeRouter;
   /** Whether traitors overhear replies to clients. Only attacks on etcd servers and watches need them. */
   readonly #overhearsReplies: boolean;
 
@@ -53,7 +53,7 @@ export class TangaroaAdversary implements SimAdversary {
       signerBy,
     });
     const twinned = new Set(plans.filter(([, { twin }]) => twin).map(([id]) => id));
-    this.#twins = new TwinRouter({
+    this.#twins = new TwinNodeRouter({
       scheduler,
       random: random.fork(),
       coordinator: this.#coordinator,
@@ -130,7 +130,7 @@ function makeTraitorSigner({ self, configurationOf, signerBy }: TraitorSignerDep
   const by = (statement: { readonly kind: string; readonly epoch?: Epoch }): NodeSigner => {
     const member = memberOf(configurationOf(statement.epoch), self);
     if (member === null) return signerBy(null);
-    return signerBy(statement.kind === 'ready' ? keyAfterChange(member) : member.publicKey);
+    return signerBy(statement.kind === 'ready' ? nextVotingKey(member) : member.publicKey);
   };
   const sign: CoreDeps['sign'] = (statement) => by(statement).sign(statement);
   return {

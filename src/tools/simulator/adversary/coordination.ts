@@ -5,7 +5,7 @@
  */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
-import { candidateOrder, memberOf } from '../../../consensus/model/configuration.ts';
+import { leaderRotation, memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration } from '../../../consensus/model/configuration.ts';
 import { configurationIn } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
@@ -38,7 +38,7 @@ interface EpochVoters {
 }
 
 function votersIn(entry: Entry, signers: TraitorCoordinatorOptions['signers']): EpochVoters {
-  const order = candidateOrder(configurationIn(entry));
+  const order = leaderRotation(configurationIn(entry));
   return {
     order,
     traitors: order.filter((id) => signers.has(id)),

@@ -37,7 +37,7 @@ export function listAllAttacks({
   return [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
 }
 
-export function drawTraitorPlans(
+export function randomTraitorPlans(
   random: Random,
   fixed: {
     readonly nodes: number;
@@ -59,7 +59,7 @@ export function drawTraitorPlans(
       node,
       attacks: (fixed.attacks ?? drawNames(random, group, catalogue)).map((name) => ({
         name,
-        trigger: fixed.attacks === null ? drawAttackTrigger(random) : { type: 'always' },
+        trigger: fixed.attacks === null ? randomAttackTrigger(random) : { type: 'always' },
       })),
       twin: fixed.attacks === null && random.chance(1, 4) && catalogue.hasTwins,
       rollsBack: fixed.attacks === null && random.chance(1, 4),
@@ -77,7 +77,7 @@ function drawNames(
   return [...names];
 }
 
-export function drawAttackTrigger(random: Random): AttackTrigger {
+export function randomAttackTrigger(random: Random): AttackTrigger {
   switch (random.below(6)) {
     case 0:
       return { type: 'chance', perMille: random.pick([50, 300, 800]) };

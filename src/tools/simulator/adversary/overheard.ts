@@ -12,7 +12,7 @@ import type {
   ReadyStatement,
   ResponseStatement,
   Signed,
-  SilentStatement,
+  SilenceStatement,
   SuspectStatement,
   VoteStatement,
 } from '../../../consensus/model/statement.ts';
@@ -45,7 +45,7 @@ export class OverheardTraffic {
   /** The overheard configuration changes (G3), Ready statements (G7) and Silent statements (G9). */
   readonly changes: ConfigurationChange[] = [];
   readonly readies: Signed<ReadyStatement>[] = [];
-  readonly silents: Signed<SilentStatement>[] = [];
+  readonly silents: Signed<SilenceStatement>[] = [];
   /** The replies of honest nodes to clients' queries. */
   readonly replies: ReadReply[] = [];
 

@@ -8,19 +8,19 @@ import type { RaftMessage } from '../../../consensus/raft/message.ts';
 import { EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
 import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../../key-value/command.ts';
 import { decodeResult, encodeResult, type KeyValueResult } from '../../../key-value/result.ts';
-import { decodeHostResult, encodeHostResult } from '../../../machine/host-query.ts';
+import { decodeBuiltInQueryResult, encodeBuiltInQueryResult } from '../../../machine/host-query.ts';
 import { encodeNodeToClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodePeerMessage } from '../../../wire/peer.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { encodeRaftMessage } from '../../../wire/raft.ts';
-import { runAsLeader } from '../raft/adversary/attacks/leadership.ts';
+import { attackAsRaftLeader } from '../raft/adversary/attacks/leadership.ts';
 import type { RaftAttackKind } from '../raft/adversary/traitor.ts';
 import type { Attack, AttackKind, AttackNode } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
 import { isDeepEqual, ScriptMessageAdapter, type InterceptedMessage } from './script-messages.ts';
 
-export interface ScriptAttacksByProtocol {
+export interface ScriptedAttack {
   readonly role: NonNullable<AttackScript['role']>;
   readonly tangaroa: AttackKind;
   readonly raft: RaftAttackKind;
@@ -38,10 +38,10 @@ interface Target<M> {
   readonly encode: (message: M) => Uint8Array;
 }
 
-export function attacksFromScript(
+export function attackFromScript(
   script: AttackScript,
   onError: ScriptErrorHandler,
-): ScriptAttacksByProtocol {
+): ScriptedAttack {
   const { name, tries = 'what its script says', role = 'follower' } = script;
   const raft: RaftAttackKind['make'] = (node) =>
     new ScriptRun<RaftMessage>(script, onError, {
@@ -63,7 +63,7 @@ export function attacksFromScript(
     role,
     tangaroa: { name, tries, make: tangaroa },
     // In plain Raft, the traitor can seize the leadership at any time.
-    raft: { name, tries, make: role === 'leader' ? runAsLeader(raft) : raft },
+    raft: { name, tries, make: role === 'leader' ? attackAsRaftLeader(raft) : raft },
   };
 }
 
@@ -230,9 +230,12 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
 
 /** Applies `change` to the result of a single read, or to each result of a batched read. */
 function mapAnswers(result: Uint8Array, change: (bytes: Uint8Array) => Uint8Array): Uint8Array {
-  const shared = valueOf(decodeHostResult(result));
+  const shared = valueOf(decodeBuiltInQueryResult(result));
   if (shared?.type !== 'all') return change(result);
-  return encodeHostResult({ type: 'all', results: shared.results.map((bytes) => change(bytes)) });
+  return encodeBuiltInQueryResult({
+    type: 'all',
+    results: shared.results.map((bytes) => change(bytes)),
+  });
 }
 
 /** Throws if a hook is async. The node does not await hooks, and the simulator could not replay their later effects. */

@@ -9,7 +9,7 @@ import { nodeIdOfAddress } from '../network.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { TraitorCoordinator } from './coordination.ts';
 
-export interface TwinRouterDeps {
+export interface TwinNodeRouterDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
   readonly coordinator: TraitorCoordinator;
@@ -18,14 +18,14 @@ export interface TwinRouterDeps {
 
 type Side = 'first' | 'second' | 'both';
 
-export class TwinRouter {
-  readonly #deps: TwinRouterDeps;
+export class TwinNodeRouter {
+  readonly #deps: TwinNodeRouterDeps;
   /** The twin that each peer talks to, keyed by peer and kind of message. */
   readonly #sides = new Map<string, Side>();
   #untilMs = 0;
   withheldFrames = 0;
 
-  constructor(deps: TwinRouterDeps) {
+  constructor(deps: TwinNodeRouterDeps) {
     this.#deps = deps;
   }
 

@@ -14,10 +14,10 @@ import { checkConfiguration } from '../../../wire/configuration-check.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import type { ClientEpochTracker } from '../clients/epoch-tracker.ts';
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
-import { drawConfigurationChange } from './next-change.ts';
+import { randomConfigurationChange } from './next-change.ts';
 import { nodesSafeToWipe } from './next-node-change.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
-import { nextFinalChange } from './final-change.ts';
+import { nextEndOfRunChange } from './final-change.ts';
 
 export interface SimAdministratorDeps extends ConfigurationChangeDeps {
   readonly scheduler: VirtualTimeScheduler;
@@ -43,7 +43,7 @@ export class SimAdministrator {
    * complete a change of voters.
    */
   #isConcluding = false;
-  #last: ConfigurationChanger | null = drawConfigurationChange;
+  #last: ConfigurationChanger | null = randomConfigurationChange;
   /** When the administrator learned of the current epoch. */
   #sinceMs = 0;
   /** How many epochs began with this administrator's changes. */
@@ -68,13 +68,13 @@ export class SimAdministrator {
     return this.#configuration.clients.filter(({ role }) => role === 'admin');
   }
 
-  get #finalChange(): ReturnType<typeof nextFinalChange> {
+  get #finalChange(): ReturnType<typeof nextEndOfRunChange> {
     const sinceMs = this.#deps.scheduler.nowMs - this.#sinceMs;
-    return nextFinalChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
+    return nextEndOfRunChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
   /** Requests one last change, and whatever is needed to complete it. */
-  conclude(last: ConfigurationChanger = drawConfigurationChange): void {
+  conclude(last: ConfigurationChanger = randomConfigurationChange): void {
     this.#isConcluding = true;
     this.#last = last;
     this.#submitFinalChange();
@@ -92,7 +92,8 @@ export class SimAdministrator {
       if (this.#isConcluding) return;
       if (random.chance(1, 20)) this.#loseDisk();
       // Sometimes submit a second change for the same epoch. The one that is ordered first ends the epoch.
-      if (this.#pending.length === 0 || random.chance(1, 6)) this.#submit(drawConfigurationChange);
+      if (this.#pending.length === 0 || random.chance(1, 6))
+        this.#submit(randomConfigurationChange);
       this.#pause();
     });
   }

@@ -3,7 +3,7 @@ import type { Random } from '../../../base/random.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { AttackPlan } from '../adversary/attack.ts';
 import type { AttackCatalogue, TraitorPlan } from '../adversary/drawing.ts';
-import { drawTraitorPlans, drawAttackTrigger } from '../adversary/drawing.ts';
+import { randomTraitorPlans, randomAttackTrigger } from '../adversary/drawing.ts';
 
 export interface ReconfigurationPlan {
   /** The administrator's longest pause between two changes. */
@@ -33,7 +33,7 @@ export interface ReconfigurationPlanOptions {
   readonly attacks: readonly string[] | null;
 }
 
-export function drawReconfigurationPlan(
+export function randomReconfigurationPlan(
   random: Random,
   { nodes, ...fixed }: ReconfigurationPlanOptions,
   catalogue: AttackCatalogue,
@@ -48,18 +48,18 @@ export function drawReconfigurationPlan(
     pauseMsMax,
     newcomers,
     losesDisks: random.chance(1, 2),
-    traitors: drawTraitorPlans(random.fork(), options, catalogue).map((traitor) => ({
+    traitors: randomTraitorPlans(random.fork(), options, catalogue).map((traitor) => ({
       ...traitor,
       node: nodes + traitor.node,
       twin: false,
     })),
-    attacks: attacks.map((name) => ({ name, trigger: drawAttackTrigger(random) })),
+    attacks: attacks.map((name) => ({ name, trigger: randomAttackTrigger(random) })),
     replacesConvicted: newcomers.length > 0 && random.chance(3, 4),
   };
   if (!known.includes(FORMER_KEY_ATTACK) || !plan.replacesConvicted || random.chance(1, 2))
     return plan;
   return {
     ...plan,
-    attacks: [...plan.attacks, { name: FORMER_KEY_ATTACK, trigger: drawAttackTrigger(random) }],
+    attacks: [...plan.attacks, { name: FORMER_KEY_ATTACK, trigger: randomAttackTrigger(random) }],
   };
 }

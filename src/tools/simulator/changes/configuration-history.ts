@@ -4,7 +4,7 @@
  */
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration } from '../../../consensus/model/configuration.ts';
-import { candidateOrder } from '../../../consensus/model/configuration.ts';
+import { leaderRotation } from '../../../consensus/model/configuration.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { ClientId, Epoch, NodeId, Term } from '../../../consensus/model/ids.ts';
 import { EpochHistory } from '../../../crypto/epochs.ts';
@@ -92,7 +92,7 @@ export class ConfigurationHistory {
 
   /** E1: the designated leader of a term. */
   candidateOf(epoch: Epoch, term: Term): NodeId | null {
-    const order = candidateOrder(this.configurationOf(epoch));
+    const order = leaderRotation(this.configurationOf(epoch));
     const turn = term - this.entryOf(epoch).header.term - 1;
     return turn < 0 ? null : (order[turn % order.length] as NodeId);
   }

@@ -2,7 +2,7 @@
  * Chooses the configuration changes that end a run, so that no change of voters remains in progress and every member's
  * current key is listed.
  */
-import { joiningMembers, keyAfterChange } from '../../../consensus/model/change.ts';
+import { joiningMembers, nextVotingKey } from '../../../consensus/model/change.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration, Member } from '../../../consensus/model/configuration.ts';
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
@@ -11,7 +11,7 @@ import { readmitNodesWithLostDisks, cancelVoterChange, hasLostDisk } from './nex
 /** G7: if a change of voters takes longer than this, the administrator changes which voter leads first. */
 const READY_MS_MAX = 15_000;
 
-export interface FinalChangeProgress {
+export interface EndOfRunChangeState {
   /** How long the present epoch has lasted. */
   readonly sinceMs: number;
   /** The change to submit last, or null once it is in force. */
@@ -25,16 +25,16 @@ const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
 /**
  * Returns the next change that is needed to finish the run, `wait` while a change of voters is in progress, or `done`.
  */
-export function nextFinalChange(
+export function nextEndOfRunChange(
   present: Configuration,
-  { sinceMs, last }: FinalChangeProgress,
+  { sinceMs, last }: EndOfRunChangeState,
   { candidates }: Pick<ConfigurationChangeDeps, 'candidates'>,
 ): ConfigurationChanger | 'wait' | 'done' {
   if (present.target !== null) {
     // A joining node can become ready only if it is honest and holds the key with which it is to vote.
     const canBecomeReady = joiningMembers(present).every((id) => {
       const joins = candidates.find((candidate) => candidate.id === id);
-      const key = keyAfterChange(memberOf(present, id) as Member);
+      const key = nextVotingKey(memberOf(present, id) as Member);
       return joins?.isHonest === true && joins.keys.pairOf(key) !== null;
     });
     if (!canBecomeReady) return cancelVoterChange;

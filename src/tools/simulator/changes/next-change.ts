@@ -3,7 +3,7 @@ import type { ClientRecord, Configuration } from '../../../consensus/model/confi
 import type { HashFunction, Epoch } from '../../../consensus/model/ids.ts';
 import { deriveClientId } from '../../../wire/configuration.ts';
 import type { MembershipChangeDeps } from './next-node-change.ts';
-import { drawMembershipChange } from './next-node-change.ts';
+import { randomMembershipChange } from './next-node-change.ts';
 import type { SimClientKeys, SimClientIdentity } from '../clients/client-keys.ts';
 
 export interface ConfigurationChangeDeps extends MembershipChangeDeps {
@@ -31,7 +31,7 @@ function byName(clients: readonly ClientRecord[]): readonly ClientRecord[] {
 }
 
 /** Adds a random client that is not listed. A client that was listed before gets a new id (C1). */
-export const addClient: ConfigurationChanger = ({ epoch, clients }, deps) => {
+export const addRandomClient: ConfigurationChanger = ({ epoch, clients }, deps) => {
   const { random, clientKeys } = deps;
   // Never add a rogue client again, because a change may only list public keys that are valid curve points.
   const mayCome = clientKeys.all.filter(({ kind }) => kind !== 'rogue');
@@ -56,7 +56,7 @@ export function rekeyClient(name: string, by: string): ConfigurationChanger {
 }
 
 /** Removes a random client, but never one whose results are checked at the end of the run. */
-export const removeClient: ConfigurationChanger = (
+export const removeRandomClient: ConfigurationChanger = (
   { clients, administrators },
   { random, clientKeys },
 ) => {
@@ -108,9 +108,9 @@ const changeAddress: ConfigurationChanger = ({ members, epoch }, { random }) => 
 const changeNothing: ConfigurationChanger = () => ({});
 
 const CHANGES: readonly ConfigurationChanger[] = [
-  addClient,
-  addClient,
-  removeClient,
+  addRandomClient,
+  addRandomClient,
+  removeRandomClient,
   changeRights,
   changeAdministrators,
   changeFirstLeader,
@@ -119,10 +119,10 @@ const CHANGES: readonly ConfigurationChanger[] = [
 ];
 
 /** Picks a random change that applies to the current configuration. */
-export const drawConfigurationChange: ConfigurationChanger = (present, deps) => {
+export const randomConfigurationChange: ConfigurationChanger = (present, deps) => {
   for (;;) {
     const isOfNodes = deps.movesNodes && deps.random.chance(2, 3);
-    const change = (isOfNodes ? drawMembershipChange : deps.random.pick(CHANGES))(present, deps);
+    const change = (isOfNodes ? randomMembershipChange : deps.random.pick(CHANGES))(present, deps);
     if (change !== null) return change;
   }
 };

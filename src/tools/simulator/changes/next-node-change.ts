@@ -241,7 +241,7 @@ const WHILE_NOT_JOINT: readonly MembershipChanger[] = [
 ];
 
 /** Picks a random membership change. Returns null if that change does not apply now. */
-export const drawMembershipChange: MembershipChanger = (present, deps) => {
+export const randomMembershipChange: MembershipChanger = (present, deps) => {
   // While a change of voters is in progress, either wait or occasionally cancel it.
   if (present.target !== null)
     return deps.random.chance(1, 6) ? cancelVoterChange(present, deps) : null;

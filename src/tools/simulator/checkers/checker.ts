@@ -13,7 +13,7 @@ import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
 import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
-import type { HostStatus } from '../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../replica/status.ts';
 import { DamageError } from '../../../storage/log-errors.ts';
 
 /** The invariant of each checker, as `npm run sim -- --list` prints it. */
@@ -175,7 +175,7 @@ export interface InvariantChecker<M = never, S = never> {
   committed?(node: NodeId, entries: readonly Entry[]): void;
   reported?(node: NodeId, report: NodeLogLine): void;
   /** Called periodically, with the node's status and the whole state of its core. */
-  polled?(node: NodeId, status: HostStatus, state: S): void;
+  polled?(node: NodeId, status: LocalNodeStatus, state: S): void;
   /** The run has ended: every request was answered, and all honest nodes have the same state. */
   finished?(): void;
 }

@@ -1,7 +1,7 @@
 /** All checkers of a run. Events are passed to each of them in turn. */
 import type { CoreStatus, Effect } from '../../../consensus/core.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { HostStatus } from '../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../replica/status.ts';
 import { AgreementChecker } from './agreement.ts';
 import type { InvariantChecker } from './checker.ts';
 import { QuorumReadChecker } from './quorum-reads.ts';
@@ -63,7 +63,7 @@ export class CheckerSet<M, S> {
     this.#each((checker) => checker.received?.(node, from, message, status));
   }
 
-  polled(node: NodeId, status: HostStatus, state: S): void {
+  polled(node: NodeId, status: LocalNodeStatus, state: S): void {
     this.#each((checker) => checker.polled?.(node, status, state));
   }
 

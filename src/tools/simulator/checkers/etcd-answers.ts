@@ -6,7 +6,7 @@ import { InvariantViolation } from './checker.ts';
 import type { EtcdHistoryChecker } from './etcd-history.ts';
 import {
   toComparableJson,
-  runModelOperation,
+  runEtcdModelOperation,
   valuesPutByOperation,
   type EtcdModelResponse,
   type EtcdModelOperation,
@@ -109,7 +109,7 @@ export class EtcdResponseChecker {
     const actual = toComparableJson(shown);
     // A correct response either belongs to the write that created this revision, or to a call that wrote nothing. Try
     // the write first.
-    const made = runModelOperation(step, states[header - 1] ?? new Map(), header);
+    const made = runEtcdModelOperation(step, states[header - 1] ?? new Map(), header);
     const hasWritten =
       made.events.length > 0 && toComparableJson(made.events) === toComparableJson(events[header]);
     if (hasWritten && revision === undefined && toComparableJson(made.shown) === actual) {
@@ -119,7 +119,7 @@ export class EtcdResponseChecker {
       this.#claimed.set(header, is);
       return;
     }
-    const right = runModelOperation(step, states[revision ?? header] ?? new Map(), header + 1);
+    const right = runEtcdModelOperation(step, states[revision ?? header] ?? new Map(), header + 1);
     if (right.events.length > 0 || toComparableJson(right.shown) !== actual)
       throw new InvariantViolation(
         name,

@@ -3,11 +3,11 @@
  * executes it, too.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import { decodeCommand, type EtcdCommand } from '../../../etcd/machine/command.ts';
+import { decodeEtcdCommand, type EtcdCommand } from '../../../etcd/machine/command.ts';
 import {
-  decodeFramedCommand,
-  decodeFramedResult,
-  isFramedCommand,
+  decodeCustomMachineCommand,
+  decodeCustomMachineResult,
+  isCustomMachineCommand,
 } from '../../../machine/frame.ts';
 import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
 import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
@@ -16,10 +16,10 @@ import { toComparableJson, EtcdModel, EtcdModelRefusal } from './etcd-model.ts';
 
 /** Decodes an etcd command. Returns null for a query, and for a command of another state machine. */
 function commandIn(bytes: Uint8Array): EtcdCommand | null {
-  if (!isFramedCommand(bytes)) return null;
-  const framed = decodeFramedCommand(bytes);
+  if (!isCustomMachineCommand(bytes)) return null;
+  const framed = decodeCustomMachineCommand(bytes);
   if (!framed.ok || framed.value.type === 'query') return null;
-  const decoded = decodeCommand(framed.value.body, SIM_ETCD_FORMAT_VERSION);
+  const decoded = decodeEtcdCommand(framed.value.body, SIM_ETCD_FORMAT_VERSION);
   return decoded.ok ? decoded.value : null;
 }
 
@@ -77,7 +77,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
   }
 
   #execute(node: NodeId, ordered: EtcdCommand, result: Uint8Array, index: number): void {
-    const made = decodeFramedResult(result);
+    const made = decodeCustomMachineResult(result);
     // Skip a command that exceeded its entry's budget. It had no effect, and is ordered again.
     if (!made.ok || made.value.type === 'error') return;
     const command = this.#open(ordered);

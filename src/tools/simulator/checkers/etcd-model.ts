@@ -66,7 +66,7 @@ export type EtcdModelResponse =
       readonly shown: readonly EtcdModelResponse[];
     };
 
-export interface EtcdModelEffect {
+export interface EtcdModelOutcome {
   readonly items: EtcdModelState;
   /** The writes in their order; empty for an operation that only reads. */
   readonly events: readonly EtcdModelItem[];
@@ -105,12 +105,12 @@ function holds(compare: EtcdCompare, items: EtcdModelState): boolean {
  * Runs an operation on the state `before`. Its writes get `revision`.
  * @throws EtcdModelRefusal
  */
-export function runModelOperation(
+export function runEtcdModelOperation(
   step: EtcdModelOperation,
   before: EtcdModelState,
   revision: number,
   hasLease: (lease: bigint) => boolean = () => true,
-): EtcdModelEffect {
+): EtcdModelOutcome {
   const items = new Map(before);
   const events: EtcdModelItem[] = [];
   const write = (item: EtcdModelItem): void => {
@@ -146,7 +146,7 @@ export function runModelOperation(
         return put(one);
       case 'delete': {
         const previous = within(items, one.keys);
-        for (const { key } of previous) write(deletionEvent(key, revision));
+        for (const { key } of previous) write(etcdDeletionEvent(key, revision));
         const shown = one.isCurious === true ? previous : [];
         return { type: 'delete', deleted: previous.length, previous: shown };
       }
@@ -167,7 +167,7 @@ export function runModelOperation(
   return { items, events, shown };
 }
 
-export function deletionEvent(key: string, modified: number): EtcdModelItem {
+export function etcdDeletionEvent(key: string, modified: number): EtcdModelItem {
   return { key, value: null, created: 0, modified, version: 0, lease: NO_LEASE };
 }
 
@@ -253,7 +253,7 @@ export class EtcdModel {
 
   #write(step: EtcdModelOperation): void {
     const next = this.revision + 1;
-    const { items, events } = runModelOperation(step, this.newest, next, (lease) =>
+    const { items, events } = runEtcdModelOperation(step, this.newest, next, (lease) =>
       this.leases.has(lease),
     );
     if (events.length === 0) return;

@@ -3,7 +3,7 @@
  * their index, and must not go back in time while its process runs.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { KeyValueOrHostResult } from '../queries.ts';
+import type { SimQueryResult } from '../queries.ts';
 import type { AppliedEntry, InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
@@ -36,7 +36,7 @@ export class LocalReadChecker implements InvariantChecker {
   answered(
     { node, life, highest }: PendingLocalRead,
     applied: number,
-    result: KeyValueOrHostResult,
+    result: SimQueryResult,
   ): void {
     this.checked++;
     const now = this.#lifeOf(node);
@@ -56,7 +56,7 @@ export class LocalReadChecker implements InvariantChecker {
   #checkState(
     node: NodeId,
     applied: number,
-    { index, hash, digest }: Extract<KeyValueOrHostResult, { type: 'state' }>,
+    { index, hash, digest }: Extract<SimQueryResult, { type: 'state' }>,
   ): void {
     const known = this.#states.get(index);
     const isRight = known === undefined || (known.hash === hash && known.stateDigest === digest);

@@ -1,6 +1,6 @@
 /** The bounds for everything that Tangaroa's core and any host keep in memory. */
 import { limits } from '../../../base/limits.ts';
-import { ROUND_SAMPLES } from '../../../consensus/tangaroa/slow-leader.ts';
+import { ROUND_TIME_SAMPLES } from '../../../consensus/tangaroa/slow-leader.ts';
 import type { QueueSizes } from '../../../wire/report.ts';
 import type { ContainerSizeBounds, MemoryBounds } from './memory.ts';
 
@@ -63,7 +63,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'role.termAppend.entries': 1,
     'role.lastAppend.entries': 1,
     votes: voters + 1,
-    'timing.roundsMs': ROUND_SAMPLES,
+    'timing.roundsMs': ROUND_TIME_SAMPLES,
     'chain.held': held,
     'chain.heldBytes': HELD_BYTES_MAX,
     'chain.path': held,

@@ -3,7 +3,7 @@
  * of a core, and compares the size of every container with its bound. A container without a bound is a violation, too.
  */
 import type { NodeId } from '../../../consensus/model/ids.ts';
-import type { HostStatus } from '../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../replica/status.ts';
 import type { QueueSizes } from '../../../wire/report.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
@@ -46,7 +46,7 @@ export class MemoryBoundChecker<S extends object> implements InvariantChecker<ne
     this.#bounds = bounds;
   }
 
-  polled(node: NodeId, { queues }: HostStatus, state: S): void {
+  polled(node: NodeId, { queues }: LocalNodeStatus, state: S): void {
     for (const name of Object.keys(queues) as (keyof QueueSizes)[])
       this.#compare(node, `queues.${name}`, queues[name], this.#bounds.queues[name]);
     const polls = this.#polls.get(node) ?? 0;

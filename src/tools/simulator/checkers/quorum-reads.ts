@@ -2,18 +2,18 @@
  * C5, C8: checks each quorum read of the client library, and the honest voters' replies to it, against
  * `specification/rules.ts`. Also checks that a false reply cannot make a read wait.
  */
-import type { CountedAnswers } from '../../../client/ports.ts';
+import type { QuorumReadAnswers } from '../../../client/ports.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { ReadRequest, ReadReply } from '../../../consensus/model/message.ts';
 import type { StoreRecord } from '../../../consensus/model/record.ts';
-import { decodeAwaitedQuery } from '../../../wire/awaited-query.ts';
+import { decodeAwaitIndexQuery } from '../../../wire/awaited-query.ts';
 import type { ConfigurationHistory } from '../changes/configuration-history.ts';
 import type { SpecReadReply } from '../specification/rules.ts';
 import { QUORUM_READ_RULES, READ_REPLY_RULE } from '../specification/rules.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
-export interface VoterHistory {
+export interface ReadCheckContext {
   readonly history: Pick<ConfigurationHistory, 'configurationOf' | 'proofsAfter'>;
   readonly isHonest: (node: NodeId) => boolean;
 }
@@ -39,7 +39,7 @@ export class QuorumReadChecker implements InvariantChecker {
    * never be written.
    */
   asked({ query }: Pick<ReadRequest, 'query'>): void {
-    const awaited = decodeAwaitedQuery(query);
+    const awaited = decodeAwaitIndexQuery(query);
     if (awaited.ok && awaited.value.since > this.#highest + 1)
       throw new InvariantViolation(
         this.name,
@@ -47,7 +47,7 @@ export class QuorumReadChecker implements InvariantChecker {
       );
   }
 
-  served({ since, ...answers }: CountedAnswers, cluster: VoterHistory): void {
+  served({ since, ...answers }: QuorumReadAnswers, cluster: ReadCheckContext): void {
     this.#reads++;
     const [heard, counted] = [answers.lowest.map(answerOf), answers.counted.map(answerOf)];
     const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;

@@ -9,7 +9,7 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ClientReply } from '../../../consensus/model/message.ts';
 import { decodeCommand } from '../../../key-value/command.ts';
 import { decodeResult, encodeResult } from '../../../key-value/result.ts';
-import { isFramedCommand } from '../../../machine/frame.ts';
+import { isCustomMachineCommand } from '../../../machine/frame.ts';
 import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
@@ -80,7 +80,7 @@ export class LinearizabilityChecker implements InvariantChecker {
         );
       // The model only knows the key-value service.
       const isForeign = (position: number): boolean =>
-        isFramedCommand(entry.requests[i]?.commands[position] ?? new Uint8Array());
+        isCustomMachineCommand(entry.requests[i]?.commands[position] ?? new Uint8Array());
       const made = {
         index,
         results: right.results.map(

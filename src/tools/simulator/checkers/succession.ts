@@ -10,7 +10,7 @@ import type { Signed } from '../../../consensus/model/statement.ts';
 import type { InvariantChecker, DiskContents } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
-export class SuccessionChecker implements InvariantChecker {
+export class EpochChecker implements InvariantChecker {
   readonly name = 'succession';
   /** Checks a proof that an honest node stores; returns a fault or null. */
   readonly #fault: (proof: EpochProof) => string | null;

@@ -15,11 +15,11 @@ import type {
 } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
 import { encodeCommand } from '../../../key-value/command.ts';
-import type { KeyValueOrHostQuery } from '../queries.ts';
+import type { SimQuery } from '../queries.ts';
 import { decodeQueryResult, encodeQuery } from '../queries.ts';
 import { decodeResult } from '../../../key-value/result.ts';
-import { toCountedReply, countReply } from '../../../client/writes/tally.ts';
-import type { CountedReply, ReplyTally } from '../../../client/writes/tally.ts';
+import { toNormalizedReply, countReply } from '../../../client/writes/tally.ts';
+import type { NormalizedReply, ReplyTally } from '../../../client/writes/tally.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { encodeReplyModeQuery, decodeEarlyReply, sessionNonce } from '../../../wire/early-reply.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
@@ -27,7 +27,7 @@ import type { CommonCheckerSet } from '../checkers/checkers.ts';
 import type { PendingLocalRead } from '../checkers/local-reads.ts';
 import type { ClientEpochTracker } from './epoch-tracker.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
-import { RequestNumberAllocator } from './numbering.ts';
+import { SequenceNumberAllocator } from './numbering.ts';
 import type { SimRequestNumbers } from './numbering.ts';
 import type { KeyedCommand, WorkloadProfile } from './workload.ts';
 import { KeyValueWorkload } from './workload.ts';
@@ -63,7 +63,7 @@ export interface SimClientDeps {
 }
 
 /** An honest client as the other parts of the cluster see it. */
-export interface HonestClient {
+export interface HonestSimClient {
   readonly id: ClientId;
   readonly answered: number;
   /** Whether all requests were answered. */
@@ -84,11 +84,11 @@ interface InFlightRequest {
   readonly replies: ReplyTally;
 }
 
-export class SimClient implements HonestClient {
+export class SimClient implements HonestSimClient {
   readonly id: ClientId;
   readonly #deps: SimClientDeps;
   readonly #workload: KeyValueWorkload;
-  #numbering: RequestNumberAllocator;
+  #numbering: SequenceNumberAllocator;
   /** The requests in flight, the lowest sequence number first. */
   readonly #inFlight = new Map<Hash, InFlightRequest>();
   readonly #reads = new Map<string, PendingLocalRead>();
@@ -104,9 +104,9 @@ export class SimClient implements HonestClient {
     this.#workload = new KeyValueWorkload(this.#name, deps.profile, deps.random.fork());
   }
 
-  #begin(): RequestNumberAllocator {
+  #begin(): SequenceNumberAllocator {
     const { scheduler, random, isProcess } = this.#deps;
-    return new RequestNumberAllocator(scheduler, random.fork(), isProcess);
+    return new SequenceNumberAllocator(scheduler, random.fork(), isProcess);
   }
 
   get #name(): string {
@@ -224,7 +224,7 @@ export class SimClient implements HonestClient {
   #read(): void {
     const { random, cluster, makeRead, send, checkers } = this.#deps;
     const node = random.pick(cluster.nodes);
-    const query: KeyValueOrHostQuery = random.chance(1, 2)
+    const query: SimQuery = random.chance(1, 2)
       ? { type: 'state' }
       : { type: 'get', key: this.#workload.someKey() };
     const read = makeRead(encodeQuery(query));
@@ -292,17 +292,20 @@ export class SimClient implements HonestClient {
     const reply = decodeEarlyReply(answer.result);
     const flight = reply.ok && this.#inFlight.get(reply.value.requestDigest);
     if (flight)
-      this.#replied(from, toCountedReply(flight.request, reply.value, answer, this.#deps.digest));
+      this.#replied(
+        from,
+        toNormalizedReply(flight.request, reply.value, answer, this.#deps.digest),
+      );
   }
 
   #onSharedReply(from: NodeId, reply: SharedReply): void {
     const flight = this.#inFlight.get(reply.requestDigest);
     const outcome = { index: reply.signed.statement.index, results: reply.results };
     if (flight !== undefined)
-      this.#replied(from, toCountedReply(flight.request, outcome, reply, this.#deps.digest));
+      this.#replied(from, toNormalizedReply(flight.request, outcome, reply, this.#deps.digest));
   }
 
-  #replied(from: NodeId, message: CountedReply): void {
+  #replied(from: NodeId, message: NormalizedReply): void {
     const { statement } = message.signed;
     const isHonest = this.#deps.isHonest(from);
     // Do not check early replies against the log: a prepared entry may never commit, and another entry may then execute

@@ -10,10 +10,10 @@ import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { SimAdministrator } from '../changes/administrator.ts';
 import { RogueClient } from '../adversary/rogue-client.ts';
 import type { SimClientKind } from './client-keys.ts';
-import type { HonestClient } from './client.ts';
+import type { HonestSimClient } from './client.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './program.ts';
-import { drawWorkloadProfile } from './workload.ts';
+import { randomWorkloadProfile } from './workload.ts';
 import type { SimCluster } from '../world.ts';
 
 /** The first of the consecutive seeds from which clients' secret keys are derived. */
@@ -29,7 +29,7 @@ const RECONNECT_MS = 500;
 export class SimClients {
   readonly #world: SimCluster;
   /** The honest clients, even if no configuration lists them any more. */
-  readonly honest: HonestClient[];
+  readonly honest: HonestSimClient[];
   readonly administrator: SimAdministrator | null;
   readonly #rogues: readonly RogueClient[];
   /** For each connection that was closed: when it can be used again. */
@@ -37,7 +37,7 @@ export class SimClients {
   /** The clients whose handshake with a node is in progress. */
   readonly #connecting = new Set<ClientId>();
   #areActive = false;
-  readonly #receivers = new Map<ClientId, Pick<HonestClient, 'receive'>>();
+  readonly #receivers = new Map<ClientId, Pick<HonestSimClient, 'receive'>>();
 
   constructor(world: SimCluster) {
     this.#world = world;
@@ -99,25 +99,25 @@ export class SimClients {
    * C2: creates the honest clients that share one key. At most one uses the key's default session, as earlier releases
    * do, and each of the others has its own session.
    */
-  #makeAll(id: ClientId): readonly HonestClient[] {
+  #makeAll(id: ClientId): readonly HonestSimClient[] {
     const { plan, random } = this.#world;
     const shared = [[false], [true], [true, true], [false, true, true]];
     const processes = plan.sharesKeys ? random.pick(shared) : [false];
     return processes.map((isProcess) => this.#make(id, isProcess));
   }
 
-  #make(id: ClientId, isProcess: boolean): HonestClient {
+  #make(id: ClientId, isProcess: boolean): HonestSimClient {
     const world = this.#world;
     const { digest } = world.context;
     const sign = world.protocol.makeClientSigner(id);
     const random = world.random.fork();
     const cluster = new ClientEpochTracker(world);
     let reads = 0;
-    const client: HonestClient = world.makeClient(id, {
+    const client: HonestSimClient = world.makeClient(id, {
       scheduler: world.scheduler,
       random,
       thinkMsMax: world.plan.thinkMsMax,
-      profile: drawWorkloadProfile(random.fork(), world.plan.expiry),
+      profile: randomWorkloadProfile(random.fork(), world.plan.expiry),
       isProcess,
       repliesEarly: world.plan.repliesEarly,
       cluster,
@@ -234,7 +234,7 @@ export class SimClients {
   }
 
   /** Routes all replies for `client` to `receiver`. The genesis must list that client. */
-  receiveFor(client: ClientId, receiver: Pick<HonestClient, 'receive'>): void {
+  receiveFor(client: ClientId, receiver: Pick<HonestSimClient, 'receive'>): void {
     this.#receivers.set(client, receiver);
   }
 

@@ -13,7 +13,7 @@ export type SimRequestNumbers = Pick<RequestStatement, 'session' | 'first' | 'ac
 /** The greatest difference between the clocks of two clients. */
 const CLOCK_MS = 300;
 
-export class RequestNumberAllocator {
+export class SequenceNumberAllocator {
   readonly session: string | undefined;
   readonly #scheduler: VirtualTimeScheduler;
   #next = 1n;

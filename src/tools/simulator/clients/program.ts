@@ -10,7 +10,7 @@ import type { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
 import type { SimCluster } from '../world.ts';
-import type { HonestClient } from './client.ts';
+import type { HonestSimClient } from './client.ts';
 import { openClientInSimulator } from './library.ts';
 import { WatchWorkload } from './watch-workload.ts';
 
@@ -28,7 +28,7 @@ const TIMEOUT_MS = 3_600_000;
  */
 const RECEIPT_MS = 3_000;
 
-export class LibraryWorkloadClient implements HonestClient {
+export class LibraryWorkloadClient implements HonestSimClient {
   readonly id: ClientId;
   readonly #world: SimCluster;
   readonly #counters: CounterLinearizabilityChecker;

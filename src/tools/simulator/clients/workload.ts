@@ -35,7 +35,7 @@ export interface WorkloadProfile {
   readonly usesExpiry: boolean;
 }
 
-export function drawWorkloadProfile(random: Random, usesExpiry: boolean): WorkloadProfile {
+export function randomWorkloadProfile(random: Random, usesExpiry: boolean): WorkloadProfile {
   return {
     usesExpiry,
     inFlightMax: random.pick([1, 2, 3, 6]),

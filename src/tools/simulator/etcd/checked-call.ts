@@ -5,7 +5,7 @@ import { InvariantViolation } from '../checkers/checker.ts';
 import type { ObservedEtcdCall, EtcdResponseChecker } from '../checkers/etcd-answers.ts';
 import type { EtcdModelResponse } from '../checkers/etcd-model.ts';
 import { ServerGoneError, type SimEtcdServer } from './endpoint.ts';
-import { toEtcdRequestOp, toModelResponse } from './messages.ts';
+import { toEtcdRequestOp, toEtcdModelResponse } from './messages.ts';
 
 export interface SimEtcdClientDeps {
   readonly random: Random;
@@ -38,7 +38,7 @@ export async function callEtcdAndCheck(
   const checker = answers.begin(call);
   try {
     const { header, ...response } = await send(call);
-    const answer = { header, shown: toModelResponse(response) };
+    const answer = { header, shown: toEtcdModelResponse(response) };
     checker.answered(answer.header, answer.shown);
     return answer;
   } catch (error) {
@@ -47,7 +47,7 @@ export async function callEtcdAndCheck(
   }
 }
 
-type Response = { readonly header: number } & Parameters<typeof toModelResponse>[0];
+type Response = { readonly header: number } & Parameters<typeof toEtcdModelResponse>[0];
 
 async function send({
   at,

@@ -2,7 +2,7 @@
 import { concatBytes } from '../../../base/bytes.ts';
 import { retryOnLostView, findCallHandler, type EtcdCaller } from '../../../etcd/api/calls.ts';
 import { asEtcdError, retrySafeError, EtcdError } from '../../../etcd/api/errors.ts';
-import { encodeMessageParts, MeasuredMessage } from '../../../etcd/api/grpc/encode.ts';
+import { encodeMessageParts, ChunkedMessageEncoder } from '../../../etcd/api/grpc/encode.ts';
 import { GRPC_PREFIX_BYTES } from '../../../etcd/api/grpc/requests.ts';
 import {
   loadRpcMethods,
@@ -143,7 +143,7 @@ export class SimEtcdServer implements ObservedEtcdServer {
       await retryOnLostView(caller, async () => {
         const answer = await handle(roundTrip(method.request, request) as never, caller);
         if (answer instanceof ChunkedMessage) {
-          const measured = new MeasuredMessage(method.response, answer, SHARE);
+          const measured = new ChunkedMessageEncoder(method.response, answer, SHARE);
           await measured.measure(() => caller.isOver);
           buffers = measured.whole?.buffers ?? [];
         } else ({ buffers } = encodeMessageParts(method.response, [answer as ProtoMessage]));

@@ -3,7 +3,7 @@
  * revokes it or lets it expire.
  */
 import { utf8 } from '../../../base/bytes.ts';
-import { int64 } from '../../../etcd/api/messages/numbers.ts';
+import { toProtoInt64 } from '../../../etcd/api/messages/numbers.ts';
 import { tryEtcdCall, type SimEtcdClientDeps } from './checked-call.ts';
 import type { SimEtcdServer } from './endpoint.ts';
 import { WORKLOAD_KEY_PREFIX, ETCD_RETRY_MS } from './program.ts';
@@ -39,7 +39,7 @@ export class EtcdLeaseHolder {
 
   async #hold(server: SimEtcdServer, lease: bigint): Promise<void> {
     const { random, sleep, answers } = this.#deps;
-    const ID = int64(lease);
+    const ID = toProtoInt64(lease);
     const seconds = random.between(SECONDS.min, SECONDS.max);
     await server.call('Lease.leaseGrant', { ID, TTL: seconds });
     const key = utf8(`${WORKLOAD_KEY_PREFIX}-${this.name}`);
@@ -57,7 +57,7 @@ export class EtcdLeaseHolder {
   }
 
   /** Returns whether the lease still exists. */
-  async #renew(server: SimEtcdServer, ID: ReturnType<typeof int64>): Promise<boolean> {
+  async #renew(server: SimEtcdServer, ID: ReturnType<typeof toProtoInt64>): Promise<boolean> {
     let seconds = 0;
     const stream = server.stream('Lease.leaseKeepAlive', { ID }, ({ TTL }) => {
       seconds = TTL.toNumber();

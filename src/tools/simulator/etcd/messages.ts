@@ -1,11 +1,11 @@
 /** Converts the model's operations to etcd requests, and etcd responses to the model's form. */
 import { utf8 } from '../../../base/bytes.ts';
-import { int64 } from '../../../etcd/api/messages/numbers.ts';
+import { toProtoInt64 } from '../../../etcd/api/messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../../../etcd/api/messages/types.ts';
 import type { EtcdCompare } from '../../../etcd/machine/transaction-layout.ts';
 import type { KeySelector } from '../../../etcd/machine/write.ts';
 import {
-  deletionEvent,
+  etcdDeletionEvent,
   toAbbreviatedText,
   type EtcdModelTxn,
   type EtcdModelItem,
@@ -35,7 +35,7 @@ function compareOf(compare: EtcdCompare): OutboundProto<'Compare'> {
   const named = { ...toEtcdKeyRange(keys), result: RESULT[relation], target: TARGET[target] };
   return compare.target === 'value'
     ? { ...named, value: compare.value }
-    : { ...named, [NUMBER[compare.target]]: int64(compare.number) };
+    : { ...named, [NUMBER[compare.target]]: toProtoInt64(compare.number) };
 }
 
 function transactionOf(step: EtcdModelTxn, serializable: boolean): OutboundProto<'TxnRequest'> {
@@ -62,7 +62,7 @@ export function toEtcdRequestOp(
           key,
           prev_kv: isCurious,
           ...(value === null ? { ignore_value: true } : { value }),
-          ...(lease === null ? { ignore_lease: true } : { lease: int64(lease) }),
+          ...(lease === null ? { ignore_lease: true } : { lease: toProtoInt64(lease) }),
         },
       };
     }
@@ -86,12 +86,12 @@ function itemOf(kv: InboundProto<'KeyValue'>): EtcdModelItem {
   };
 }
 
-export function toModelEvent({ type, kv }: InboundProto<'Event'>): EtcdModelItem {
+export function toEtcdModelEvent({ type, kv }: InboundProto<'Event'>): EtcdModelItem {
   const item = itemOf(kv as InboundProto<'KeyValue'>);
-  return type === 1 ? deletionEvent(item.key, item.modified) : item;
+  return type === 1 ? etcdDeletionEvent(item.key, item.modified) : item;
 }
 
-export function toModelResponse({
+export function toEtcdModelResponse({
   response_range: range,
   response_put: put,
   response_delete_range: deleted,
@@ -108,7 +108,7 @@ export function toModelResponse({
   return {
     type: 'transaction',
     held: txn?.succeeded === true,
-    shown: (txn?.responses ?? []).map(toModelResponse),
+    shown: (txn?.responses ?? []).map(toEtcdModelResponse),
   };
 }
 

@@ -8,9 +8,12 @@ import type { ClientId, NodeId } from '../../../consensus/model/ids.ts';
 import type { ClusterClient, EtcdBackend } from '../../../etcd/api/ports.ts';
 import { openEtcdServices, type RunningEtcdServices } from '../../../etcd/api/services.ts';
 import type { ServerClock } from '../../../etcd/api/state/clock.ts';
-import { StateReader } from '../../../machine/state-reader.ts';
-import { NodeProxy } from '../../../server/etcd/node-proxy.ts';
-import { SharedProgress, shareProgress } from '../../../server/etcd/shared-progress.ts';
+import { CrossThreadStateReader } from '../../../machine/state-reader.ts';
+import { EtcdNodeProxy } from '../../../server/etcd/node-proxy.ts';
+import {
+  SharedMemoryProgress,
+  publishProgressToThread,
+} from '../../../server/etcd/shared-progress.ts';
 import { ClusterStatusCache } from '../../../etcd/gateway/cluster-status.ts';
 import { GatewayBackend } from '../../../etcd/gateway/backend.ts';
 import type { NodeProgressFeed } from '../../../server/progress.ts';
@@ -61,18 +64,21 @@ function openNodeServer(
 ): SimEtcdServer {
   const { scheduler } = world;
   const client = libraryOf(id, world);
-  const shared = new SharedProgress();
+  const shared = new SharedMemoryProgress();
   shared.applied = progress.now.applied;
-  const node: NodeProxy = new NodeProxy(
+  const node: EtcdNodeProxy = new EtcdNodeProxy(
     { progress: progress.now, shared: shared.buffer },
     {
-      state: new StateReader(world.node(id).directory.state.reader(), { id, role: 'reader' }),
+      state: new CrossThreadStateReader(world.node(id).directory.state.reader(), {
+        id,
+        role: 'reader',
+      }),
       edition: SIM_ETCD_FORMAT_VERSION,
       requestStatus: () => undefined,
     },
   );
   // Deliver asynchronously, like a message between threads.
-  const stop = shareProgress(progress, shared, (now) =>
+  const stop = publishProgressToThread(progress, shared, (now) =>
     scheduler.after(0, () => node.onMessage({ type: 'progress', progress: now })),
   );
   const time = simulatedServerClock(world);

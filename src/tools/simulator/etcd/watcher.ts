@@ -11,7 +11,7 @@ import {
   type SimEtcdClientDeps,
 } from './checked-call.ts';
 import type { SimEtcdServer, EtcdMethodResponse, SimEtcdStream } from './endpoint.ts';
-import { toEtcdKeyRange, toModelEvent } from './messages.ts';
+import { toEtcdKeyRange, toEtcdModelEvent } from './messages.ts';
 import { ALL_WORKLOAD_KEYS, ETCD_RETRY_MS } from './program.ts';
 
 /** The longest time that the client sometimes takes to consume a response. */
@@ -67,7 +67,7 @@ export class EtcdWatchClient {
         this.#checker = null;
         stream.end();
       } else if (!response.created)
-        checker.received(response.events.map(toModelEvent), headerRevision(response));
+        checker.received(response.events.map(toEtcdModelEvent), headerRevision(response));
       if (random.chance(1, 10)) await sleep(random.below(SLOW_MS));
     };
     const stream: SimEtcdStream = at.stream(

@@ -6,7 +6,7 @@ import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../../crypto/epochs.ts';
 import type { Position } from '../../../consensus/model/position.ts';
-import type { HostStatus } from '../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../replica/status.ts';
 import type { NodeProgressFeed } from '../../../server/progress.ts';
 import { HostFailure } from '../../../replica/failure.ts';
 import type { NodeLogLine } from '../checkers/checker.ts';
@@ -318,7 +318,7 @@ export class SimNode {
   }
 
   /** Returns the node's status, and passes it and the core's state to the checkers. */
-  poll(): HostStatus | null {
+  poll(): LocalNodeStatus | null {
     const status = this.#process?.poll() ?? null;
     if (status !== null) this.#status = status.core;
     return status;

@@ -23,7 +23,7 @@ export interface NodeObserverDeps {
   readonly trace: (what: string) => void;
 }
 
-export function observeCore<M, S>(
+export function withCoreCheckers<M, S>(
   core: Core<M>,
   { id, stepped, trace }: NodeObserverDeps,
   checkers: CheckerSet<M, S> | null,
@@ -48,7 +48,7 @@ export function observeCore<M, S>(
   };
 }
 
-export function observeLogStore(
+export function withLogStoreCheckers(
   store: CompactableLogStore,
   { id, isWatched, touch }: NodeObserverDeps,
   watchers: CommonCheckerSet,
@@ -86,7 +86,7 @@ export function observeLogStore(
  * Returns a callback that reports to the checkers each signature that is made outside a replica. It passes a checker's
  * error to `fail`, because no replica is there to catch it.
  */
-export function observeSigner(
+export function makeSignatureReporter(
   { id, isWatched }: NodeObserverDeps,
   checkers: CommonCheckerSet,
   fail: (error: Error) => void,
@@ -102,9 +102,9 @@ export function observeSigner(
 }
 
 /** The public members of `EntryExecutor`, as a structural type that a wrapper can implement. */
-export type SimMachine = Pick<EntryExecutor, keyof EntryExecutor>;
+export type SimExecutor = Pick<EntryExecutor, keyof EntryExecutor>;
 
-export function observeSnapshotParts(
+export function withSnapshotCheckers(
   disk: SimSnapshotDisk,
   { id, isWatched, touch }: NodeObserverDeps,
   watchers: CommonCheckerSet,
@@ -123,12 +123,12 @@ export function observeSnapshotParts(
  * Wraps an executor so that it reports to the checkers. Results of requests are reported only while `isChecked` returns
  * true.
  */
-export function observeMachine(
-  machine: SimMachine,
+export function withExecutorCheckers(
+  machine: SimExecutor,
   isChecked: () => boolean,
   { id, isWatched }: NodeObserverDeps,
   watchers: CommonCheckerSet,
-): SimMachine {
+): SimExecutor {
   const checkers = isWatched ? watchers : null;
   const notifyApplied = (): void => {
     const { index, hash } = machine.applied;

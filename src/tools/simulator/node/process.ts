@@ -11,17 +11,17 @@ import type { EpochHistory } from '../../../crypto/epochs.ts';
 import { makeSigner } from '../../../crypto/sign.ts';
 import type { NodeSigner } from '../../../crypto/sign.ts';
 import type { CompactableLogStore, Log } from '../../../replica/ports.ts';
-import { SnapshotLayout } from '../../../replica/snapshots/snapshot-layout.ts';
+import { SnapshotRangeTracker } from '../../../replica/snapshots/snapshot-layout.ts';
 import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
 import type { AnyReplica, Host } from '../../../replica/host.ts';
-import type { HostStatus } from '../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../replica/status.ts';
 import { openExecutor } from '../../../machine/executor.ts';
-import { completeKeyRotation, whyRemoved } from '../../../server/membership.ts';
+import { completeKeyRotation, whyNodeRemoved } from '../../../server/membership.ts';
 import { makeHost } from '../../../server/make-host.ts';
 import type { MakeHostDeps } from '../../../server/make-host.ts';
 import { NodeProgressFeed } from '../../../server/progress.ts';
 import { NodeSnapshots } from '../../../server/snapshots.ts';
-import { openLog } from '../../../storage/level-log.ts';
+import { openNodeLog } from '../../../storage/level-log.ts';
 import { dropIncompleteState } from '../../../storage/restore-state.ts';
 import { encodeBody } from '../../../wire/body.ts';
 import { fakeEd25519 } from '../fake-ed25519.ts';
@@ -32,10 +32,10 @@ import type { SimDataDirectory } from './directory.ts';
 import type { SimNodeKeys } from './keys.ts';
 import type { RunningReplica, CoreOfEitherProtocol } from '../protocol.ts';
 import {
-  observeMachine,
-  observeSnapshotParts,
-  observeSigner,
-  observeLogStore,
+  withExecutorCheckers,
+  withSnapshotCheckers,
+  makeSignatureReporter,
+  withLogStoreCheckers,
 } from './observed.ts';
 import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
 
@@ -112,7 +112,7 @@ export class SimProcess {
     const state = directory.state.open();
     await state.open();
     await dropIncompleteState(state);
-    const layout = new SnapshotLayout();
+    const layout = new SnapshotRangeTracker();
     const service = world.makeMachine();
     const clock = simulatedProcessClock(this.#deps, this);
     const executor = await openExecutor({
@@ -125,11 +125,11 @@ export class SimProcess {
     // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
     // process is not checked, because it may still read what remains of its disk.
     const isChecked = (): boolean => this.#isAlive && service.name === 'key-value';
-    const machine = observeMachine(executor, isChecked, watch, checkers);
+    const machine = withExecutorCheckers(executor, isChecked, watch, checkers);
     const openParts = (): Promise<SnapshotPartStore> =>
-      Promise.resolve(observeSnapshotParts(directory.parts, watch, checkers));
+      Promise.resolve(withSnapshotCheckers(directory.parts, watch, checkers));
     const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
-    const onSigned = observeSigner(watch, checkers, (error) => died(this, error));
+    const onSigned = makeSignatureReporter(watch, checkers, (error) => died(this, error));
     const data = {
       self,
       genesis,
@@ -139,10 +139,10 @@ export class SimProcess {
       damage: { log: null, state: null },
       forgetDamage: () => Promise.resolve(),
     };
-    const { store: plain, ...loaded } = await openLog(data, { machine, context });
+    const { store: plain, ...loaded } = await openNodeLog(data, { machine, context });
     if (watch.isWatched)
       checkers.notify('opened', self, plain.base, directory, loaded.epochs.configuration.epoch);
-    const store = observeLogStore(plain, watch, checkers);
+    const store = withLogStoreCheckers(plain, watch, checkers);
     this.#store = store;
     const { epochs } = loaded;
     const known = epochs.copy();
@@ -229,7 +229,7 @@ export class SimProcess {
   readonly #whyRemoved: MakeHostDeps['whyRemoved'] = (epochs, settled) => {
     const { keys, watch, world } = this.#deps;
     const isHonest = world.isHonest(watch.id);
-    return isHonest ? whyRemoved({ self: watch.id, keys, epochs, settled }) : null;
+    return isHonest ? whyNodeRemoved({ self: watch.id, keys, epochs, settled }) : null;
   };
 
   get #log(): Log {
@@ -302,7 +302,7 @@ export class SimProcess {
   }
 
   /** Returns the node's status, and passes the core's state to the checkers. Null unless the process is running. */
-  poll(): HostStatus | null {
+  poll(): LocalNodeStatus | null {
     if (!this.#isAlive || this.#running === null) return null;
     const status = this.#running.replica.status();
     this.#running.poll(status);

@@ -21,7 +21,7 @@ import { TimestampChecker } from '../checkers/clocks.ts';
 import { MemoryBoundChecker } from '../checkers/memory.ts';
 import { DurabilityChecker } from '../checkers/survival.ts';
 import type { ProcessAddress } from '../network.ts';
-import { observeCore } from '../node/observed.ts';
+import { withCoreCheckers } from '../node/observed.ts';
 import type { SimPlan } from '../plan.ts';
 import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from '../protocol.ts';
 import { RaftAdversary } from './adversary/adversary.ts';
@@ -104,7 +104,7 @@ export class SimRaft implements SimProtocol {
       clock.now(),
     );
     const checkers = watch.isWatched ? this.checkers : null;
-    const honest = observeCore(core, watch, checkers);
+    const honest = withCoreCheckers(core, watch, checkers);
     const wrapper = this.adversary.wrapperFor(address);
     const replica = new Replica<RaftMessage>(options, {
       ...deps,

@@ -6,7 +6,7 @@
  * several replies from a voter, which makes progress in between. A traitor may give any reply, in each epoch in which
  * it votes.
  */
-import type { SpecReadReply, SpecRead } from './rules.ts';
+import type { SpecReadReply, SpecQuorumRead } from './rules.ts';
 import {
   specFaultsTolerated,
   specQuorumSize,
@@ -49,7 +49,7 @@ export interface ReadModelCheckResult {
   /** How many states of the voters were tried. */
   readonly states: number;
   /** A read that the rules allow although it misses the write, or null if there is none. */
-  readonly stale: SpecRead | null;
+  readonly stale: SpecQuorumRead | null;
 }
 
 interface Voter {
@@ -128,7 +128,7 @@ function readsWithout(
   honest: readonly SpecReadReply[],
   lies: readonly SpecReadReply[],
   voters: number,
-): readonly SpecRead[] {
+): readonly SpecQuorumRead[] {
   const old = [...honest.filter(({ applied }) => applied < entry), ...lies];
   return [[0], [1], [0, 1]].flatMap((epochs) =>
     [1, END, WRITE].map((least) => ({

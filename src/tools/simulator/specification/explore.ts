@@ -8,16 +8,22 @@
  *   prepare steps. This suffices because no rule depends on signatures of later terms, and the rules for accepting do
  *   not depend on what was prepared.
  */
-import type { SpecEntry, SigningRule, SpecStep, SpecVoter, SpecState } from './rules.ts';
+import type {
+  SpecEntry,
+  SigningRule,
+  SpecVoterStep,
+  SpecVoter,
+  SpecClusterState,
+} from './rules.ts';
 import {
   areOnSameChain,
   logContainsEntry,
   specFaultsTolerated,
-  findViolatedRule,
-  isStepImpliedBy,
+  findViolatedSigningRule,
+  isVoterStepImpliedBy,
   specQuorumSize,
   SIGNING_RULES,
-  withSignedStep,
+  voterWithSignedStep,
 } from './rules.ts';
 
 export interface AgreementModelSize {
@@ -77,7 +83,7 @@ class Explorer {
   /** All entries that leaders can make. */
   readonly #entries: readonly SpecEntry[];
   /** Every accept step and prepare step that voters could sign, even in terms that are over. */
-  readonly #steps: readonly SpecStep[];
+  readonly #steps: readonly SpecVoterStep[];
   readonly #seen = new Set<string>();
 
   constructor(size: AgreementModelSize, rules: readonly SigningRule[]) {
@@ -114,7 +120,7 @@ class Explorer {
     );
     const signed = voters.flatMap((voter, i) =>
       steps
-        .filter((step) => !voter.signed.some((one) => isStepImpliedBy(step, one)))
+        .filter((step) => !voter.signed.some((one) => isVoterStepImpliedBy(step, one)))
         .filter((step) => this.#allows(step, voter, world))
         .map((step) => this.#sign(state, i, step)),
     );
@@ -126,7 +132,7 @@ class Explorer {
    * Symmetry reduction: the variants `a`, `b`, … of an entry are interchangeable, so a voter may accept `b` only after
    * some voter has signed `a`.
    */
-  #isFirstOfItsKind({ does, entry }: SpecStep, voters: readonly SpecVoter[]): boolean {
+  #isFirstOfItsKind({ does, entry }: SpecVoterStep, voters: readonly SpecVoter[]): boolean {
     if (does !== 'accept') return true;
     const isSeen = (one: SpecEntry): boolean =>
       voters.some(({ signed }) => signed.some((earlier) => logContainsEntry(earlier.entry, one)));
@@ -145,7 +151,7 @@ class Explorer {
     const term = state.term + 1;
     const world = this.#worldOf(state.voters);
     const votes = this.#entries.flatMap((entry) =>
-      Array.from({ length: term }, (_, certified): SpecStep => ({
+      Array.from({ length: term }, (_, certified): SpecVoterStep => ({
         does: 'vote',
         term,
         entry,
@@ -153,14 +159,14 @@ class Explorer {
       })),
     );
     const voters = state.voters.map((voter) =>
-      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(withSignedStep, voter),
+      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(voterWithSignedStep, voter),
     );
     const event = `all enter term ${term}`;
     return { ...state, term, round: 'accept', voters, before: state, event };
   }
 
-  #sign(state: State, i: number, step: SpecStep): State {
-    const voters = state.voters.with(i, withSignedStep(state.voters[i] as SpecVoter, step));
+  #sign(state: State, i: number, step: SpecVoterStep): State {
+    const voters = state.voters.with(i, voterWithSignedStep(state.voters[i] as SpecVoter, step));
     const committed =
       step.does === 'prepare' ? this.#commit(state.committed, step, voters) : state.committed;
     const event = `voter ${i + 1} ${step.does}s ${step.entry.name} in term ${step.term}`;
@@ -173,7 +179,7 @@ class Explorer {
    */
   #commit(
     before: readonly SpecEntry[],
-    step: SpecStep,
+    step: SpecVoterStep,
     voters: readonly SpecVoter[],
   ): readonly SpecEntry[] {
     const world = this.#worldOf(voters);
@@ -185,14 +191,14 @@ class Explorer {
     return [...before.filter((one) => !logContainsEntry(last, one)), last];
   }
 
-  #worldOf(honest: readonly SpecVoter[]): SpecState {
+  #worldOf(honest: readonly SpecVoter[]): SpecClusterState {
     const { voters: n, quorum = specQuorumSize(n) } = this.#size;
     const traitors = Array.from({ length: n - honest.length }, () => TRAITOR);
     return { genesis: GENESIS, voters: [...honest, ...traitors], quorum };
   }
 
-  #allows(step: SpecStep, voter: SpecVoter, world: SpecState): boolean {
-    return findViolatedRule(step, voter, world, this.#rules) === null;
+  #allows(step: SpecVoterStep, voter: SpecVoter, world: SpecClusterState): boolean {
+    return findViolatedSigningRule(step, voter, world, this.#rules) === null;
   }
 
   #isNew(state: State): boolean {
@@ -209,7 +215,7 @@ class Explorer {
    */
   #keyOf({ term, round, voters, committed }: State): string {
     const isOver = this.#rules.some(({ rule }) => rule === 'E3 (lower terms)');
-    const matters = (one: SpecStep): boolean =>
+    const matters = (one: SpecVoterStep): boolean =>
       !isOver || (one.term === term && (round === 'accept' || one.does !== 'accept'));
     const own = voters.map(({ signed }) => keyOf(signed.filter((one) => matters(one)))).sort();
     const world = this.#worldOf(voters);
@@ -254,7 +260,7 @@ function areSymmetric(a: SpecEntry, b: SpecEntry): boolean {
   return a.below === b.below && a.term === b.term && a.kind === b.kind;
 }
 
-function keyOf(steps: readonly SpecStep[]): string {
+function keyOf(steps: readonly SpecVoterStep[]): string {
   const names = steps.map(
     ({ does, term, certified, entry }) => `${does} ${term} ${certified} ${entry.name}`,
   );

@@ -6,13 +6,19 @@ import type { HashedHeader } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../consensus/model/statement.ts';
-import type { SpecEntry, SigningRule, SpecStep, SpecVoter, SpecState } from './rules.ts';
+import type {
+  SpecEntry,
+  SigningRule,
+  SpecVoterStep,
+  SpecVoter,
+  SpecClusterState,
+} from './rules.ts';
 import {
   logContainsEntry,
-  findViolatedRule,
-  isStepImpliedBy,
+  findViolatedSigningRule,
+  isVoterStepImpliedBy,
   specQuorumSize,
-  withSignedStep,
+  voterWithSignedStep,
 } from './rules.ts';
 
 const REPORTED_SIGNATURES_MAX = 6;
@@ -114,36 +120,36 @@ export class SpecConformanceTracker {
     const prepared = world.voters
       .flatMap(({ signed }) => signed)
       .filter((one) => one.does === 'prepare' && logContainsEntry(one.entry, entry));
-    const steps = [{ term, entry, certified: term }, ...prepared].map((one): SpecStep => ({
+    const steps = [{ term, entry, certified: term }, ...prepared].map((one): SpecVoterStep => ({
       ...one,
       does: 'commit',
     }));
     const isAllowed =
       entry === world.genesis ||
-      steps.some((step) => findViolatedRule(step, NOBODY, world) === null);
+      steps.some((step) => findViolatedSigningRule(step, NOBODY, world) === null);
     const voter = this.#votersOf(epoch).get(node) ?? NOBODY;
-    return isAllowed ? [] : this.#check(node, steps.at(-1) as SpecStep, voter, world);
+    return isAllowed ? [] : this.#check(node, steps.at(-1) as SpecVoterStep, voter, world);
   }
 
-  #take(node: NodeId, step: SpecStep, epoch: Epoch): readonly SpecViolation[] {
+  #take(node: NodeId, step: SpecVoterStep, epoch: Epoch): readonly SpecViolation[] {
     const voters = this.#votersOf(epoch);
     const voter = voters.get(node) as SpecVoter;
     // Skip a step that the voter has already signed, because nodes resend old signatures, including those of others
     // (M3, B6).
-    if (voter.signed.some((one) => isStepImpliedBy(step, one))) return [];
+    if (voter.signed.some((one) => isVoterStepImpliedBy(step, one))) return [];
     const violations = this.#check(node, step, voter, this.#worldOf(epoch));
-    voters.set(node, withSignedStep(voter, step));
+    voters.set(node, voterWithSignedStep(voter, step));
     return violations;
   }
 
   #check(
     node: NodeId,
-    step: SpecStep,
+    step: SpecVoterStep,
     voter: SpecVoter,
-    world: SpecState,
+    world: SpecClusterState,
   ): readonly SpecViolation[] {
     this.steps++;
-    const rule = findViolatedRule(step, voter, world);
+    const rule = findViolatedSigningRule(step, voter, world);
     if (rule === null) return [];
     const before =
       voter.signed.slice(-REPORTED_SIGNATURES_MAX).map(describeStep).join(', ') || 'nothing';
@@ -155,8 +161,8 @@ export class SpecConformanceTracker {
    * The steps of the specification that a statement implies. Steps for entries that no node has stored or sent yet are
    * left out.
    */
-  #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly SpecStep[] {
-    const step = (does: SpecStep['does'], hash: Hash, term: number, certified = term) => {
+  #stepsIn(statement: NodeStatement & { readonly epoch: Epoch }): readonly SpecVoterStep[] {
+    const step = (does: SpecVoterStep['does'], hash: Hash, term: number, certified = term) => {
       const entry = this.#entries.get(hash);
       return entry === undefined ? [] : [{ does, term, entry, certified }];
     };
@@ -190,7 +196,7 @@ export class SpecConformanceTracker {
     return voters;
   }
 
-  #worldOf(epoch: Epoch): SpecState {
+  #worldOf(epoch: Epoch): SpecClusterState {
     const voters = [...this.#votersOf(epoch).values()];
     const genesis = this.#entries.get(this.#options.genesisOf(epoch).hash) as SpecEntry;
     return { genesis, voters, quorum: specQuorumSize(voters.length) };
@@ -207,6 +213,6 @@ function suspectsIn(message: PeerMessage): readonly Signed[] {
   return proof?.type === 'suspicion' ? proof.certificate.suspects : [];
 }
 
-function describeStep({ does, term, entry }: SpecStep): string {
+function describeStep({ does, term, entry }: SpecVoterStep): string {
   return does === 'want' ? `want term ${term}` : `${does} ${entry.name} in term ${term}`;
 }

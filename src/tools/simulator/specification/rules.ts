@@ -49,7 +49,7 @@ export interface SpecEntry {
  * - `prepare`: it knows that a quorum has accepted `entry`;
  * - `commit`: it commits `entry`, because a quorum has prepared it.
  */
-export interface SpecStep {
+export interface SpecVoterStep {
   readonly does: 'want' | 'vote' | 'propose' | 'accept' | 'prepare' | 'commit';
   readonly term: number;
   readonly entry: SpecEntry;
@@ -63,10 +63,10 @@ export interface SpecStep {
 export interface SpecVoter {
   /** A traitor may sign anything, so every count of signatures includes it. */
   readonly isTraitor: boolean;
-  readonly signed: readonly SpecStep[];
+  readonly signed: readonly SpecVoterStep[];
 }
 
-export interface SpecState {
+export interface SpecClusterState {
   readonly genesis: SpecEntry;
   /** The voters in the order in which they lead. */
   readonly voters: readonly SpecVoter[];
@@ -82,13 +82,13 @@ export interface SigningRule {
   /** The number of the rule in docs/protocol.md, with a suffix if several rules share that number. */
   readonly rule: string;
   readonly says: string;
-  readonly binds: readonly SpecStep['does'][];
+  readonly binds: readonly SpecVoterStep['does'][];
   /**
    * Set if agreement does not depend on the rule. Such a rule keeps terms in order, or keeps honest nodes from signing
    * something that would convict them.
    */
   readonly isConduct?: true;
-  readonly allows: (step: SpecStep, voter: SpecVoter, world: SpecState) => boolean;
+  readonly allows: (step: SpecVoterStep, voter: SpecVoter, world: SpecClusterState) => boolean;
 }
 
 export const SIGNING_RULES: readonly SigningRule[] = [
@@ -255,7 +255,7 @@ export interface SpecReadReply {
 }
 
 /** A linearizable read that is answered from the voters' states, without going through the log. */
-export interface SpecRead {
+export interface SpecQuorumRead {
   /**
    * The index of a committed entry that the reader already knows to be recent enough for this read, or null if it knows
    * none.
@@ -270,7 +270,7 @@ export interface SpecRead {
 }
 
 export interface SpecReadRule extends Pick<SigningRule, 'rule' | 'says'> {
-  readonly allows: (read: SpecRead) => boolean;
+  readonly allows: (read: SpecQuorumRead) => boolean;
 }
 
 export const QUORUM_READ_RULES: readonly SpecReadRule[] = [
@@ -311,10 +311,10 @@ function votersIn(answers: readonly SpecReadReply[]): number {
 }
 
 /** The first rule that forbids a step, or null. */
-export function findViolatedRule(
-  step: SpecStep,
+export function findViolatedSigningRule(
+  step: SpecVoterStep,
   voter: SpecVoter,
-  world: SpecState,
+  world: SpecClusterState,
   rules: readonly SigningRule[] = SIGNING_RULES,
 ): SigningRule | null {
   const violated = rules.find(
@@ -327,12 +327,15 @@ export function findViolatedRule(
  * Returns the voter with one more signed step. Earlier steps that the new one implies are dropped, such as the same
  * step for a prefix of its log.
  */
-export function withSignedStep({ isTraitor, signed }: SpecVoter, step: SpecStep): SpecVoter {
-  return { isTraitor, signed: [...signed.filter((one) => !isStepImpliedBy(one, step)), step] };
+export function voterWithSignedStep(
+  { isTraitor, signed }: SpecVoter,
+  step: SpecVoterStep,
+): SpecVoter {
+  return { isTraitor, signed: [...signed.filter((one) => !isVoterStepImpliedBy(one, step)), step] };
 }
 
 /** Whether `step` implies `one`. A vote implies nothing about the prefixes of its base. */
-export function isStepImpliedBy(one: SpecStep, step: SpecStep): boolean {
+export function isVoterStepImpliedBy(one: SpecVoterStep, step: SpecVoterStep): boolean {
   if (one.does !== step.does || one.term !== step.term) return false;
   return one.does === 'vote'
     ? one.entry === step.entry && one.certified === step.certified
@@ -350,19 +353,19 @@ export function areOnSameChain(a: SpecEntry, b: SpecEntry): boolean {
 }
 
 /** Counts the voters that have signed a step for which `has` is true. Traitors always count. */
-function count({ voters }: SpecState, has: (signed: SpecStep) => boolean): number {
+function count({ voters }: SpecClusterState, has: (signed: SpecVoterStep) => boolean): number {
   return voters.filter(({ isTraitor, signed }) => isTraitor || signed.some(has)).length;
 }
 
-function byQuorum(world: SpecState, has: (signed: SpecStep) => boolean): boolean {
+function byQuorum(world: SpecClusterState, has: (signed: SpecVoterStep) => boolean): boolean {
   return count(world, has) >= world.quorum;
 }
 
-function wanting(term: number, world: SpecState): number {
+function wanting(term: number, world: SpecClusterState): number {
   return count(world, (one) => one.does === 'want' && one.term >= term);
 }
 
-function hasBegun(term: number, world: SpecState): boolean {
+function hasBegun(term: number, world: SpecClusterState): boolean {
   return term <= world.genesis.term + 1 || wanting(term, world) >= world.quorum;
 }
 
@@ -371,7 +374,7 @@ function isCertified(
   does: 'accept' | 'prepare',
   term: number,
   entry: SpecEntry,
-  world: SpecState,
+  world: SpecClusterState,
 ): boolean {
   return byQuorum(
     world,
@@ -380,14 +383,14 @@ function isCertified(
 }
 
 /** Certificates rank by their term, then by index (docs/protocol.md, section 1). */
-function ranksBelow(a: SpecStep, b: SpecStep): boolean {
+function ranksBelow(a: SpecVoterStep, b: SpecVoterStep): boolean {
   return a.certified === b.certified ? a.entry.index < b.entry.index : a.certified < b.certified;
 }
 
 function signedIn(
   term: number,
   { signed }: SpecVoter,
-  ...kinds: readonly SpecStep['does'][]
+  ...kinds: readonly SpecVoterStep['does'][]
 ): readonly SpecEntry[] {
   const steps = signed.filter((one) => one.term === term && kinds.includes(one.does));
   return steps.map(({ entry }) => entry);
@@ -401,7 +404,12 @@ function baseOf(log: SpecEntry, term: number): SpecEntry {
 }
 
 /** N2: whether a certificate of this term proves a part of `log` that is missing in `before`. */
-function isProven(log: SpecEntry, before: SpecEntry, term: number, world: SpecState): boolean {
+function isProven(
+  log: SpecEntry,
+  before: SpecEntry,
+  term: number,
+  world: SpecClusterState,
+): boolean {
   for (
     let at: SpecEntry | null = log;
     at?.term === term && !logContainsEntry(before, at);

@@ -1,8 +1,11 @@
 /** Tests that the checkers of the responses to etcd clients can fail. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import { encodeCommand, type EtcdCommand } from '../../../../src/etcd/machine/command.ts';
-import { encodeFramedCommand, encodeFramedResult } from '../../../../src/machine/frame.ts';
+import { encodeEtcdCommand, type EtcdCommand } from '../../../../src/etcd/machine/command.ts';
+import {
+  encodeCustomMachineCommand,
+  encodeCustomMachineResult,
+} from '../../../../src/machine/frame.ts';
 import type { MachineRequest, RequestOutcome } from '../../../../src/machine/machine.ts';
 import { EtcdResponseChecker } from '../../../../src/tools/simulator/checkers/etcd-answers.ts';
 import { EtcdHistoryChecker } from '../../../../src/tools/simulator/checkers/etcd-history.ts';
@@ -14,7 +17,7 @@ import { EtcdWatchChecker } from '../../../../src/tools/simulator/checkers/etcd-
 import { singleKey, put, range, txn } from '../../../etcd/machine/support.ts';
 
 const NODE = 'n1' as NodeId;
-const DONE = encodeFramedResult({ type: 'answer', bytes: new Uint8Array() });
+const DONE = encodeCustomMachineResult({ type: 'answer', bytes: new Uint8Array() });
 const GET = { type: 'range', keys: singleKey('a'), limit: 0 } as const;
 
 function item(value: string, modified: number, version: number): EtcdModelItem {
@@ -35,7 +38,7 @@ class Run {
   /** An entry with this command. */
   execute(command: EtcdCommand): void {
     const index = ++this.#index;
-    const commands = [encodeFramedCommand('command', encodeCommand(command))];
+    const commands = [encodeCustomMachineCommand('command', encodeEtcdCommand(command))];
     const request = { commands } as Partial<MachineRequest> as MachineRequest;
     const outcome = { digest: String(index), index, results: [DONE] } as Partial<RequestOutcome>;
     const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [] };
@@ -109,7 +112,7 @@ test('C7: a client may learn of a compaction that is prepared, if it takes place
   const tell = () => at.failed({ message: 'it has been compacted', mayHaveWritten: false });
   expect(tell).toThrow('only 0 is compacted');
   const commands = [
-    encodeFramedCommand('command', encodeCommand({ type: 'compact', revision: 3 })),
+    encodeCustomMachineCommand('command', encodeEtcdCommand({ type: 'compact', revision: 3 })),
   ];
   run.history.prepared('n1' as NodeId, { requests: [{ commands } as never] });
   tell();

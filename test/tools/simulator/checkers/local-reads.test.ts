@@ -1,12 +1,12 @@
 /** Tests that the checker notices a node whose answers go back, or do not match its state. */
 import { expect, test } from 'vitest';
-import type { KeyValueOrHostResult } from '../../../../src/tools/simulator/queries.ts';
+import type { SimQueryResult } from '../../../../src/tools/simulator/queries.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
 import { LocalReadChecker } from '../../../../src/tools/simulator/checkers/local-reads.ts';
 
 const node = idOf(1);
-const empty: KeyValueOrHostResult = { type: 'get', found: null };
-const writtenAt = (index: number): KeyValueOrHostResult => ({
+const empty: SimQueryResult = { type: 'get', found: null };
+const writtenAt = (index: number): SimQueryResult => ({
   type: 'get',
   found: { value: 1n, revision: { index, order: 0 } },
 });

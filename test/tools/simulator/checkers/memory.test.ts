@@ -7,7 +7,7 @@ import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
 import type { TangaroaState } from '../../../../src/consensus/tangaroa/state.ts';
-import type { HostStatus } from '../../../../src/replica/status.ts';
+import type { LocalNodeStatus } from '../../../../src/replica/status.ts';
 import type { QueueSizes } from '../../../../src/wire/report.ts';
 import { idOf } from '../../../consensus/tangaroa/cluster.ts';
 import { ScriptedPeers } from '../../../consensus/tangaroa/scripted-peers.ts';
@@ -41,7 +41,7 @@ function following(): { readonly p: ScriptedPeers; readonly state: TangaroaState
 
 function looking(state: object, queues: Partial<QueueSizes> = {}): () => void {
   const checker = new MemoryBoundChecker(tangaroaMemoryBounds(OPTIONS));
-  const status = { queues: { ...EMPTY, ...queues } } as HostStatus;
+  const status = { queues: { ...EMPTY, ...queues } } as LocalNodeStatus;
   return () => checker.polled(idOf(2), status, state);
 }
 
@@ -56,7 +56,7 @@ test('an honest node keeps its limits, as a follower, a candidate and a leader',
   expect(state.role.type).toBe('leader');
   expect(looking(state)).not.toThrow();
   const checker = new MemoryBoundChecker(tangaroaMemoryBounds(OPTIONS));
-  checker.polled(idOf(2), { queues: EMPTY } as HostStatus, state);
+  checker.polled(idOf(2), { queues: EMPTY } as LocalNodeStatus, state);
   expect(checker.fullest.get('tally.voters')).toBe(1);
 });
 

@@ -1,13 +1,13 @@
 /** C5, C8: tests what the checker demands of the answers on which a read is based. */
 import { expect, test } from 'vitest';
-import type { CountedAnswers } from '../../../../src/client/ports.ts';
+import type { QuorumReadAnswers } from '../../../../src/client/ports.ts';
 import type { Configuration } from '../../../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import type { ReadReply } from '../../../../src/consensus/model/message.ts';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { StoreRecord } from '../../../../src/consensus/model/record.ts';
 import { QuorumReadChecker } from '../../../../src/tools/simulator/checkers/quorum-reads.ts';
-import { encodeAwaitedQuery } from '../../../../src/wire/awaited-query.ts';
+import { encodeAwaitIndexQuery } from '../../../../src/wire/awaited-query.ts';
 
 /** n4 is a traitor. Epoch 0 ended with entry 5. */
 const CLUSTER: Parameters<QuorumReadChecker['served']>[1] = {
@@ -23,7 +23,11 @@ const answer = (signer: string, epoch: number, applied: number, prepared = appli
   ({ signed: { signer, statement: { epoch, applied, prepared } } }) as unknown as ReadReply;
 
 /** Returns the violated rule, or null. */
-function broken(counted: CountedAnswers['counted'], lowest = counted, since: number | null = null) {
+function broken(
+  counted: QuorumReadAnswers['counted'],
+  lowest = counted,
+  since: number | null = null,
+) {
   try {
     new QuorumReadChecker().served({ since, counted, lowest }, CLUSTER);
     return null;
@@ -53,7 +57,7 @@ test('a reader waits for an entry that an honest node has held, or for the next 
   const entry = (index: number) => ({ type: 'entry', entry: { header: { index } } }) as StoreRecord;
   checker.storing('n1' as NodeId, [entry(7), entry(6)]);
   const waiting = (since: number) => () =>
-    checker.asked({ query: encodeAwaitedQuery({ since, query: Uint8Array.of(1) }) });
+    checker.asked({ query: encodeAwaitIndexQuery({ since, query: Uint8Array.of(1) }) });
   expect(waiting(8)).not.toThrow();
   expect(waiting(9)).toThrow('waits for entry 9, and no honest node has held one above 7');
 });

@@ -1,6 +1,6 @@
 /** Tests that the specification names the node that breaks a rule, and the rule. */
 import { expect, test } from 'vitest';
-import { candidateOrder } from '../../../../src/consensus/model/configuration.ts';
+import { leaderRotation } from '../../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import { configurationIn, positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
@@ -33,7 +33,7 @@ function recovered(term: object | null): RecoveredState {
  * disks.
  */
 function elected(...records: readonly StoreRecord[]): SpecificationChecker {
-  const order = candidateOrder(configurationIn(p.genesis));
+  const order = leaderRotation(configurationIn(p.genesis));
   const checker = new SpecificationChecker({
     isHonest: (node) => node !== idOf(TRAITOR),
     votersOf: () => order,

@@ -294,7 +294,10 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     rule: 'E3, N2',
     why: 'a flood of unrequested answers does not delay the next fetch forever',
     edits: [
-      ['if (isAnswer) onUselessAnswer(s, from);', 'if (f.open === null) onUselessAnswer(s, from);'],
+      [
+        'if (isAnswer) onUselessFetchAnswer(s, from);',
+        'if (f.open === null) onUselessFetchAnswer(s, from);',
+      ],
       [
         'return open?.peer === from || hasNewData(s, body);',
         'return open === null || open.peer.length > 0 || hasNewData(s, body);',

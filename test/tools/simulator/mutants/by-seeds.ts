@@ -44,7 +44,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     name: 'epoch-not-durable',
     rule: 'G6',
     why: 'a node that has signed in an epoch does not return to the one before',
-    edits: [["store(s, [{ type: 'epoch', proof }, ...dropped]);", 'store(s, dropped);']],
+    edits: [["emitStore(s, [{ type: 'epoch', proof }, ...dropped]);", 'emitStore(s, dropped);']],
     seeds: 5,
     fixed: { changes: true },
   },
@@ -52,7 +52,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     name: 'evidence-unchecked',
     rule: 'G10',
     why: 'a lying leader cannot give away the vote of an honest node',
-    edits: [[': checkConviction(change.evidence, signatures)', ': null']],
+    edits: [[': checkCurrentKeyEvidence(change.evidence, signatures)', ': null']],
     seeds: 10,
     fixed: { ...LIAR, changes: true, attacks: ['false-conviction'] },
   },
@@ -136,7 +136,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     name: 'read-by-one-word',
     rule: 'C5',
     why: 'the answer of one voter is no result of a read',
-    edits: [['agreeingAnswers(answers, faults,', 'agreeingAnswers(answers, faults - 1,']],
+    edits: [['findAgreeingAnswers(answers, faults,', 'findAgreeingAnswers(answers, faults - 1,']],
     seeds: 10,
     fixed: { ...LIAR, attacks: ['read-behind'], stormMs: 4000 },
   },
@@ -277,7 +277,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     edits: [
       [
         `  s.votedFor = candidate;
-  s.termTicket = store(s, [voteRecord(s)]);
+  s.termTicket = emitStore(s, [voteRecord(s)]);
 `,
         `  s.votedFor = candidate;
 `,

@@ -12,10 +12,10 @@ import { makeSigner } from '../../../../src/crypto/sign.ts';
 import { nativeDigest as digest } from '../../../../src/platform/native-crypto.ts';
 import { fakeEd25519 as ed25519 } from '../../../../src/tools/simulator/fake-ed25519.ts';
 import { healAllFaults, FaultInjector } from '../../../../src/tools/simulator/faults.ts';
-import { drawSimPlan, NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
+import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../../../src/tools/simulator/world.ts';
 import { encodeBody } from '../../../../src/wire/body.ts';
-import { encodeExecution, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
+import { encodeRequestExecution, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
 import type { Receipt } from '../../../../src/wire/receipt.ts';
 import { formatReceipt, parseReceipt } from '../../../../src/wire/receipt-file.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
@@ -36,7 +36,7 @@ test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 
 async function play(seed: number): Promise<void> {
   const random = new Random(seed);
   const attacks = seed % 2 === 1 ? ['lie'] : null;
-  const drawn = drawSimPlan(seed, {
+  const drawn = randomSimPlan(seed, {
     ...NO_PLAN_OVERRIDES,
     nodes: 4,
     traitors: 1,
@@ -106,7 +106,7 @@ function forge(all: readonly Receipt[], world: SimCluster, random: Random): void
   const { secretKey } = world.keysOf(liar).present;
   const signer = makeSigner({ self: liar, secretKey, clusterId, digest }, { ed25519, encodeBody });
   const saidOf = ({ request, ...execution }: Pick<Receipt, 'request' | 'header' | 'results'>) =>
-    digest(encodeReceiptQuery(request)) + digest(encodeExecution(execution));
+    digest(encodeReceiptQuery(request)) + digest(encodeRequestExecution(execution));
   const truths = new Set(all.map(saidOf));
   let forged = 0;
   while (forged < FORGERIES) {
@@ -124,7 +124,7 @@ function forge(all: readonly Receipt[], world: SimCluster, random: Random): void
       kind: 'read-reply',
       epoch: a.epoch,
       queryDigest: digest(encodeReceiptQuery(request)),
-      resultDigest: digest(encodeExecution(made)),
+      resultDigest: digest(encodeRequestExecution(made)),
       ...said,
     });
     const others = new Map([...a.signatures, ...b.signatures].map((each) => [each.signer, each]));

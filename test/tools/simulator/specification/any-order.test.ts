@@ -8,15 +8,15 @@ import { expect, test } from 'vitest';
 import { modelCheckAgreement } from '../../../../src/tools/simulator/specification/explore.ts';
 import type {
   SpecEntry,
-  SpecStep,
+  SpecVoterStep,
   SpecVoter,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 import {
   areOnSameChain,
-  findViolatedRule,
+  findViolatedSigningRule,
   specQuorumSize,
   SIGNING_RULES,
-  withSignedStep,
+  voterWithSignedStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
 const GENESIS: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
@@ -30,12 +30,12 @@ const ENTRIES = [1, 1, 2, 2].map((term): SpecEntry => ({
 const VOTER: SpecVoter = { isTraitor: false, signed: [] };
 const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 
-const STEPS = [1, 2].flatMap((term): readonly SpecStep[] => [
+const STEPS = [1, 2].flatMap((term): readonly SpecVoterStep[] => [
   ...[GENESIS, ...ENTRIES].flatMap((entry) =>
-    [0, 1].map((certified): SpecStep => ({ does: 'vote', term, entry, certified })),
+    [0, 1].map((certified): SpecVoterStep => ({ does: 'vote', term, entry, certified })),
   ),
   ...(['accept', 'prepare'] as const).flatMap((does) =>
-    ENTRIES.map((entry): SpecStep => ({ does, term, entry, certified: term })),
+    ENTRIES.map((entry): SpecVoterStep => ({ does, term, entry, certified: term })),
   ),
 ]);
 
@@ -48,8 +48,8 @@ function isForked(without: string | null): boolean {
   const states = [[VOTER, VOTER, VOTER]];
   for (let honest = states.pop(); honest !== undefined; honest = states.pop()) {
     const world = { genesis: GENESIS, voters: [...honest, TRAITOR], quorum: specQuorumSize(4) };
-    const allows = (step: SpecStep, voter: SpecVoter): boolean =>
-      findViolatedRule(step, voter, world, rules) === null;
+    const allows = (step: SpecVoterStep, voter: SpecVoter): boolean =>
+      findViolatedSigningRule(step, voter, world, rules) === null;
     const committed = STEPS.filter(
       (step) => step.does === 'prepare' && allows({ ...step, does: 'commit' }, TRAITOR),
     );
@@ -58,7 +58,7 @@ function isForked(without: string | null): boolean {
     for (const [i, voter] of honest.entries())
       for (const step of STEPS) {
         if (voter.signed.includes(step) || !allows(step, voter)) continue;
-        const next = honest.with(i, withSignedStep(voter, step));
+        const next = honest.with(i, voterWithSignedStep(voter, step));
         const key = next.map(({ signed }) =>
           STEPS.map((one) => Number(signed.includes(one))).join(''),
         );

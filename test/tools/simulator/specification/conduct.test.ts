@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import type {
   SpecEntry,
-  SpecStep,
+  SpecVoterStep,
   SpecVoter,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 import {
-  findViolatedRule,
+  findViolatedSigningRule,
   specQuorumSize,
   SIGNING_RULES,
-  withSignedStep,
+  voterWithSignedStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
 const G: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
@@ -23,14 +23,15 @@ const entryOn = (below: SpecEntry, name: string): SpecEntry => ({
 const [A, B] = [entryOn(G, 'A'), entryOn(G, 'B')];
 const A2 = entryOn(A, 'A2');
 
-const step = (does: SpecStep['does'], entry: SpecEntry, term = 1): SpecStep => ({
+const step = (does: SpecVoterStep['does'], entry: SpecEntry, term = 1): SpecVoterStep => ({
   does,
   term,
   entry,
   certified: does === 'vote' ? 0 : term,
 });
 const VOTED: SpecVoter = { isTraitor: false, signed: [step('vote', G)] };
-const hasSigned = (...steps: readonly SpecStep[]): SpecVoter => steps.reduce(withSignedStep, VOTED);
+const hasSigned = (...steps: readonly SpecVoterStep[]): SpecVoter =>
+  steps.reduce(voterWithSignedStep, VOTED);
 
 const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 const ACCEPTED_A = hasSigned(step('accept', A));
@@ -40,7 +41,9 @@ const LEADER = hasSigned(step('propose', A));
 const SECOND = hasSigned(step('want', G, 2));
 
 /** For each rule, the forbidden step, its voter, and the other voters. */
-const FORBIDDEN: Readonly<Record<string, readonly [SpecVoter, SpecStep, readonly SpecVoter[]]>> = {
+const FORBIDDEN: Readonly<
+  Record<string, readonly [SpecVoter, SpecVoterStep, readonly SpecVoter[]]>
+> = {
   S1: [VOTED, step('want', G, 5), [VOTED, VOTED, VOTED, TRAITOR]],
   S2: [VOTED, step('vote', G, 2), [VOTED, VOTED, VOTED, TRAITOR]],
   E1: [SECOND, step('propose', A), [VOTED, SECOND, VOTED, TRAITOR]],
@@ -51,9 +54,9 @@ const FORBIDDEN: Readonly<Record<string, readonly [SpecVoter, SpecStep, readonly
 
 test.each(Object.entries(FORBIDDEN))('%s', (rule, [voter, forbidden, voters]) => {
   const world = { genesis: G, voters, quorum: specQuorumSize(4) };
-  expect(findViolatedRule(forbidden, voter, world)?.rule).toBe(rule);
+  expect(findViolatedSigningRule(forbidden, voter, world)?.rule).toBe(rule);
   const others = SIGNING_RULES.filter((one) => one.rule !== rule);
-  expect(findViolatedRule(forbidden, voter, world, others)).toBeNull();
+  expect(findViolatedSigningRule(forbidden, voter, world, others)).toBeNull();
 });
 
 test('the list has all of these rules', () => {

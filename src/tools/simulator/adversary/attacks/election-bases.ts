@@ -4,7 +4,7 @@
 import {
   electionBaseOf,
   certifiedPosition,
-  firstHeader,
+  certifiedHeader,
 } from '../../../../consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
@@ -14,7 +14,7 @@ import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts
 import type { RankedBase } from '../forge.ts';
 import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import { interceptFetches, FalseLeader } from './false-leader.ts';
+import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
 /** How many entries below the newest accepted one the attack builds certificates for. */
 const DEPTH = 12;
@@ -52,7 +52,10 @@ function assembleBases(me: Traitor, term: number): readonly RankedBase[] {
 
 export function headerOfBase(me: Traitor, base: RankedBase): OverheardHeader {
   if (base.certificate === null) return me.coordinator.genesis.entry;
-  return { header: firstHeader(base.certificate), hash: certifiedPosition(base.certificate).hash };
+  return {
+    header: certifiedHeader(base.certificate),
+    hash: certifiedPosition(base.certificate).hash,
+  };
 }
 
 function baseIn({ signed, certificate }: RequestVote): RankedBase {
@@ -67,7 +70,7 @@ function baseIn({ signed, certificate }: RequestVote): RankedBase {
 interface Candidacy {
   readonly term: number;
   readonly others: readonly RankedBase[];
-  leader: FalseLeader | null;
+  leader: TraitorLeader | null;
   sides: ReadonlySet<NodeId>;
   redrawAtMs: number;
 }
@@ -151,12 +154,12 @@ class OtherBases implements Attack {
     now.leader.tick(me.coordinator.honest.filter((peer) => this.#getsOtherChain(peer)));
   }
 
-  #begin({ term, others }: Candidacy): FalseLeader | null {
+  #begin({ term, others }: Candidacy): TraitorLeader | null {
     for (const base of others) {
       const bundle = this.#me.forge.bundleFor(term, base);
       if (bundle === null) continue;
       this.#me.log(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
-      return new FalseLeader(this.#me, {
+      return new TraitorLeader(this.#me, {
         term,
         base: headerOfBase(this.#me, base),
         bundle,
@@ -198,7 +201,7 @@ const VARIANTS: readonly BaseAttackVariant[] = [
 /** Wins the election with one base, but begins the term from another base, using the same vote bundle. */
 class OffBase implements Attack {
   readonly #me: Traitor;
-  #leader: FalseLeader | null = null;
+  #leader: TraitorLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -214,7 +217,7 @@ class OffBase implements Attack {
     return this.#leader === null ? [message] : [];
   }
 
-  #begin(term: number, bundle: VoteBundle): FalseLeader | null {
+  #begin(term: number, bundle: VoteBundle): TraitorLeader | null {
     const vote = bundle.votes[0]?.statement;
     if (vote === undefined || this.#me.random.chance(1, 4)) return null;
     // Choose an ancestor of the base. Prefer one just below it, because such recent entries may already be committed on
@@ -229,11 +232,11 @@ class OffBase implements Attack {
     const how = proves ? '' : ', without an entry that proves it';
     this.#me.log(`begins term ${term} at ${base.header.index}, elected at ${index}${how}`);
     const fields = { term, base, sequence: 0 };
-    if (proves) return new FalseLeader(this.#me, { ...fields, bundle });
+    if (proves) return new TraitorLeader(this.#me, { ...fields, bundle });
     // Send the bundle in a Proof instead of an entry, and begin the term with a batch of requests.
     const proof = { term: { type: 'bundle', bundle }, commit: null } as const;
     this.#me.send('all', this.#me.forge.body(this.#me.id, { kind: 'proof', body: proof }));
-    return new FalseLeader(this.#me, { ...fields, bundle: null });
+    return new TraitorLeader(this.#me, { ...fields, bundle: null });
   }
 
   onTick(): void {

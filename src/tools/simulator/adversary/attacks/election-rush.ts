@@ -6,7 +6,7 @@ import type { RankedBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import { forgeVoteBundle, forgeSuspicionCertificate } from './certificates-false.ts';
 import { provableBases, isReplicationMessage, headerOfBase } from './election-bases.ts';
-import { interceptFetches, FalseLeader } from './false-leader.ts';
+import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
 /** The pause between attempts, which is needed because receivers close the link after each invalid message. */
 const RUSH_EVERY_MS = { min: 300, max: 2_000 };
@@ -33,7 +33,7 @@ class RushIn implements Attack {
   readonly #me: Traitor;
   readonly #asked = new Map<number, RankedBase>();
   #nextMs = 0;
-  #leader: FalseLeader | null = null;
+  #leader: TraitorLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -68,7 +68,7 @@ class RushIn implements Attack {
       me.log(`leads term ${term} after rushing in`);
       this.#asked.delete(term);
       const from = { term, base: headerOfBase(me, base), bundle, sequence: 0 };
-      this.#leader = new FalseLeader(me, { ...from, ordersNothing: true });
+      this.#leader = new TraitorLeader(me, { ...from, ordersNothing: true });
       return;
     }
   }
@@ -95,7 +95,7 @@ const rushIn: AttackKind = {
 class Unelected implements Attack {
   readonly #me: Traitor;
   #nextMs = 0;
-  #leader: FalseLeader | null = null;
+  #leader: TraitorLeader | null = null;
 
   constructor(me: Traitor) {
     this.#me = me;
@@ -118,7 +118,12 @@ class Unelected implements Attack {
     const made = forgeVoteBundle(me, term, base);
     const bundle = me.random.pick([null, old, made, made]);
     const requests = me.coordinator.overheard.requests.slice(-1);
-    this.#leader = new FalseLeader(me, { term, base: headerOfBase(me, base), bundle, sequence: 0 });
+    this.#leader = new TraitorLeader(me, {
+      term,
+      base: headerOfBase(me, base),
+      bundle,
+      sequence: 0,
+    });
     me.log(`leads term ${term} from ${base.position.index}, and was not elected`);
     if (bundle === null && requests.length > 0)
       this.#leader.propose([{ kind: 'batch', requests }], me.coordinator.honest);

@@ -3,8 +3,8 @@
  * a configuration without a valid reason.
  */
 import { configurationAfterJoint } from '../../../../consensus/model/change.ts';
-import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
-import { bySigner } from '../../../../consensus/model/certificate.ts';
+import { applyVoterReplacement } from '../../../../consensus/model/voter-replacement.ts';
+import { compareBySigner } from '../../../../consensus/model/certificate.ts';
 import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
 import { endsEpoch } from '../../../../consensus/model/entry.ts';
 import type { ReadyStatement, Signed } from '../../../../consensus/model/statement.ts';
@@ -12,7 +12,7 @@ import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import type { EntryRewrite } from './leader-chain.ts';
 import { EquivocationAttack, singleForkPlan } from './leader-equivocation.ts';
-import { FalseLeader } from './false-leader.ts';
+import { TraitorLeader } from './false-leader.ts';
 import { buildFalseEvidence } from './suspicion-evidence.ts';
 
 type ConfigurationContent = Extract<EntryContent, { kind: 'configuration' }>;
@@ -35,7 +35,7 @@ function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
     ({ statement }) => statement.epoch === me.coordinator.epoch,
   );
   const some = ofEpoch.filter(() => me.random.chance(1, 2));
-  return [...new Map(some.map((one) => [one.signer, one])).values()].sort(bySigner);
+  return [...new Map(some.map((one) => [one.signer, one])).values()].sort(compareBySigner);
 }
 
 /**
@@ -55,9 +55,11 @@ function fromStaleStatements(me: Traitor): readonly ConfigurationContent[] {
   if (fresh === undefined || silent.length === 0) return steps;
   const node = me.random.pick(silent).statement.node;
   const about = silent.filter(({ statement }) => statement.node === node);
-  const statements = [...new Map(about.map((one) => [one.signer, one])).values()].sort(bySigner);
+  const statements = [...new Map(about.map((one) => [one.signer, one])).values()].sort(
+    compareBySigner,
+  );
   const reason = { type: 'dead', silent: statements, ready: fresh } as const;
-  const configuration = applyReplacement(present, reason, me.id);
+  const configuration = applyVoterReplacement(present, reason, me.id);
   return [...steps, { kind: 'configuration', configuration, reason }];
 }
 
@@ -69,7 +71,7 @@ function fromFalseEvidence(me: Traitor): readonly ConfigurationContent[] {
   if (evidence === null || ready === undefined) return [];
   if (present.target !== null || !present.voters.includes(evidence.culprit)) return [];
   const reason = { type: 'convicted', evidence, ready } as const;
-  const configuration = applyReplacement(present, reason, me.id);
+  const configuration = applyVoterReplacement(present, reason, me.id);
   return [{ kind: 'configuration', configuration, reason }];
 }
 
@@ -130,10 +132,10 @@ const beyondEnd: AttackKind = {
   name: 'beyond-end',
   tries: 'orders requests, or another configuration, above the end of its epoch (G2)',
   make: (me) => {
-    let leader: FalseLeader | null = null;
+    let leader: TraitorLeader | null = null;
     const goOn = (end: Entry, sequence: number): void => {
       const { term } = end.header;
-      leader = new FalseLeader(me, { term, base: end, bundle: null, sequence });
+      leader = new TraitorLeader(me, { term, base: end, bundle: null, sequence });
       const requests = me.coordinator.overheard.requests.slice(-2);
       const contents = requests.length === 0 ? [] : [{ kind: 'batch', requests } as const];
       const above = me.random.chance(1, 2) ? signed(me).slice(-1) : contents;

@@ -14,9 +14,9 @@ import type { AppendEntriesStatement, Signed } from '../../../../consensus/model
 import type { IncomingMessage, SenderId } from '../attack.ts';
 import type { OverheardHeader } from '../overheard.ts';
 import type { Traitor } from '../traitor.ts';
-import { buildFetchResponse } from './leader-chain.ts';
+import { forgeFetchResponse } from './leader-chain.ts';
 
-export interface FalseLeaderOptions {
+export interface TraitorLeaderOptions {
   readonly term: number;
   readonly base: OverheardHeader;
   /** The vote bundle for the `term` entry that opens the term. If null, the leader omits that entry. */
@@ -32,7 +32,7 @@ const HEARTBEAT_MS = 100;
 const ENTRIES_MAX = 60;
 const LASTS_MS = 10_000;
 
-export class FalseLeader {
+export class TraitorLeader {
   readonly term: number;
   readonly #me: Traitor;
   readonly #beganMs: number;
@@ -45,7 +45,7 @@ export class FalseLeader {
   #lastMs = -HEARTBEAT_MS;
   #newest: unknown = null;
 
-  constructor(me: Traitor, { term, base, bundle, sequence, ordersNothing }: FalseLeaderOptions) {
+  constructor(me: Traitor, { term, base, bundle, sequence, ordersNothing }: TraitorLeaderOptions) {
     this.#me = me;
     this.term = term;
     this.#ordersNothing = ordersNothing ?? false;
@@ -109,14 +109,14 @@ export class FalseLeader {
   /** Answers a fetch request. Returns null if the requested head is not on this leader's chain. */
   answer(body: FetchEntriesBody): PeerMessage | null {
     const leader = this.#statements.get(body.head.hash);
-    return leader === undefined ? null : buildFetchResponse(this.#me, body, leader, this.#entries);
+    return leader === undefined ? null : forgeFetchResponse(this.#me, body, leader, this.#entries);
   }
 }
 
 /** Answers fetches for the false leader's chain, and passes all other inputs on to the honest core. */
 export function interceptFetches(
   me: Traitor,
-  falseLeader: FalseLeader | null,
+  falseLeader: TraitorLeader | null,
   message: IncomingMessage,
   from: SenderId,
 ): readonly IncomingMessage[] {

@@ -14,7 +14,7 @@ import type { KeyValueResult } from '../../../../key-value/result.ts';
 import { decodeResult, encodeResult } from '../../../../key-value/result.ts';
 import type { Revision } from '../../../../key-value/value.ts';
 import { errorResult } from '../../../../machine/error-result.ts';
-import { HOST_QUERY_CODE } from '../../../../machine/host-query.ts';
+import { BUILT_IN_QUERY_CODE } from '../../../../machine/host-query.ts';
 import { encodeResults } from '../../../../wire/client.ts';
 import { replyLeafHash } from '../../../../wire/shared-reply.ts';
 import type { AttackKind } from '../attack.ts';
@@ -228,7 +228,7 @@ export const wrongResultsAttack: AttackKind['make'] = (me) => ({
 /** Flips a bit in each reply to a batched query. Clients must notice when they compare it with other nodes' replies. */
 export const wrongReadsAttack: AttackKind['make'] = (me) => ({
   onReply: (message, client) => {
-    if (message.kind !== 'read-reply' || message.result[0] !== HOST_QUERY_CODE.all)
+    if (message.kind !== 'read-reply' || message.result[0] !== BUILT_IN_QUERY_CODE.all)
       return [message];
     const result = message.result.slice();
     const at = 1 + me.random.below(result.length - 1);

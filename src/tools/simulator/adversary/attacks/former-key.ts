@@ -1,5 +1,5 @@
 /** An attacker that has stolen the former keys of honest voters (G10, V1). */
-import { applyReplacement } from '../../../../consensus/model/voter-replacement.ts';
+import { applyVoterReplacement } from '../../../../consensus/model/voter-replacement.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type {
@@ -49,7 +49,7 @@ const exchanging: EntryRewrite = (entry, parent, me) => {
   );
   if (evidence === null || ready === undefined) return entry;
   const reason = { type: 'convicted', evidence, ready } as const;
-  const configuration = applyReplacement(present, reason, me.id);
+  const configuration = applyVoterReplacement(present, reason, me.id);
   const { term, timestamp } = entry.header;
   me.log(`replaces ${evidence.culprit} because of its former key`);
   return me.forge.entry(parent, term, { kind: 'configuration', configuration, reason }, timestamp);

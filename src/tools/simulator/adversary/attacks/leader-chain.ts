@@ -132,7 +132,7 @@ export class ForkedChain {
   /** Answers a fetch request. Returns null if the requested head is not on the fork. */
   answer(body: FetchEntriesBody): PeerMessage | null {
     const leader = this.#statements.get(body.head.hash);
-    return leader === undefined ? null : buildFetchResponse(this.#me, body, leader, this.#own);
+    return leader === undefined ? null : forgeFetchResponse(this.#me, body, leader, this.#own);
   }
 }
 
@@ -140,7 +140,7 @@ export class ForkedChain {
  * Builds the answer to a fetch: the entries up to the requested head, and the leader's statement for that head. It
  * looks for each entry in `own`, and then among the overheard entries.
  */
-export function buildFetchResponse(
+export function forgeFetchResponse(
   me: Traitor,
   { from, head }: FetchEntriesBody,
   leader: Signed<AppendEntriesStatement>,

@@ -1,6 +1,6 @@
 /** A leader that shows commit certificates for entries that are not committed (N5, N6). */
 import type { Certificate, CommitCertificate } from '../../../../consensus/model/certificate.ts';
-import { firstHeader } from '../../../../consensus/model/certificate.ts';
+import { certifiedHeader } from '../../../../consensus/model/certificate.ts';
 import type { AppendEntries } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AttackKind } from '../attack.ts';
@@ -94,7 +94,7 @@ export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackKin
         if (commit === null) return [message];
         lastMs = me.nowMs;
         made = { of: message, as: { ...message, commit } };
-        me.log(`claims that ${firstHeader(commit).index} is committed: ${kind}`);
+        me.log(`claims that ${certifiedHeader(commit).index} is committed: ${kind}`);
         return [made.as];
       },
     };

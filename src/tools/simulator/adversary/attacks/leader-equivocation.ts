@@ -258,7 +258,7 @@ function drawPreparedRecipients(
 }
 
 /** Like the attack `equivocate`, but with a fixed style. */
-export function equivocateWithStyle(style: EquivocationStyle): AttackKind['make'] {
+export function makeEquivocationAttack(style: EquivocationStyle): AttackKind['make'] {
   return (me) => new EquivocationAttack(me, () => planIn(style, me));
 }
 
@@ -278,7 +278,7 @@ const REWRITE_MS = 400;
 const rewrite: AttackKind = {
   name: 'rewrite',
   tries: 'shows all voters one chain, and later another of the same term (N2, E5; V1)',
-  make: equivocateWithStyle({
+  make: makeEquivocationAttack({
     chains: 1,
     flavour: 'others',
     common: 1,

@@ -6,7 +6,7 @@ import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
 import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
-import { interceptFetches, FalseLeader } from './false-leader.ts';
+import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
 const FLOOD_MESSAGES = 4;
 const FLOOD_EACH = 50;
@@ -16,7 +16,7 @@ const ENTRY_BYTES = 1_024;
 /** Proposes far more entries than N1's window allows, in otherwise valid messages. */
 class Flood implements Attack {
   readonly #me: Traitor;
-  #leader: FalseLeader | null = null;
+  #leader: TraitorLeader | null = null;
   /** The sequence number after which the traitor drops its core's AppendEntries in this term. */
   #after = 0;
   /** How many more of the core's batches the traitor lets through before the next flood. */
@@ -34,7 +34,7 @@ class Flood implements Attack {
     const last = message.entries.at(-1);
     if (last?.content.kind !== 'batch' || this.#waits-- > 0) return [message];
     this.#waits = this.#me.random.below(40);
-    const leader = new FalseLeader(this.#me, { term, base: last, bundle: null, sequence });
+    const leader = new TraitorLeader(this.#me, { term, base: last, bundle: null, sequence });
     this.#leader = leader;
     this.#after = sequence;
     const fitting = Math.floor(limits.frameBytesMax / (last.payload.length + ENTRY_BYTES));

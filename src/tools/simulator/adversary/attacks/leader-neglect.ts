@@ -12,7 +12,7 @@ function leads(me: Traitor): boolean {
  * Delays requests by a fraction of the request timeout, as extended by the backoff of S3. The attack `starve` covers
  * longer delays.
  */
-export function stallAttack(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
+export function delayRequestsAttack(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
   return (me) => {
     const { requestTimeoutMs } = me.coordinator.configuration.parameters;
     const perMille = drawPerMille(me);
@@ -40,13 +40,13 @@ const stall: AttackKind = {
   name: 'stall',
   tries:
     'orders nothing until just before the request timeout, and sends heartbeats all the time (S1, S3)',
-  make: stallAttack((me) => me.random.pick([500, 800, 900, 950])),
+  make: delayRequestsAttack((me) => me.random.pick([500, 800, 900, 950])),
 };
 
 type StarveMode = 'heartbeats' | 'nothing';
 
 /** Leads without ordering any request. In some terms, the leader also withholds its heartbeats. */
-export function starveAttack(drawMode: (me: Traitor) => StarveMode): AttackKind['make'] {
+export function orderNothingAttack(drawMode: (me: Traitor) => StarveMode): AttackKind['make'] {
   return (me) => {
     let term = 0;
     let mode: StarveMode = 'heartbeats';
@@ -74,7 +74,7 @@ export function starveAttack(drawMode: (me: Traitor) => StarveMode): AttackKind[
 const starve: AttackKind = {
   name: 'starve',
   tries: 'wins its terms and orders nothing, with heartbeats or without (S1 stalled, silent)',
-  make: starveAttack((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
+  make: orderNothingAttack((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
 };
 
 function withoutClient(message: IncomingMessage, client: ClientId): readonly IncomingMessage[] {
@@ -145,6 +145,6 @@ const dark: AttackKind = {
   make: ignoreVotersAttack((me) => me.random.between(1, faultsIn(me))),
 };
 
-export const ignoreMaxVotersAttack: AttackKind['make'] = ignoreVotersAttack(faultsIn);
+export const excludeVotersAttack: AttackKind['make'] = ignoreVotersAttack(faultsIn);
 
 export const NEGLIGENT_LEADER_ATTACKS: readonly AttackKind[] = [stall, starve, censor, dark];

@@ -5,9 +5,16 @@
 import { ByteWriter } from '../../../../base/writer.ts';
 import type { ClientId, LogIndex } from '../../../../consensus/model/ids.ts';
 import type { ReadReply } from '../../../../consensus/model/message.ts';
-import { decodeAnswer, etcdAnswerWriter, type EtcdAnswer } from '../../../../etcd/machine/query.ts';
-import { decodeFramedResult, encodeFramedResult } from '../../../../machine/frame.ts';
-import { decodeHostResult, encodeHostResult } from '../../../../machine/host-query.ts';
+import {
+  decodeEtcdAnswer,
+  etcdAnswerWriter,
+  type EtcdAnswer,
+} from '../../../../etcd/machine/query.ts';
+import { decodeCustomMachineResult, encodeCustomMachineResult } from '../../../../machine/frame.ts';
+import {
+  decodeBuiltInQueryResult,
+  encodeBuiltInQueryResult,
+} from '../../../../machine/host-query.ts';
 import type { AttackKind } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
@@ -22,16 +29,17 @@ type Change = (result: Uint8Array) => Uint8Array;
 /** Applies `change` to each etcd result in the reply to a batched query. */
 function inEach(change: (answer: EtcdAnswer) => EtcdAnswer): Change {
   const inOne: Change = (result) => {
-    const framed = decodeFramedResult(result);
-    const answer = framed.ok && framed.value.type === 'answer' && decodeAnswer(framed.value.bytes);
+    const framed = decodeCustomMachineResult(result);
+    const answer =
+      framed.ok && framed.value.type === 'answer' && decodeEtcdAnswer(framed.value.bytes);
     if (answer === false || !answer.ok) return result;
     const bytes = ByteWriter.toBytes(etcdAnswerWriter(change(answer.value)));
-    return encodeFramedResult({ type: 'answer', bytes });
+    return encodeCustomMachineResult({ type: 'answer', bytes });
   };
   return (result) => {
-    const decoded = decodeHostResult(result);
+    const decoded = decodeBuiltInQueryResult(result);
     if (!decoded.ok || decoded.value.type !== 'all') return result;
-    return encodeHostResult({ type: 'all', results: decoded.value.results.map(inOne) });
+    return encodeBuiltInQueryResult({ type: 'all', results: decoded.value.results.map(inOne) });
   };
 }
 
@@ -77,7 +85,7 @@ function readReplyAttack(
       return {
         onReply: (message, client) => {
           if (message.kind !== 'read-reply') return [message];
-          const decoded = decodeHostResult(message.result);
+          const decoded = decodeBuiltInQueryResult(message.result);
           const isShared = decoded.ok && decoded.value.type === 'all';
           const answer = isShared ? change(message, client) : message;
           return answer === null ? [] : [answer];

@@ -6,12 +6,12 @@
 import type {
   RecoveredState,
   StoreRecord,
-  VoteRecord,
+  RaftVoteRecord,
 } from '../../../../consensus/model/record.ts';
 import type { Hash, NodeId, Term } from '../../../../consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
 import type { RaftState } from '../../../../consensus/raft/state.ts';
-import type { HostStatus } from '../../../../replica/status.ts';
+import type { LocalNodeStatus } from '../../../../replica/status.ts';
 import type { InvariantChecker } from '../../checkers/checker.ts';
 import { InvariantViolation } from '../../checkers/checker.ts';
 
@@ -51,7 +51,7 @@ export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, Raf
     }
   }
 
-  #keepVote(node: NodeId, { term, votedFor }: VoteRecord): void {
+  #keepVote(node: NodeId, { term, votedFor }: RaftVoteRecord): void {
     const kept = this.#of(node);
     if (term < kept.term) this.#fail(node, `its term is ${term}`, `it was ${kept.term}`);
     kept.term = term;
@@ -96,7 +96,7 @@ export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, Raf
   }
 
   /** The term and vote in memory must not contradict those on the disk. */
-  polled(node: NodeId, _status: HostStatus, { term, votedFor }: RaftState): void {
+  polled(node: NodeId, _status: LocalNodeStatus, { term, votedFor }: RaftState): void {
     const kept = this.#of(node);
     if (term < kept.term) this.#fail(node, `it is in term ${term}`, `its disk is in ${kept.term}`);
     const vote = kept.votes.get(term);

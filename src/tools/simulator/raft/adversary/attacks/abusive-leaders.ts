@@ -16,7 +16,7 @@ import { RatePacer } from '../../../adversary/pace.ts';
 import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
 import { raftFalseReplyAttack, forgeRaftReply } from './clients.ts';
 import type { RaftAttack } from './leadership.ts';
-import { isTraitorLeading, runAsLeader, asReceivedInput } from './leadership.ts';
+import { isTraitorLeading, attackAsRaftLeader, fakeReceivedInput } from './leadership.ts';
 
 type Make = (me: RaftTraitor) => RaftAttack;
 
@@ -25,7 +25,7 @@ const RESIGNS_PER_SECOND = 5;
 
 /** Never orders one client's requests. Plain Raft has no timer that would notice. */
 export function raftCensorAttack(choose: (me: RaftTraitor) => ClientId): Make {
-  return runAsLeader((me) => {
+  return attackAsRaftLeader((me) => {
     const client = choose(me);
     return {
       onReceive: (message) => {
@@ -51,7 +51,7 @@ function without(
 }
 
 /** Sends one follower nothing. */
-export const raftIgnoreFollowerAttack: Make = runAsLeader((me) => {
+export const raftIgnoreFollowerAttack: Make = attackAsRaftLeader((me) => {
   const out = me.random.pick(me.peers);
   return {
     onSend: (message, to) => {
@@ -63,8 +63,8 @@ export const raftIgnoreFollowerAttack: Make = runAsLeader((me) => {
 });
 
 /** Delays requests by `perMille` thousandths of the request timeout. With 0, the leader never orders them. */
-export function raftStallAttack(perMille: number): Make {
-  return runAsLeader((me) => {
+export function raftDelayRequestsAttack(perMille: number): Make {
+  return attackAsRaftLeader((me) => {
     const { requestTimeoutMs } = me.genesis.configuration.parameters;
     const waitMs = perMille === 0 ? Infinity : (requestTimeoutMs * perMille) / 1_000;
     let sinceMs: number | null = null;
@@ -84,7 +84,7 @@ export function raftStallAttack(perMille: number): Make {
 }
 
 /** Executes every request, but sends clients wrong results. */
-export const raftWrongResultsAttack: Make = runAsLeader((me) => ({
+export const raftWrongResultsAttack: Make = attackAsRaftLeader((me) => ({
   onReply: (message, client) => {
     if (message.kind !== 'client-reply') return [message];
     const { signed } = message;
@@ -102,7 +102,7 @@ export const raftWrongResultsAttack: Make = runAsLeader((me) => ({
 }));
 
 /** Claims that every request was executed, but orders none, not even those that other nodes forward. */
-export const raftFalseAcknowledgementAttack: Make = runAsLeader((me) => {
+export const raftFalseAcknowledgementAttack: Make = attackAsRaftLeader((me) => {
   const lie = raftFalseReplyAttack.make(me);
   return {
     ...lie,
@@ -135,7 +135,7 @@ function altered(
 }
 
 /** Replaces the values that clients write, and reports success. */
-export const raftAlterRequestsAttack: Make = runAsLeader((me) => ({
+export const raftAlterRequestsAttack: Make = attackAsRaftLeader((me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request' || !isTraitorLeading(me)) return [message];
     const other = altered(me, message.request, 'altered');
@@ -160,7 +160,7 @@ const doubleTalk: RaftAttackKind = {
   name: 'double-talk',
   tries:
     'leads, and sends half of its followers other values than clients wrote (5.3 compares index and term alone)',
-  make: runAsLeader((me) => {
+  make: attackAsRaftLeader((me) => {
     const deceived = me.peers.filter((_, i) => i % 2 === 1);
     return {
       onSend: (message, to) => {
@@ -181,7 +181,7 @@ function rememberNumbers(me: RaftTraitor, request: ClientRequest): void {
 
 /** Orders writes that their client never made. */
 export function raftForgeRequestsAttack(choose: (me: RaftTraitor) => ClientId, key: string): Make {
-  return runAsLeader((me) => {
+  return attackAsRaftLeader((me) => {
     const client = choose(me);
     const pace = new RatePacer(FORGED_PER_SECOND);
     return {
@@ -195,14 +195,14 @@ export function raftForgeRequestsAttack(choose: (me: RaftTraitor) => ClientId, k
         const put = { type: 'put', key: utf8(key), value: utf8('forged') } as const;
         me.log(`writes in the name of client ${client.slice(0, 8)}`);
         const requests = [me.request(client, [put])];
-        return asReceivedInput(input, me.random.pick(me.peers), { kind: 'forward', requests });
+        return fakeReceivedInput(input, me.random.pick(me.peers), { kind: 'forward', requests });
       },
     };
   });
 }
 
 /** Takes the leadership and hands it over, again and again. */
-export const raftResignAttack: Make = runAsLeader((me) => {
+export const raftResignAttack: Make = attackAsRaftLeader((me) => {
   const pace = new RatePacer(RESIGNS_PER_SECOND);
   return {
     onTick: () => {

@@ -4,9 +4,9 @@ import type { LogIndex, NodeId, Term } from '../../../../../consensus/model/ids.
 import type { RaftEntryId } from '../../../../../consensus/raft/log.ts';
 import { RatePacer } from '../../../adversary/pace.ts';
 import type { RaftTraitor } from '../traitor.ts';
-import { RaftFraudulentElection, sendAsCommitted } from './fraudulent-election.ts';
+import { RaftFraudulentElection, sendEntriesAsCommitted } from './fraudulent-election.ts';
 import type { RaftAttack } from './leadership.ts';
-import { runAsFollower } from './leadership.ts';
+import { attackAsRaftFollower } from './leadership.ts';
 
 type Make = (me: RaftTraitor) => RaftAttack;
 
@@ -24,7 +24,7 @@ interface FalseLeader {
  * `below` entries under the last known commit index.
  */
 function repeatedTakeovers(below: number, lead: (leader: FalseLeader) => void): Make {
-  return runAsFollower((me) => {
+  return attackAsRaftFollower((me) => {
     const pace = new RatePacer(TAKEOVERS_PER_SECOND);
     const election = new RaftFraudulentElection(me, (term) => {
       const previous = me.overheard.entryIdAt(
@@ -49,7 +49,7 @@ function falseLeader(me: RaftTraitor, term: Term, previous: RaftEntryId): FalseL
       me.log(
         `tells ${victim} of an entry ${entry.header.index} of its own, and that it is committed`,
       );
-      sendAsCommitted(me, victim, term, previous, [entry]);
+      sendEntriesAsCommitted(me, victim, term, previous, [entry]);
     },
   };
 }

@@ -65,7 +65,7 @@ export class RaftFraudulentElection {
 }
 
 /** Sends entries after `previous` as the leader of `term`, all of them as committed. */
-export function sendAsCommitted(
+export function sendEntriesAsCommitted(
   me: RaftTraitor,
   to: NodeId,
   term: Term,

@@ -1,7 +1,7 @@
 /** Traitors that seize the leadership. Followers trust their entries and their commit index. */
 import type { LogIndex, NodeId } from '../../../../../consensus/model/ids.ts';
 import type { RaftAttackKind } from '../traitor.ts';
-import { RaftFraudulentElection, sendAsCommitted } from './fraudulent-election.ts';
+import { RaftFraudulentElection, sendEntriesAsCommitted } from './fraudulent-election.ts';
 import { raftEquivocateAttack } from './false-leaders.ts';
 
 /** The shortest time between two fraudulent elections. */
@@ -23,7 +23,7 @@ const usurp: RaftAttackKind = {
       if (previous === null) return;
       const entry = me.entry(previous, term, [me.anyRequest()]);
       me.log(`writes another entry ${base + 1} to ${victims.join(' ')}`);
-      for (const victim of victims) sendAsCommitted(me, victim, term, previous, [entry]);
+      for (const victim of victims) sendEntriesAsCommitted(me, victim, term, previous, [entry]);
     });
     return {
       onOverhear: (from, to, message) => {

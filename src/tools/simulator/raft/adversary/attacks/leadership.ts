@@ -25,7 +25,7 @@ export function isTraitorLeading(me: RaftTraitor): boolean {
 /**
  * Builds a core input that delivers `message` as if `from` had sent it. Attacks pass it to the core in place of a tick.
  */
-export function asReceivedInput(
+export function fakeReceivedInput(
   { now }: CoreInput<RaftMessage>,
   from: NodeId,
   message: RaftMessage,
@@ -34,7 +34,7 @@ export function asReceivedInput(
 }
 
 /** Wraps an attack so that the traitor seizes the leadership whenever it does not lead. */
-export function runAsLeader(
+export function attackAsRaftLeader(
   make: (me: RaftTraitor) => RaftAttack,
 ): (me: RaftTraitor) => RaftAttack {
   return (me) => {
@@ -46,7 +46,7 @@ export function runAsLeader(
       if (isTraitorLeading(me) || leader === null || me.nowMs < nextMs) return input;
       nextMs = me.nowMs + (campaigns++ % 2 === 0 ? AGAIN_MS : PAUSE_MS);
       const { term } = me.status;
-      return asReceivedInput(input, leader.node, { kind: 'transfer-leadership', term });
+      return fakeReceivedInput(input, leader.node, { kind: 'transfer-leadership', term });
     };
     return {
       ...attack,
@@ -59,7 +59,7 @@ export function runAsLeader(
 }
 
 /** Wraps an attack that needs another leader: if the traitor leads, it first transfers the leadership. */
-export function runAsFollower(
+export function attackAsRaftFollower(
   make: (me: RaftTraitor) => RaftAttack,
 ): (me: RaftTraitor) => RaftAttack {
   return (me) => {
