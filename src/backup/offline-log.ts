@@ -23,7 +23,7 @@ import { parentPositionOf, readEntryChain } from '../storage/log-entries.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import {
   ACCEPTED_RECORD,
-  LOG_BASE_RECORD,
+  LOG_START_RECORD,
   commitCertKeyRange,
   decodeHaltRecord,
   decodeLogMetadata,
@@ -125,7 +125,7 @@ export async function readOfflineLog(
     );
   const halt = await readRecord(HALT_RECORD, decodeHaltRecord);
   if (halt !== null) warnings.push(sanitizeRemoteText(`it halted (${halt.code}): ${halt.text}`));
-  const base = await readRecord(LOG_BASE_RECORD, decodeCompactionRecord);
+  const base = await readRecord(LOG_START_RECORD, decodeCompactionRecord);
   const stored = await readEpochsFromLog(database, verifier);
   const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), verifier);
   const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;

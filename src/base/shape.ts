@@ -21,7 +21,10 @@ export interface FieldShapes {
 }
 
 /** Builds a check from a predicate. `expected` follows "must be" in the error message. */
-export function satisfying(expected: string, fits: (value: unknown) => boolean): ShapeCheck {
+export function checkFromPredicate(
+  expected: string,
+  fits: (value: unknown) => boolean,
+): ShapeCheck {
   return (value) => (fits(value) ? null : ` must be ${expected}, not ${kindOf(value)}`);
 }
 
@@ -136,7 +139,7 @@ function fields(shapes: FieldShapes): ShapeCheck {
   const names = known.join(', ');
   return allOf(
     // Accepts only plain objects. The content of a map, signal, date or array would be silently ignored.
-    satisfying(`an object with ${names}`, (value) => typeTagOf(value) === 'Object'),
+    checkFromPredicate(`an object with ${names}`, (value) => typeTagOf(value) === 'Object'),
     (value) => {
       const unknown = Object.keys(value as object).find((name) => !known.includes(name));
       return unknown === undefined
@@ -171,9 +174,9 @@ function isBytes(value: unknown): value is Uint8Array {
   return typeTagOf(value) === 'Uint8Array';
 }
 
-/** Like `satisfying`, but an exception from `fits`, such as for a missing field, counts as a mismatch. */
+/** Like `checkFromPredicate`, but an exception from `fits`, such as for a missing field, counts as a mismatch. */
 export function safelySatisfying<T>(expected: string, fits: (value: T) => boolean): ShapeCheck {
-  return satisfying(expected, (value) => {
+  return checkFromPredicate(expected, (value) => {
     try {
       return fits(value as T);
     } catch {
@@ -183,22 +186,28 @@ export function safelySatisfying<T>(expected: string, fits: (value: T) => boolea
 }
 
 export const anything: ShapeCheck = () => null;
-export const callable: ShapeCheck = satisfying(
+export const callable: ShapeCheck = checkFromPredicate(
   'a function',
   (value) => typeof value === 'function',
 );
-export const flag: ShapeCheck = satisfying('true or false', (value) => typeof value === 'boolean');
-export const number: ShapeCheck = satisfying('a number', (value) => typeof value === 'number');
-export const bigint: ShapeCheck = satisfying(
+export const flag: ShapeCheck = checkFromPredicate(
+  'true or false',
+  (value) => typeof value === 'boolean',
+);
+export const number: ShapeCheck = checkFromPredicate(
+  'a number',
+  (value) => typeof value === 'number',
+);
+export const bigint: ShapeCheck = checkFromPredicate(
   'a bigint such as 5n',
   (value) => typeof value === 'bigint',
 );
-export const text: ShapeCheck = satisfying('a text', (value) => typeof value === 'string');
+export const text: ShapeCheck = checkFromPredicate('a text', (value) => typeof value === 'string');
 export const hash: ShapeCheck = textInFormat('64 hexadecimal digits in small letters', (value) =>
   /^[0-9a-f]{64}$/u.test(value),
 );
-export const rawBytes: ShapeCheck = satisfying('a Uint8Array', isBytes);
-export const secretKey: ShapeCheck = satisfying(
+export const rawBytes: ShapeCheck = checkFromPredicate('a Uint8Array', isBytes);
+export const secretKey: ShapeCheck = checkFromPredicate(
   'a Uint8Array of 32 bytes, the secretKey of a key file',
   (value) => isBytes(value) && value.length === 32,
 );
@@ -209,11 +218,14 @@ const unicode: ShapeCheck = (value) =>
     : null;
 
 export const bytes: ShapeCheck = allOf(
-  satisfying('a text or a Uint8Array', (value) => typeof value === 'string' || isBytes(value)),
+  checkFromPredicate(
+    'a text or a Uint8Array',
+    (value) => typeof value === 'string' || isBytes(value),
+  ),
   unicode,
 );
 export const storableValue: ShapeCheck = allOf(
-  satisfying(
+  checkFromPredicate(
     'a text, a Uint8Array, or a counter as a bigint such as 5n',
     (value) => typeof value === 'string' || typeof value === 'bigint' || isBytes(value),
   ),

@@ -95,7 +95,7 @@ export function emitStore<M>(s: CoreState<M>, records: readonly StoreRecord[]): 
 }
 
 /**
- * Emits a message. The host holds it back until the write `after` is durable, so that the node never promises what its
+ * Emits a message. The replica holds it back until the write `after` is durable, so that the node never promises what its
  * disk lacks (N3; Raft's figure 2).
  */
 export function emitSend<M>(

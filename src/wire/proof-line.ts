@@ -78,9 +78,12 @@ function readLine(text: string, { name, fields }: ProofFileFormat): ProofFileLin
     throw new ProofLineError(`${name} ${describeLaterFormat(Number(version), VERSION)}`);
   const head = {
     tangaroa: is.oneOf([name]),
-    version: is.satisfying(`${VERSION}, which this program knows`, (value) => value === VERSION),
+    version: is.checkFromPredicate(
+      `${VERSION}, which this program knows`,
+      (value) => value === VERSION,
+    ),
   };
-  const present = is.satisfying('there', (value) => value !== undefined);
+  const present = is.checkFromPredicate('there', (value) => value !== undefined);
   const others = Object.fromEntries(fields.map((field) => [field, present]));
   const whole = { ...head, clusterId: is.hash, ...others, bytes: is.text };
   // The name and version are checked first, so that a file of another format or version gets that error, and not one

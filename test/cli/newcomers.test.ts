@@ -12,7 +12,7 @@ import {
 } from '../../src/network/certificates/answers.ts';
 import { issueFromRoot, createRootAuthority } from '../../src/network/certificates/authority.ts';
 import { nodeTlsFiles } from '../../src/network/certificates/files.ts';
-import { requestCertificate } from '../../src/network/certificates/requests.ts';
+import { createCertificateSigningRequest } from '../../src/network/certificates/requests.ts';
 import { parseCertificateRequest } from '../../src/network/certificates/x509.ts';
 import { subjectAltNamesOf } from '../../src/network/tls/owner.ts';
 import { AdminCommandFixture, openFakeClient } from './fake-cluster.ts';
@@ -230,7 +230,7 @@ test.each([
   [['example'], 'the host of n4'],
 ])('a node gets no authority for the hosts %j', async (hosts, reason) => {
   await stage.out('member', 'move', 'n4', 'n4.example:7101');
-  const request = await requestCertificate(stage.path('key.pem'), 'n2', hosts);
+  const request = await createCertificateSigningRequest(stage.path('key.pem'), 'n2', hosts);
   writeFileSync(stage.path('n2.request'), request);
   const issued = await stage.run('cert', 'issue', stage.path('n2.request'));
   expect(issued.out).toBe('');

@@ -8,7 +8,7 @@ import { readFetchAnswer } from '../../src/replica/fetch-answer.ts';
 import type { DatabaseKeyRange } from '../../src/machine/database.ts';
 import { LOG_COMPACTION_BYTES_MAX, openLevelLog } from '../../src/storage/level-log.ts';
 import {
-  LOG_BASE_RECORD,
+  LOG_START_RECORD,
   entryKey,
   entryKeyRange,
   LOG_METADATA_RECORD,
@@ -86,7 +86,7 @@ test('K4: entries that a crash left below the beginning of the log are ignored',
 
 test('K4: the error says if a log lost the record of where it begins', async () => {
   const database = await cutLog();
-  await database.del(LOG_BASE_RECORD.key);
+  await database.del(LOG_START_RECORD.key);
   await expect(open(database, applied)).rejects.toThrow(/where the log begins is missing/u);
 });
 

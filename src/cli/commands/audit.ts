@@ -119,7 +119,7 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
   await printResult(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('audit')
     .summary('check all signatures of a backup, or of a stopped node')

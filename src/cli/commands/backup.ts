@@ -73,7 +73,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
   }
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('backup')
     .summary('copy the state of a running cluster')

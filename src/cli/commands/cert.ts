@@ -10,7 +10,7 @@ import { nodeTlsFiles, renewNodeCertificates } from '../../network/certificates/
 import {
   answerCertRequest,
   validateCertRequest,
-  requestCertificate,
+  createCertificateSigningRequest,
 } from '../../network/certificates/requests.ts';
 import { decodeText } from '../../platform/text-file.ts';
 import { pemBlocks } from '../../network/tls/pem.ts';
@@ -76,7 +76,9 @@ async function request(cli: CliContext<RequestFlags>, directory: string): Promis
   const home = path.resolve(cli.cwd, directory);
   const { name } = await readKeyFile(path.join(home, NODE_KEY_FILE), 'node');
   const hosts = host?.map(parseHostArgument) ?? (await hostsOf(name, directory, cli.cwd));
-  await cli.out.write(await requestCertificate(nodeTlsFiles(home).issuer, name, hosts));
+  await cli.out.write(
+    await createCertificateSigningRequest(nodeTlsFiles(home).issuer, name, hosts),
+  );
 }
 
 async function hostsOf(name: string, directory: string, cwd: string): Promise<readonly string[]> {
@@ -124,7 +126,7 @@ async function accept(cli: CliContext, directory: string, file: string): Promise
   await cli.err.write(`${name} has its certificates in ${path.join(directory, 'tls')}\n`);
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   const cert = program
     .command('cert')
     .summary('make certificates for TLS')

@@ -164,7 +164,7 @@ ${entries.flatMap(fishLines).join('\n')}
 
 const SHELLS = { bash, zsh, fish } as const;
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('completion')
     .summary("print a shell's completion script")

@@ -261,7 +261,7 @@ async function dev(cli: CliContext): Promise<void> {
   }
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('dev')
     .summary('run a whole cluster on this machine')

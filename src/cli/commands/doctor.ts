@@ -101,7 +101,7 @@ async function doctor(cli: CliContext, directory: string): Promise<void> {
   }
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('doctor')
     .summary('find what would keep a node from working')

@@ -219,7 +219,7 @@ function watch(session: CliSession): Promise<void> {
   });
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   const evidence = program
     .command('evidence')
     .summary('proof that a node broke the protocol')

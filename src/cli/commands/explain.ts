@@ -79,7 +79,7 @@ Examples:
   $ tangaroa explain no-quorum     the code of an error
 `;
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('explain')
     .summary('say what an error code means')

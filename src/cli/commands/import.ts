@@ -91,7 +91,7 @@ async function runImport(cli: CliContext, file: string): Promise<void> {
   });
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('import')
     .summary('write the records of a file')

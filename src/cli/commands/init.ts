@@ -164,7 +164,7 @@ async function initFromRequests(
   ]);
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('init')
     .summary('make the files of a new cluster')

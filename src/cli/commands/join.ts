@@ -7,7 +7,7 @@ import { configurationIn } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
-import { requestCertificate } from '../../network/certificates/requests.ts';
+import { createCertificateSigningRequest } from '../../network/certificates/requests.ts';
 import { ensureEtcdClientCert } from '../../network/certificates/self-signed.ts';
 import { fetchPublicFiles } from '../../network/public-files.ts';
 import { describeDialError } from '../../network/web-socket.ts';
@@ -84,7 +84,7 @@ async function joinNode(cli: CliContext<JoinFlags>, directory: string): Promise<
   if (!isNodeId(name)) throw new CliError('usage', message, { hint: 'give one with --name' });
   const key = await readOrCreateKey(path.join(target, NODE_KEY_FILE), 'node', name);
   const { issuer } = nodeTlsFiles(target);
-  const certificateRequest = await requestCertificate(issuer, name, [
+  const certificateRequest = await createCertificateSigningRequest(issuer, name, [
     parseUserAddress(address).host,
   ]);
   await printRequest(
@@ -106,7 +106,7 @@ async function joinClient(runtime: CliRuntime, directory: string, client: string
   const [{ name } = { name: '' }] = parseClientArguments([client]);
   const target = path.resolve(runtime.cwd, directory);
   const key = await readOrCreateKey(clientKeyFile(target, name), 'client', name);
-  const certificateRequest = await requestCertificate(
+  const certificateRequest = await createCertificateSigningRequest(
     clientCertificateFile(target, name),
     name,
     [],
@@ -185,7 +185,7 @@ async function printRequest(
   await err.write(withProgramName(text, program));
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('join')
     .summary('make the keys of a node or client, to found or join a cluster')

@@ -97,7 +97,7 @@ async function check(cli: CliContext<Partial<CliFlags>>, file: string): Promise<
   await printKey(cli, { file, ...fieldsOf(key), ...listed, ok: true });
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   const keys = program
     .command('keys')
     .summary('make, show and check key files')

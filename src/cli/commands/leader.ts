@@ -9,7 +9,7 @@ Examples:
   $ tangaroa leader transfer node3
 `;
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('leader')
     .summary('hand over leadership')

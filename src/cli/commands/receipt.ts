@@ -153,7 +153,7 @@ async function verify(cli: CliContext, file: string): Promise<void> {
   );
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   const receipt = program
     .command('receipt')
     .summary('verify receipts: proofs of what the cluster did')

@@ -318,7 +318,7 @@ async function values(cli: CliContext & SealCli, given: string | undefined): Pro
     );
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   const seal = program
     .command('seal')
     .summary('hide values from the members of the cluster')

@@ -75,7 +75,7 @@ async function start(cli: CliContext, directory: string): Promise<void> {
   }
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('start')
     .summary('run one node')

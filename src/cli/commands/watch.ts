@@ -89,7 +89,7 @@ async function watch(cli: CliContext, keyText: string | undefined): Promise<void
   );
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('watch')
     .summary('print a value whenever it changes')

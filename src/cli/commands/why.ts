@@ -133,7 +133,7 @@ async function why(session: CliSession, symptom: Symptom | undefined): Promise<v
   }
 }
 
-export function addCommands(program: CliCommand): void {
+export function registerCliCommands(program: CliCommand): void {
   program
     .command('why')
     .summary('explain in a sentence what is wrong')

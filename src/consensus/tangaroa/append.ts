@@ -123,7 +123,7 @@ function sendResponse(s: TangaroaState, waiting: VotersAwaitingCommit): void {
 }
 
 /**
- * C7: notifies the host of prepared entries, so that it can reply to clients before the commit. Returns the voters that
+ * C7: notifies the replica of prepared entries, so that it can reply to clients before the commit. Returns the voters that
  * need the Response at once.
  */
 function reportPrepared(s: TangaroaState, { index, hash }: Position): VotersAwaitingCommit {

@@ -19,7 +19,7 @@ import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts'
 import { isRelevantSilenceReport } from './standby.ts';
 import type { TangaroaState } from './state.ts';
 import { isRelevantReadyMessage } from './change.ts';
-import { isPeerActionAllowed } from './state.ts';
+import { isWithinPeerRateLimit } from './state.ts';
 import { termRequestedBy } from './suspicion.ts';
 import {
   electionBaseKey,
@@ -37,7 +37,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   // M5: the content of a message from another epoch is ignored. The message only prompts this node to send or request
   // an epoch proof, at a limited rate.
   if ('epoch' in statement && statement.epoch !== s.epoch)
-    return isPeerActionAllowed(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
+    return isWithinPeerRateLimit(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
   if (isUsefulForRollbackCheck(s, message, from)) return true;
   if ('term' in statement) {
     if (isFromEarlierTerm(s, statement)) return mayAnswerStale(s, signer, from);
@@ -48,7 +48,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return (
         message.kind !== 'append-entries' ||
         bringsProof(s, message) ||
-        isPeerActionAllowed(s, 'ask', from)
+        isWithinPeerRateLimit(s, 'ask', from)
       );
   }
   switch (message.kind) {
@@ -104,7 +104,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
  * that replayed it.
  */
 function mayAnswerStale(s: TangaroaState, signer: NodeId, from: NodeId): boolean {
-  return signer === from && isPeerActionAllowed(s, 'prove', from);
+  return signer === from && isWithinPeerRateLimit(s, 'prove', from);
 }
 
 /** M4, N6: whether a proof in the message shows a later term, this term's leader, or a higher commit index. */
@@ -135,7 +135,7 @@ function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): b
   const { accepted, prepared } = statement;
   const preparedIndex = s.best.rank.term === s.term ? s.best.rank.index : 0;
   const isAbove = accepted.index > preparedIndex || prepared.index > s.chain.committed.index;
-  const isTimely = !isResponseTooFarAhead(s, statement) || isPeerActionAllowed(s, 'hint', signer);
+  const isTimely = !isResponseTooFarAhead(s, statement) || isWithinPeerRateLimit(s, 'hint', signer);
   return (
     (isAbove && isTimely && !s.tally.covers(message.signed)) ||
     showsLeaderProgress(s, message.signed) ||

@@ -14,7 +14,7 @@ import type { RecoveredState } from '../model/record.ts';
 import type { Verified } from '../model/verified.ts';
 import { ResponseHistory, isLaterResponse } from './response-history.ts';
 import type { TangaroaState } from './state.ts';
-import { isPeerActionAllowed, recordPeerAction } from './state.ts';
+import { isWithinPeerRateLimit, recordPeerAction } from './state.ts';
 import { signResponse } from './term.ts';
 
 /** Returns null if rollback detection is off. */
@@ -53,9 +53,9 @@ export function isUsefulForRollbackCheck(
   const { signer } = message.signed;
   const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known))
-    return isPeerActionAllowed(s, 'keep', signer);
+    return isWithinPeerRateLimit(s, 'keep', signer);
   return (
-    signer === from && isLaterResponse(known, message) && isPeerActionAllowed(s, 'remind', from)
+    signer === from && isLaterResponse(known, message) && isWithinPeerRateLimit(s, 'remind', from)
   );
 }
 
@@ -74,7 +74,7 @@ export function checkVoterForRollback(
   } else if (
     signer === from &&
     isLaterResponse(known, message) &&
-    isPeerActionAllowed(s, 'remind', from)
+    isWithinPeerRateLimit(s, 'remind', from)
   ) {
     recordPeerAction(s, 'remind', from);
     emitSend(s, from, known);

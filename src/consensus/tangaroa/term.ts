@@ -14,7 +14,7 @@ import { emitReport, emitSend, emitStore } from '../effects.ts';
 import { endLeaderTiming } from './slow-leader.ts';
 import {
   dropUnneededEntries,
-  isPeerActionAllowed,
+  isWithinPeerRateLimit,
   recordPeerAction,
   TermState,
   oldestPendingSinceMs,
@@ -207,7 +207,7 @@ export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: StatementWi
 
 /** M5: sends a peer the proof of this node's term, at most once per heartbeat interval. */
 export function sendTermProof(s: TangaroaState, peer: NodeId): void {
-  if (peer === s.self || !isPeerActionAllowed(s, 'prove', peer)) return;
+  if (peer === s.self || !isWithinPeerRateLimit(s, 'prove', peer)) return;
   recordPeerAction(s, 'prove', peer);
   const body = { term: s.proof, commit: s.newestCommit };
   emitSend(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);

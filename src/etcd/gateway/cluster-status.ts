@@ -9,7 +9,7 @@ import type { ServerClock } from '../api/state/clock.ts';
 import {
   confirmedCommitIndex,
   confirmedLeadership,
-  quorumSizeOfView,
+  observedQuorumSize,
   highestConfirmedValue,
 } from '../../monitoring/health/cluster-view.ts';
 
@@ -54,7 +54,7 @@ export class ClusterStatusCache {
     const { leader, term } = confirmedLeadership(view);
     this.#term = Math.max(this.#term, term);
     const isLed =
-      configuration.voters.filter((id) => view.reports.has(id)).length >= quorumSizeOfView(view);
+      configuration.voters.filter((id) => view.reports.has(id)).length >= observedQuorumSize(view);
     const quota = configuration.limits.find(({ prefix }) => prefix === '')?.bytes ?? 0;
     const used = highestConfirmedValue(
       view,

@@ -235,7 +235,7 @@ export interface RemainingFaultTolerance {
 
 export function remainingFaultTolerance(view: ClusterView): RemainingFaultTolerance {
   const { voters } = view.configuration;
-  const quorum = quorumSizeOfView(view);
+  const quorum = observedQuorumSize(view);
   const healthy = voters.filter((id) => nodeHealth(view, id).state === 'up').length;
   const faulty = voters.filter((id) => evidenceAgainst(view, id).length > 0).length;
   const mayStop = healthy - quorum;
@@ -243,7 +243,7 @@ export function remainingFaultTolerance(view: ClusterView): RemainingFaultTolera
   return { voters: voters.length, quorum, healthy, mayStop, mayLie };
 }
 
-export function quorumSizeOfView({ configuration, faults }: ClusterView): number {
+export function observedQuorumSize({ configuration, faults }: ClusterView): number {
   return quorumSize(configuration.voters.length, faults);
 }
 

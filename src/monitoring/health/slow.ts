@@ -10,7 +10,7 @@ import {
   describeNodeFaults,
   isNodeUp,
   confirmedLeadership,
-  quorumSizeOfView,
+  observedQuorumSize,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 
@@ -138,7 +138,7 @@ function slowestQuorumDisk(
     syncMs !== null && voters.includes(node) ? [{ node, syncMs }] : [],
   );
   ofVoters.sort((a, b) => a.syncMs - b.syncMs);
-  return ofVoters[quorumSizeOfView(view) - 1] ?? ofVoters.at(-1) ?? null;
+  return ofVoters[observedQuorumSize(view) - 1] ?? ofVoters.at(-1) ?? null;
 }
 
 /**
@@ -148,7 +148,7 @@ function slowestQuorumDisk(
 function spareText(view: ClusterView): string {
   const { voters } = view.configuration;
   const gone = voters.filter((id) => !isNodeUp(view, id));
-  if (gone.length === 0 || voters.length - gone.length > quorumSizeOfView(view)) return '';
+  if (gone.length === 0 || voters.length - gone.length > observedQuorumSize(view)) return '';
   return `; no voter can be spared, since ${formatList(describeNodeFaults(view, gone))}`;
 }
 

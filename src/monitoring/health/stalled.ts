@@ -19,7 +19,7 @@ import {
   isNodeUp,
   confirmedLeadership,
   linkOutage,
-  quorumSizeOfView,
+  observedQuorumSize,
   highestConfirmedValue,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -49,7 +49,7 @@ export function diagnoseStall(view: ClusterView, earlier: ClusterView): ClusterD
   if (disagreeing !== null) return disagreeing;
   const committed = confirmedCommitIndex(view);
   if (confirmedCommitIndex(earlier) < committed) return null;
-  const needed = quorumSizeOfView(view);
+  const needed = observedQuorumSize(view);
   if (voters.filter((id) => isNodeUp(view, id) && !isRepairing(view, id)).length < needed)
     return { code: 'no-quorum', ...describeMissingSignatures(view, committed) };
   const { term, leader } = confirmedLeadership(view);
@@ -81,7 +81,7 @@ function describeMissingSignatures(
 ): Omit<ClusterDiagnosis, 'code'> {
   const { voters } = view.configuration;
   const index = committed + 1;
-  const needed = quorumSizeOfView(view);
+  const needed = observedQuorumSize(view);
   const parts = signaturesAt(view, index);
   const text = `${needed} of ${voters.length} signatures are needed at index ${groupDigits(index)}: ${describeSignatures(parts)}`;
   return { text, detail: { index, needed, voters: parts } };
@@ -110,7 +110,7 @@ function signaturesAt(view: ClusterView, index: number): readonly VoterSignature
     return isClaimConfirmed(view, id, (report) => isOf(report) && reportsSignature(report));
   };
   const accepted = voters.filter(hasSigned('accepted'));
-  const isHeld = accepted.length >= quorumSizeOfView(view);
+  const isHeld = accepted.length >= observedQuorumSize(view);
   const signed = isHeld ? voters.filter(hasSigned('prepared')) : accepted;
   const isProposed = accepted.length > 0;
   return voters.map((node) => {

@@ -7,7 +7,7 @@ import { X509Certificate } from 'node:crypto';
 import {
   clientCertificateSubject,
   subjectAltNamesOf,
-  NODE_AUTHORITY_PREFIX,
+  NODE_CA_SUBJECT_PREFIX,
   stripTrailingDot,
 } from '../tls/owner.ts';
 import type { CertificateOwner } from '../tls/owner.ts';
@@ -56,7 +56,7 @@ export function issueFromRoot(
       root,
     );
   }
-  const subject = `${NODE_AUTHORITY_PREFIX} ${name}`;
+  const subject = `${NODE_CA_SUBJECT_PREFIX} ${name}`;
   const type = 'intermediate';
   return issueCertificate(
     { type, subject, uri: domain, days: DAYS.intermediate, ...template },

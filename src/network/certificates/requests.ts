@@ -27,7 +27,7 @@ import type { CertificateAndKey } from './x509.ts';
  * Creates a certificate request. The secret key is stored in the file `own`, which later also gets the certificate. A
  * repeated request reuses that key. `hosts` are the names and addresses at which a node is reached. @throws TlsError
  */
-export async function requestCertificate(
+export async function createCertificateSigningRequest(
   own: string,
   name: string,
   hosts: readonly string[],

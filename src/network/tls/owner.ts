@@ -107,7 +107,7 @@ export function isCertificateIssuer(
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 
-export const NODE_AUTHORITY_PREFIX = 'Authority of node';
+export const NODE_CA_SUBJECT_PREFIX = 'Authority of node';
 
 /**
  * Whether this is a node's intermediate authority. Only such authorities name hosts. Release 0.3.0 also issued some
@@ -116,7 +116,7 @@ export const NODE_AUTHORITY_PREFIX = 'Authority of node';
 export function isNodeAuthority(authority: X509Certificate): boolean {
   return (
     subjectAltNamesOf(authority).hosts.length > 0 ||
-    authority.subject.startsWith(`CN=${NODE_AUTHORITY_PREFIX} `)
+    authority.subject.startsWith(`CN=${NODE_CA_SUBJECT_PREFIX} `)
   );
 }
 

@@ -29,7 +29,7 @@ import {
 import {
   answerCertRequest,
   validateCertRequest,
-  requestCertificate,
+  createCertificateSigningRequest,
 } from '../../../src/network/certificates/requests.ts';
 import {
   issueCertificate,
@@ -139,9 +139,9 @@ it("the root answers a node's request, and no secret leaves the node", async () 
   const home = join(directory, 'n5');
   const hosts = ['n5.example', '10.0.0.5', 'fd00::5'];
   const { ca, issuer, node } = nodeTlsFiles(home);
-  const request = await requestCertificate(issuer, 'n5', hosts);
+  const request = await createCertificateSigningRequest(issuer, 'n5', hosts);
   expect(request).not.toContain('PRIVATE');
-  expect(await requestCertificate(issuer, 'n5', hosts)).not.toBe(request);
+  expect(await createCertificateSigningRequest(issuer, 'n5', hosts)).not.toBe(request);
   const { candidate, answer } = await answerRequest(directory, request, 'n5.request');
   expect(candidate).toMatchObject({ kind: 'node', name: 'n5', hosts });
   expect(answer).not.toContain('PRIVATE');
@@ -151,7 +151,7 @@ it("the root answers a node's request, and no secret leaves the node", async () 
   expect((await readCertificateAndKey(issuer)).certificate).toBe('');
   await writeFile(certificateAnswerPath(home, 'n5'), answer);
   const others = { ca, own: join(home, 'other.pem') };
-  await requestCertificate(others.own, 'n5', hosts);
+  await createCertificateSigningRequest(others.own, 'n5', hosts);
   await expect(installPendingCertificate(home, 'n5', others)).rejects.toThrow(
     'does not answer the request',
   );
@@ -194,7 +194,7 @@ it.each([
 ])('an authority made by another program can certify nodes as well: %s', async (_, pair) => {
   await writeRootAuthority(directory, await foreignRoot(pair, 'spiffe://acme.example/db'));
   const { issuer, ca, node } = nodeTlsFiles(join(directory, 'n5'));
-  const request = await requestCertificate(issuer, 'n5', ['n5.example']);
+  const request = await createCertificateSigningRequest(issuer, 'n5', ['n5.example']);
   const { answer } = await answerRequest(directory, request, 'n5.request');
   await writeFile(certificateAnswerPath(join(directory, 'n5'), 'n5'), answer);
   await installPendingCertificate(join(directory, 'n5'), 'n5', { ca, own: issuer });
@@ -239,7 +239,7 @@ it('an altered request is invalid', async () => {
 it('a node renews its certificate at half its lifetime, as long as its authority is valid', async () => {
   const home = join(directory, 'n1');
   const files = nodeTlsFiles(home);
-  await requestCertificate(files.issuer, 'n1', ['n1.example']);
+  await createCertificateSigningRequest(files.issuer, 'n1', ['n1.example']);
   const { certificate } = await authorityOf('n1', ['n1.example']);
   const { key } = await readCertificateAndKey(files.issuer);
   await writeFile(files.issuer, certificate + key);
