@@ -97,7 +97,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
         'onExecuted: (entry, outcomes, term) => early.executed(entry, outcomes, term),',
         `onExecuted: (entry, outcomes, term) => {
           early.executed(entry, outcomes, term);
-          shared.tell(entry, outcomes);
+          shared.send(entry, outcomes);
         },`,
       ],
     ],
