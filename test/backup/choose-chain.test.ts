@@ -142,8 +142,8 @@ async function damaged(): Promise<OfflineLogCopy> {
 }
 
 test('D6: an entry that one log has lost comes from another log, or the chain ends below it', async () => {
-  const mended = await choose(await stoppedLogOf(2, CHAIN.slice(0, 4)), await damaged());
-  expect(mended.last.hash).toBe(itemAt(CHAIN, -1).hash);
+  const repaired = await choose(await stoppedLogOf(2, CHAIN.slice(0, 4)), await damaged());
+  expect(repaired.last.hash).toBe(itemAt(CHAIN, -1).hash);
   const { last, log } = await choose(await damaged());
   expect(last.hash).toBe(itemAt(CHAIN, 1).hash);
   expect(log.warnings).toEqual(['entry 4, which it held, is lost, and no given directory has it']);
