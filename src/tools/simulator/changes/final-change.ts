@@ -6,6 +6,7 @@ import { joiningMembers, nextVotingKey } from '../../../consensus/model/change.t
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration, Member } from '../../../consensus/model/configuration.ts';
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
+import { changeFirstLeader } from './next-change.ts';
 import { readmitNodesWithLostDisks, cancelVoterChange, hasLostDisk } from './next-node-change.ts';
 
 /** G7: if a change of voters takes longer than this, the administrator changes which voter leads first. */
@@ -17,10 +18,6 @@ export interface EndOfRunChangeState {
   /** The change to submit last, or null once it is in force. */
   readonly last: ConfigurationChanger | null;
 }
-
-const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
-  first: random.pick(voters),
-});
 
 /**
  * Returns the next change that is needed to finish the run, `wait` while a change of voters is in progress, or `done`.
