@@ -32,7 +32,7 @@ import type {
   LogIndex,
   NodeId,
   PublicKey,
-  AppendSequence,
+  AppendEntriesSequence,
   Signature,
   Term,
 } from '../src/consensus/model/ids.ts';
@@ -42,11 +42,11 @@ import { SUSPECT_REASONS } from '../src/consensus/model/statement.ts';
 import type {
   AppendEntriesStatement,
   NodeStatement,
-  ReadyStatement,
+  ReadyToVoteStatement,
   RequestVoteStatement,
   ResponseStatement,
   Signed,
-  SilenceStatement,
+  SilentVoterStatement,
   SuspectStatement,
   TransferLeadershipStatement,
   VoteRefusalStatement,
@@ -93,7 +93,9 @@ export const term: Arbitrary<Term> = fc
   .oneof(fc.nat({ max: 5 }), fc.nat({ max: limits.termMax }))
   .map((value) => value as Term);
 export const index: Arbitrary<LogIndex> = number.map((value) => value as LogIndex);
-const sequence: Arbitrary<AppendSequence> = number.map((value) => value as AppendSequence);
+const sequence: Arbitrary<AppendEntriesSequence> = number.map(
+  (value) => value as AppendEntriesSequence,
+);
 export const u64: Arbitrary<bigint> = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
 
 export const position: Arbitrary<Position> = fc.record({ index, hash });
@@ -132,14 +134,14 @@ export const voteRefusalStatement: Arbitrary<VoteRefusalStatement> = fc.record({
   kind: kind('vote-refusal'),
   ...base,
 });
-export const readyStatement: Arbitrary<ReadyStatement> = fc.record({
+export const readyStatement: Arbitrary<ReadyToVoteStatement> = fc.record({
   kind: kind('ready'),
   epoch,
   committed: index,
   linked: fc.boolean(),
   timeMs: number,
 });
-export const silentStatement: Arbitrary<SilenceStatement> = fc.record({
+export const silentStatement: Arbitrary<SilentVoterStatement> = fc.record({
   kind: kind('silent'),
   epoch,
   node: nodeId,

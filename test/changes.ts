@@ -4,7 +4,7 @@ import type { CommitCertificate, EpochProof } from '../src/consensus/model/certi
 import type { Configuration } from '../src/consensus/model/configuration.ts';
 import type { EntryContent, Entry } from '../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, NodeId } from '../src/consensus/model/ids.ts';
-import type { ReadyStatement, Signed } from '../src/consensus/model/statement.ts';
+import type { ReadyToVoteStatement, Signed } from '../src/consensus/model/statement.ts';
 import { makeClientSigner } from '../src/crypto/sign.ts';
 import { configurationDigest } from '../src/wire/change.ts';
 import type { TestCluster } from './fixtures-crypto.ts';
@@ -51,9 +51,9 @@ export function signedContent({ configuration, ...signed }: ConfigurationChange)
 export function signedReady(
   cluster: TestCluster,
   id: NodeId,
-  fields: Partial<ReadyStatement> = {},
+  fields: Partial<ReadyToVoteStatement> = {},
   secretKey?: Uint8Array,
-): Signed<ReadyStatement> {
+): Signed<ReadyToVoteStatement> {
   return cluster.signer(id, secretKey).sign({
     kind: 'ready',
     epoch: cluster.epoch,

@@ -14,7 +14,7 @@ import type { EntryHeader } from '../src/consensus/model/header.ts';
 import type { Configuration } from '../src/consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS, GENESIS_DEFAULTS } from '../src/consensus/model/configuration.ts';
 import {
-  configurationIn,
+  configurationOfEntry,
   chainHasher,
   headerKindOf,
   positionOf,
@@ -26,7 +26,7 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../src/consensus/model/ids.ts';
 import { ZERO_HASH } from '../src/consensus/model/ids.ts';
@@ -147,7 +147,10 @@ export function makeTestCluster(size = 4, options: TestClusterOptions = {}) {
   const verifierOf = (beginning: Entry = genesis): ProofVerifier =>
     new ProofVerifier(
       {
-        keyring: new Keyring({ configuration: configurationIn(beginning), genesis: beginning }),
+        keyring: new Keyring({
+          configuration: configurationOfEntry(beginning),
+          genesis: beginning,
+        }),
         clusterId,
         digest: portableDigest,
         pastConfiguration: (past) => (past === epoch ? configuration : null),
@@ -377,7 +380,7 @@ export function appendStatement(
     term: last.header.term,
     previous: { index: (first.header.index - 1) as LogIndex, hash: first.header.parent },
     head: positionOf(last),
-    sequence: 1 as AppendSequence,
+    sequence: 1 as AppendEntriesSequence,
     ...overrides,
   });
 }

@@ -9,7 +9,7 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../src/consensus/model/ids.ts';
 import type { Position } from '../src/consensus/model/position.ts';
@@ -65,7 +65,13 @@ export function makeEvidence(
       return { signed, headers: [] };
     }
     const previous = parent;
-    const statement = { kind, ...base, previous, head, sequence: sequence as AppendSequence };
+    const statement = {
+      kind,
+      ...base,
+      previous,
+      head,
+      sequence: sequence as AppendEntriesSequence,
+    };
     return { signed: signer.sign(statement), headers: count === 0 ? [] : headers };
   };
   return {

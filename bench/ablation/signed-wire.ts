@@ -10,7 +10,7 @@ import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
 import type { MessageVerifier } from '../../src/crypto/verify.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
-import type { NodeStorage } from '../../src/storage/node-data.ts';
+import type { NodeStorage } from '../../src/storage/node-storage.ts';
 
 type Wire = PeerMessageCodec<RaftMessage>;
 

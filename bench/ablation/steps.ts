@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { Random } from '../../src/base/random.ts';
 import { makeRaftTrustModel, makeTangaroaTrustModel } from '../../src/client/trust.ts';
 import type { MakeTrust } from '../../src/client/trust.ts';
-import { configurationIn } from '../../src/consensus/model/entry.ts';
+import { configurationOfEntry } from '../../src/consensus/model/entry.ts';
 import { createRaft } from '../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
@@ -19,10 +19,10 @@ import type { NodeMetrics } from '../../src/replica/node-metrics.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import { raftMessageCodec } from '../../src/replica/raft.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
+import { DirectRequestTracker } from '../../src/replica/direct-requests.ts';
 import { createReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import type { ReplicaFactory } from '../../src/server/protocols.ts';
-import type { NodeStorage } from '../../src/storage/node-data.ts';
+import type { NodeStorage } from '../../src/storage/node-storage.ts';
 import { encodeBody } from '../../src/wire/body.ts';
 import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { entryHasherOf } from '../../src/wire/protocol.ts';
@@ -84,7 +84,7 @@ function chainedRaft({
     return {
       naming,
       makeReplica: (recovered, deps) => {
-        const options = { self: data.self, configuration: configurationIn(recovered.genesis) };
+        const options = { self: data.self, configuration: configurationOfEntry(recovered.genesis) };
         return new Replica(options, {
           ...deps,
           core: createRaft(

@@ -7,8 +7,8 @@ import type { Genesis } from '../../src/wire/genesis.ts';
 import { faultModelOf } from '../../src/wire/protocol.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import type { RealCluster } from '../cluster/real-cluster.ts';
-import type { AttackKind } from '../../src/tools/simulator/adversary/attack.ts';
-import type { RaftAttackKind } from '../../src/tools/simulator/raft/adversary/traitor.ts';
+import type { AttackDescriptor } from '../../src/tools/simulator/adversary/attack.ts';
+import type { RaftAttackDescriptor } from '../../src/tools/simulator/raft/adversary/traitor.ts';
 import type { AttackedNode } from './lab/attacked-node.ts';
 import type { CompiledScript } from './script-file.ts';
 
@@ -39,7 +39,7 @@ export interface AttackDescription {
 }
 
 /** A behaviour of a faulty node: the name of a simulator attack, or a factory for an unnamed variant. */
-export type FaultyBehaviour<K extends AttackKind | RaftAttackKind> = string | K['make'];
+export type FaultyBehaviour<K extends AttackDescriptor | RaftAttackDescriptor> = string | K['make'];
 
 /**
  * An attack by members that the attacker controls. They run the real host and core, wrapped in faulty behaviours that
@@ -48,9 +48,9 @@ export type FaultyBehaviour<K extends AttackKind | RaftAttackKind> = string | K[
 export interface MemberAttack extends AttackDescription {
   readonly by: 'leader' | 'follower';
   /** The behaviours against Tangaroa. The round only counts if the first of them took effect. */
-  readonly tangaroa: readonly FaultyBehaviour<AttackKind>[];
+  readonly tangaroa: readonly FaultyBehaviour<AttackDescriptor>[];
   /** The behaviours against plain Raft; absent if the attack does not apply to it. */
-  readonly raft?: readonly FaultyBehaviour<RaftAttackKind>[];
+  readonly raft?: readonly FaultyBehaviour<RaftAttackDescriptor>[];
   /** The script that the attack was made from. */
   readonly script?: CompiledScript;
   /** Whether this attack always leaves evidence against the attacker (V1). Without the flag, it may or may not. */

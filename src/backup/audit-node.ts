@@ -9,15 +9,15 @@ import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { WRITE_COUNTER_FILE, customStateMachineName } from '../storage/data-directory.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import { FileWriteCounter } from '../storage/write-counter.ts';
-import { readDurableVoterState } from '../storage/log-promises.ts';
+import { readDurableVoterState } from '../storage/voter-state.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { auditLog } from './audit-log.ts';
 import type { LogAuditResult } from './audit-log.ts';
 import { auditSnapshot, auditNodeState } from './audit-state.ts';
 import { BackupError } from './backup-error.ts';
-import { chooseRecoveryChain } from './choose-chain.ts';
-import { verificationContextFor } from './proven-snapshot.ts';
-import type { VerificationContext } from './proven-snapshot.ts';
+import { chooseRecoveryChain } from './recovery-chain.ts';
+import { backupVerifyContextFor } from './proven-snapshot.ts';
+import type { BackupVerifyContext } from './proven-snapshot.ts';
 import { readOfflineLog } from './offline-log.ts';
 import type { OfflineLog } from './offline-log.ts';
 import { openStoppedNode } from './stopped-node.ts';
@@ -54,7 +54,7 @@ export async function auditNode(
   await mkdir(scratch);
   try {
     await using node = await openStoppedNode(path, scratch);
-    const verifier = verificationContextFor([node]);
+    const verifier = backupVerifyContextFor([node]);
     const log = await readUndamaged(node, verifier, scratch);
     const choice = await chooseRecoveryChain([log], verifier);
     const { epochs, certified } = choice;
@@ -84,7 +84,7 @@ export async function auditNode(
 /** D1: reads a node's log with the same checks as at the node's start, and throws if the log is damaged. */
 async function readUndamaged(
   node: StoppedNode,
-  verifier: VerificationContext,
+  verifier: BackupVerifyContext,
   scratch: string,
 ): Promise<OfflineLog> {
   const { path, database, damage } = node;

@@ -5,7 +5,7 @@
 import type { DecodeResult } from '../base/binary.ts';
 import { limits } from '../base/limits.ts';
 import { sanitizeRemoteText } from '../base/text.ts';
-import { certifiedPosition, rankOf } from '../consensus/model/certificate.ts';
+import { certifiedPosition, certificateRankOf } from '../consensus/model/certificate.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { positionOf } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
@@ -22,7 +22,7 @@ import type { LogDatabase } from '../storage/log-database.ts';
 import { parentPositionOf, readEntryChain } from '../storage/log-entries.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import {
-  ACCEPTED_RECORD,
+  ACCEPTED_POSITION_RECORD,
   LOG_START_RECORD,
   commitCertKeyRange,
   decodeHaltRecord,
@@ -31,10 +31,10 @@ import {
   HALT_RECORD,
   logIndexOfKey,
   LOG_METADATA_RECORD,
-  PREPARED_RECORD,
+  PREPARE_CERTIFICATE_RECORD,
   TERM_RECORD,
 } from '../storage/log-records.ts';
-import type { LogOwner, SingletonRecord } from '../storage/log-records.ts';
+import type { LogOwnerIdentity, SingletonRecord } from '../storage/log-records.ts';
 import { readEpochsFromLog, recoverLog } from '../storage/log-recovery.ts';
 import type { WireContext } from '../wire/context.ts';
 import {
@@ -54,7 +54,7 @@ import {
   describeVerificationFailure,
   verifiersByEpoch,
 } from './proven-snapshot.ts';
-import type { VerificationContext, VerifierByEpoch } from './proven-snapshot.ts';
+import type { BackupVerifyContext, VerifierByEpoch } from './proven-snapshot.ts';
 
 /** A working copy of a node's log, which recovery may modify. */
 export interface OfflineLogCopy {
@@ -68,7 +68,7 @@ export interface OfflineLogCopy {
 
 export interface OfflineLog extends OfflineLogCopy {
   readonly node: NodeId;
-  readonly owner: LogOwner;
+  readonly owner: LogOwnerIdentity;
   readonly recovered: RecoveredState;
   /** The epochs that the log has reached. */
   readonly epochs: EpochHistory;
@@ -96,7 +96,7 @@ type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
 export async function readOfflineLog(
   copy: OfflineLogCopy,
   others: readonly OfflineLogCopy[] | null,
-  verifier: VerificationContext,
+  verifier: BackupVerifyContext,
 ): Promise<OfflineLog> {
   const { path, database, damage } = copy;
   const { genesis, context } = verifier;
@@ -151,8 +151,8 @@ export async function readOfflineLog(
   );
   const promises: Promises = {
     term: await readRecord(TERM_RECORD, decodeTermRecord),
-    accepted: await readRecord(ACCEPTED_RECORD, decodeAcceptedRecord),
-    prepared: await readRecord(PREPARED_RECORD, decodeCertificateRecord),
+    accepted: await readRecord(ACCEPTED_POSITION_RECORD, decodeAcceptedRecord),
+    prepared: await readRecord(PREPARE_CERTIFICATE_RECORD, decodeCertificateRecord),
   };
   const applied: Position = snapshot ?? { index: 0 as LogIndex, hash: ZERO_HASH };
   // During a recovery, damaged certificates are ignored, because other logs have copies.
@@ -191,7 +191,7 @@ export async function readOfflineLog(
 function leadsTo(
   { header }: CompactionRecord,
   { index, hash }: CertifiedSnapshot,
-  { context }: VerificationContext,
+  { context }: BackupVerifyContext,
 ): boolean {
   return header.index < index || hashHeader(header, context.digest) === hash;
 }
@@ -203,7 +203,7 @@ function leadsTo(
 async function verifyCommitCertificates(
   { path, database }: OfflineLogCopy,
   checkerOf: VerifierByEpoch,
-  { context }: VerificationContext,
+  { context }: BackupVerifyContext,
   isStrict: boolean,
 ): Promise<ReadonlyMap<LogIndex, Hash>> {
   const certified = new Map<LogIndex, Hash>();
@@ -217,7 +217,10 @@ async function verifyCommitCertificates(
         path,
         `${name} cannot be read: ${decoded.reason}. The log is damaged: start the node, and its peers repair it (D6)`,
       );
-    const fault = checkCertificate(decoded.value, checkerOf(rankOf(decoded.value).epoch));
+    const fault = checkCertificate(
+      decoded.value,
+      checkerOf(certificateRankOf(decoded.value).epoch),
+    );
     if (fault !== null)
       throw invalidProofError(path, `${name} is invalid: ${describeVerificationFailure(fault)}`);
     const { index, hash } = certifiedPosition(decoded.value);
@@ -234,7 +237,7 @@ async function copyLostEntries(
   { from, to }: LostEntriesError,
   { database }: OfflineLogCopy,
   others: readonly OfflineLogCopy[],
-  { genesis, context }: VerificationContext,
+  { genesis, context }: BackupVerifyContext,
 ): Promise<boolean> {
   const find = async (position: Position): Promise<Entry | null> => {
     if (position.hash === genesis.hash) return genesis;

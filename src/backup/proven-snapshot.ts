@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
-import { configurationIn } from '../consensus/model/entry.ts';
+import { configurationOfEntry } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { CompactionRecord } from '../consensus/model/record.ts';
@@ -20,7 +20,7 @@ import type { WireContext } from '../wire/context.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { BackupError } from './backup-error.ts';
 
-export interface VerificationContext {
+export interface BackupVerifyContext {
   readonly genesis: Entry;
   readonly context: WireContext;
   readonly ed25519: Ed25519;
@@ -34,7 +34,7 @@ interface StateDirectory {
 }
 
 /** All `sources` must belong to one cluster. @throws BackupError `other-cluster`, or `unsupported` for plain Raft */
-export function verificationContextFor(sources: readonly StateDirectory[]): VerificationContext {
+export function backupVerifyContextFor(sources: readonly StateDirectory[]): BackupVerifyContext {
   const [{ genesis, path: first, machine }] = sources as [StateDirectory];
   const { clusterId, document, entry } = genesis;
   if (document.protocol === 'raft')
@@ -69,7 +69,7 @@ export function verificationContextFor(sources: readonly StateDirectory[]): Veri
 export function findProvenSnapshot(
   { checkpoints }: Pick<CompactionRecord, 'checkpoints'>,
   known: EpochHistory,
-  { context, ed25519 }: VerificationContext,
+  { context, ed25519 }: BackupVerifyContext,
   { path, advice }: { readonly path: string; readonly advice: string },
 ): CertifiedSnapshot | null {
   const epoch = checkpoints[0]?.statement.epoch ?? (0 as Epoch);
@@ -89,7 +89,7 @@ export function findProvenSnapshot(
 export function verifyStoredEpochs(
   path: string,
   proofs: readonly EpochProof[],
-  { genesis, context, ed25519 }: VerificationContext,
+  { genesis, context, ed25519 }: BackupVerifyContext,
 ): EpochHistory {
   const verified = verifyEpochs({ ...context, entry: genesis }, proofs, { ...context, ed25519 });
   if (typeof verified === 'string') throw invalidProofError(path, verified);
@@ -98,7 +98,7 @@ export function verifyStoredEpochs(
 
 export function verifiersByEpoch(
   epochs: EpochHistory,
-  { context, ed25519 }: VerificationContext,
+  { context, ed25519 }: BackupVerifyContext,
 ): VerifierByEpoch {
   const known = new Map<Epoch, SignatureChecker>();
   const pastConfiguration = (epoch: Epoch): Configuration | null =>
@@ -106,7 +106,7 @@ export function verifiersByEpoch(
   const make = (epoch: Epoch): SignatureChecker => {
     // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
     const genesis = epochs.beginningOf(epoch);
-    const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
+    const keyring = new Keyring({ configuration: configurationOfEntry(genesis), genesis });
     const checker = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
     known.set(epoch, checker);
     return checker;

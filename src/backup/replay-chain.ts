@@ -8,7 +8,7 @@ import { openExecutor } from '../machine/executor.ts';
 import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { nativeDigest as digest } from '../platform/native-crypto.ts';
-import { toMachineEntry } from '../replica/machine-entry.ts';
+import { toEntryToExecute } from '../replica/machine-entry.ts';
 import type { StateRecord } from '../replica/snapshots/parts.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { SNAPSHOT_SCAN_BATCH_BYTES } from '../replica/snapshots/snapshot-builder.ts';
@@ -18,15 +18,15 @@ import { withAutoCompaction } from '../storage/state-database.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
-import type { RecoveryChain } from './choose-chain.ts';
+import type { RecoveryChain } from './recovery-chain.ts';
 import type { RestoreInput } from './restore-input.ts';
-import type { VerificationContext } from './proven-snapshot.ts';
+import type { BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries } from './offline-log.ts';
 import type { OfflineLog } from './offline-log.ts';
 
 export interface ChainReplayDeps {
   readonly genesis: Genesis;
-  readonly verifier: VerificationContext;
+  readonly verifier: BackupVerifyContext;
   readonly machine: RawMachine;
   /** Reads snapshot parts from the directories of all stopped nodes. */
   readonly parts: Pick<SnapshotPartStore, 'has' | 'read'>;
@@ -60,7 +60,7 @@ export async function replayRecoveryChain(
     assert(entries.length > 0, 'the entries of the chain are in the log');
     for (const entry of entries.filter(({ header }) => header.index <= end)) {
       const present = epochs.configurationOf(entry.header.epoch);
-      await executor.apply(toMachineEntry(entry, present));
+      await executor.apply(toEntryToExecute(entry, present));
     }
     onProgress?.(executor.applied.index as LogIndex, end);
   }

@@ -6,7 +6,7 @@ import { copyFile, link, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { equalBytes } from '../base/bytes.ts';
 import { ZERO_HASH } from '../consensus/model/ids.ts';
-import { REVISION_STATE_KEY } from '../etcd/machine/records.ts';
+import { REVISION_COUNTERS_KEY } from '../etcd/machine/records.ts';
 import { bumpRestoredRevision } from '../etcd/machine/restored.ts';
 import { isMachineDataKey, toItemDbKey } from '../machine/layout.ts';
 import { nativeDigest as digest } from '../platform/native-crypto.ts';
@@ -27,10 +27,10 @@ import {
   certifyRestoreProposal,
   signRestoreProposal,
   buildRestoredClusterEntry,
-  restoreTimestamp,
-  signRestoreChange,
-} from './founding.ts';
-import type { AdministratorKey, RestoreProposal } from './founding.ts';
+  restoreEntryTimestamp,
+  signRestoredConfiguration,
+} from './restore-proposal.ts';
+import type { AdministratorKey, RestoreProposal } from './restore-proposal.ts';
 import type { RestoreInput } from './restore-input.ts';
 
 export interface RestoredClusterOptions {
@@ -50,12 +50,12 @@ export async function writeRestoredCluster(
   { administrator, onProgress }: RestoredClusterOptions,
 ): Promise<void> {
   const { last } = origin;
-  const timestamp = restoreTimestamp(last, Date.now(), genesis);
+  const timestamp = restoreEntryTimestamp(last, Date.now(), genesis);
   const entry = buildRestoredClusterEntry(
     genesis,
     last,
     timestamp,
-    signRestoreChange(genesis, administrator),
+    signRestoredConfiguration(genesis, administrator),
   );
   const homes = nodes.map(({ member }) => join(directory, member.id));
   const [first = directory, ...others] = homes;
@@ -89,7 +89,7 @@ export async function writeRestoredState(
     digest,
   );
   const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp) + laterMs;
-  for await (const records of recordsForRestore(origin, genesis.document.service, elapsedMs)) {
+  for await (const records of restoredStateRecords(origin, genesis.document.service, elapsedMs)) {
     await writer.add(records);
     onProgress?.(writer.bytes, origin.bytes);
   }
@@ -130,7 +130,7 @@ export async function createRestoredLog(
 type RecordBatches = AsyncGenerator<readonly StateRecord[], void, undefined>;
 
 /** B3: the records with which a new cluster begins. `elapsedMs` is the time since the last entry of the old cluster. */
-export function recordsForRestore(
+export function restoredStateRecords(
   origin: Pick<RestoreInput, 'records'>,
   service: ServiceName | undefined,
   elapsedMs: number,
@@ -150,7 +150,7 @@ async function* itemsOf(origin: Pick<RestoreInput, 'records'>): RecordBatches {
 
 /** W16: raises etcd's revision above any revision that the old cluster can have issued. */
 async function* withNewRevision(items: RecordBatches, elapsedMs: number): RecordBatches {
-  const at = toItemDbKey(REVISION_STATE_KEY);
+  const at = toItemDbKey(REVISION_COUNTERS_KEY);
   let isFound = false;
   for await (const records of items)
     yield records.map(([key, record]) => {

@@ -18,7 +18,7 @@ import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { NODE_KEY_FILES } from '../storage/node-keys.ts';
 import { BackupError } from './backup-error.ts';
 
-export const BACKUP_FILE = 'backup';
+export const BACKUP_PROOF_FILE = 'backup';
 /** The lock folder, which exists while a command writes to a directory. */
 export const BACKUP_LOCK_DIRECTORY = 'in-use';
 
@@ -30,7 +30,7 @@ const SMALL_FILES = [
   STATE_MACHINE_NAME_FILE,
   WRITE_COUNTER_FILE,
   REMOVAL_REASON_FILE,
-  BACKUP_FILE,
+  BACKUP_PROOF_FILE,
   ...NODE_KEY_FILES,
 ];
 const SMALL_BYTES_MAX = 1_048_576;

@@ -4,7 +4,7 @@ import { formatList } from '../base/text.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
-import { blockingSetValue, isBlockingSet } from '../consensus/model/quorum.ts';
+import { highestValueOfBlockingSet, isBlockingSet } from '../consensus/model/quorum.ts';
 import { EpochHistory } from '../crypto/epochs.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { CheckpointTracker } from '../replica/snapshots/checkpoints.ts';
@@ -147,7 +147,7 @@ async function waitForProof(
   while (performance.now() - progressMs < timeoutMs) {
     const { voters } = client.known;
     const reports = await askAll(client, index, signal);
-    const bytes = blockingSetValue(voters, (id) => reports.get(id)?.bytes ?? 0);
+    const bytes = highestValueOfBlockingSet(voters, (id) => reports.get(id)?.bytes ?? 0);
     onProgress?.({ bytes, total: null });
     const agreeOn = (holds: (info: SnapshotInfo) => boolean): boolean =>
       isBlockingSet(

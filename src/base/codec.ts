@@ -269,7 +269,7 @@ export function mapCodec<T, U, C>(
 }
 
 /** Validates each decoded value. `fault` returns null for a valid value, and otherwise the reason. */
-export function withCheck<T, C>(
+export function withDecodeCheck<T, C>(
   codec: Codec<T, C>,
   fault: (value: T, context: C) => string | null,
 ): Codec<T, C> {

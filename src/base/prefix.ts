@@ -11,14 +11,14 @@ const QUOTES_AND_ANCHORS = /^["'^]+|["'$]+$/gu;
  * If a key or prefix looks like a wildcard pattern, returns its literal beginning: `acme/` for `acme/*`. Otherwise
  * null.
  */
-export function textBeforeWildcard(text: string): string | null {
+export function prefixBeforeWildcard(text: string): string | null {
   const [literal = ''] = text.replaceAll(QUOTES_AND_ANCHORS, '').split(PATTERN, 1);
   return literal === text ? null : literal;
 }
 
 /** If the prefix looks like a pattern, warns that it is taken literally and suggests another; otherwise null. */
 export function wildcardWarning(prefix: string): string | null {
-  const literal = textBeforeWildcard(prefix);
+  const literal = prefixBeforeWildcard(prefix);
   if (literal === null) return null;
   const meant =
     literal === ''

@@ -1,7 +1,7 @@
 /**
  * P1: the rights of a client. A role is `admin`, or a list such as `reader,writer:acme/`. Each part permits the client
  * to read or to write all keys, or those that begin with a prefix. The right to write keys includes the right to read
- * them. A list may begin with one _duty_, an administrative right that gives no access to keys: `signer`, or
+ * them. A list may begin with one _privilege_, an administrative right that gives no access to keys: `signer`, or
  * `compactor,writer:acme/`.
  */
 import { compareBytes, prefixRange, utf8 } from './bytes.ts';
@@ -13,12 +13,13 @@ export const BASIC_CLIENT_ROLES = ['reader', 'writer', 'admin'] as const;
 export type BasicClientRole = (typeof BASIC_CLIENT_ROLES)[number];
 
 /**
- * Duties are administrative rights: `signer` signs configuration changes (G3), `backup` makes backups (B1), and
+ * Privileges are administrative rights: `signer` signs configuration changes (G3), `backup` makes backups (B1), and
  * `compactor` compacts etcd's history (P4).
  */
-export const ROLE_DUTIES = ['signer', 'backup', 'compactor'] as const;
-export type RoleDuty = (typeof ROLE_DUTIES)[number];
-export type Role = BasicClientRole | RoleDuty | `${RoleDuty},${string}` | `${string}:${string}`;
+export const ADMIN_PRIVILEGES = ['signer', 'backup', 'compactor'] as const;
+export type AdminPrivilege = (typeof ADMIN_PRIVILEGES)[number];
+export type Role =
+  BasicClientRole | AdminPrivilege | `${AdminPrivilege},${string}` | `${string}:${string}`;
 
 export type AccessMode = 'read' | 'write';
 
@@ -28,7 +29,7 @@ export interface KeyInterval {
   readonly end: Uint8Array | null;
 }
 
-export interface AccessedRange extends KeyInterval {
+export interface KeyRangeAccess extends KeyInterval {
   readonly access: AccessMode;
 }
 
@@ -53,13 +54,15 @@ export function isBasicClientRole(role: string): role is BasicClientRole {
   return role === 'writer' || role === 'admin' || role === 'reader';
 }
 
-export function findRoleDuty(role: string): RoleDuty | undefined {
-  return ROLE_DUTIES.find((duty) => role === duty || role.startsWith(`${duty},`));
+export function findAdminPrivilege(role: string): AdminPrivilege | undefined {
+  return ADMIN_PRIVILEGES.find(
+    (privilege) => role === privilege || role.startsWith(`${privilege},`),
+  );
 }
 
 /** Whether a role grants an administrative right. The role `admin` grants all of them. */
-export function roleHasDuty(role: string, duty: RoleDuty): boolean {
-  return role === 'admin' || findRoleDuty(role) === duty;
+export function roleHasPrivilege(role: string, privilege: AdminPrivilege): boolean {
+  return role === 'admin' || findAdminPrivilege(role) === privilege;
 }
 
 /** Returns null for a valid role. */
@@ -67,15 +70,15 @@ export function roleProblem(text: string): string | null {
   if (isBasicClientRole(text)) return null;
   if (utf8(text).length > limits.roleBytesMax)
     return `a role of more than ${limits.roleBytesMax} bytes`;
-  const startsWithDuty = findRoleDuty(text) !== undefined;
-  const at = grantsIn(text).indexOf(null, startsWithDuty ? 1 : 0);
+  const startsWithPrivilege = findAdminPrivilege(text) !== undefined;
+  const at = grantsIn(text).indexOf(null, startsWithPrivilege ? 1 : 0);
   if (at < 0)
-    return startsWithDuty || text.includes(':')
+    return startsWithPrivilege || text.includes(':')
       ? null
       : `${quoteValue(text)} is not ${ROLE_SYNTAX}`;
   const part = text.split(',')[at] ?? '';
-  if (findRoleDuty(part) !== undefined)
-    return `${quoteValue(part)} must begin the role, and a role has only one of ${ROLE_DUTIES.join(', ')}`;
+  if (findAdminPrivilege(part) !== undefined)
+    return `${quoteValue(part)} must begin the role, and a role has only one of ${ADMIN_PRIVILEGES.join(', ')}`;
   const isBare = part === 'reader:' || part === 'writer:';
   return isBare
     ? `${quoteValue(part)} names no prefix: leave out the colon, for all keys`

@@ -51,7 +51,7 @@ export function nullable(shape: ValueShape): ShapeCheck {
   return (value) => (value === undefined || value === null ? null : check(value));
 }
 
-export function textOr(shape: ValueShape): ShapeCheck {
+export function stringOr(shape: ValueShape): ShapeCheck {
   const check = compileShape(shape);
   return (value) => {
     const problem = typeof value === 'string' ? null : check(value);
@@ -73,7 +73,7 @@ export function allOf(...shapes: readonly ValueShape[]): ShapeCheck {
 
 /** Checks the given fields of an object, and allows further fields and methods. */
 export function objectWith(shapes: FieldShapes): ShapeCheck {
-  const checks = compileFields(shapes);
+  const checks = compileFieldShapes(shapes);
   return (value) => {
     if (Object(value) !== value) return ` must be an object, not ${kindOf(value)}`;
     for (const [name, check] of checks) {
@@ -93,14 +93,16 @@ export function taggedUnion(
   nameOf: (given: Readonly<Record<string, unknown>>) => unknown,
   problem: string,
 ): ShapeCheck {
-  const known = new Map<unknown, ShapeCheck>(compileFields(shapes));
+  const known = new Map<unknown, ShapeCheck>(compileFieldShapes(shapes));
   return allOf(objectWith({}), (value) => {
     const check = known.get(nameOf(value as Readonly<Record<string, unknown>>));
     return check === undefined ? problem : check(value);
   });
 }
 
-export function compileFields(shapes: FieldShapes): readonly (readonly [string, ShapeCheck])[] {
+export function compileFieldShapes(
+  shapes: FieldShapes,
+): readonly (readonly [string, ShapeCheck])[] {
   return Object.entries(shapes).map(([name, shape]) => {
     const check = compileShape(shape);
     if (!name.endsWith('?')) return [name, check];
@@ -135,7 +137,7 @@ function list(shape: ValueShape): ShapeCheck {
 }
 
 function fields(shapes: FieldShapes): ShapeCheck {
-  const known = compileFields(shapes).map(([name]) => name);
+  const known = compileFieldShapes(shapes).map(([name]) => name);
   const names = known.join(', ');
   return allOf(
     // Accepts only plain objects. The content of a map, signal, date or array would be silently ignored.
@@ -175,7 +177,10 @@ function isBytes(value: unknown): value is Uint8Array {
 }
 
 /** Like `checkFromPredicate`, but an exception from `fits`, such as for a missing field, counts as a mismatch. */
-export function safelySatisfying<T>(expected: string, fits: (value: T) => boolean): ShapeCheck {
+export function checkFromUnsafePredicate<T>(
+  expected: string,
+  fits: (value: T) => boolean,
+): ShapeCheck {
   return checkFromPredicate(expected, (value) => {
     try {
       return fits(value as T);

@@ -57,7 +57,7 @@ export function spaceLimitsProblem(all: readonly SpaceLimit[]): string | null {
 /** `bytes: null` removes the limit. */
 export type SpaceLimitChange = Pick<SpaceLimit, 'prefix'> & { readonly bytes: number | null };
 
-export function withoutRemovedLimits(all: readonly SpaceLimitChange[]): readonly SpaceLimit[] {
+export function keptSpaceLimits(all: readonly SpaceLimitChange[]): readonly SpaceLimit[] {
   return all.flatMap(({ prefix, bytes }) => (bytes === null ? [] : [{ prefix, bytes }]));
 }
 

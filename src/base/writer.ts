@@ -24,7 +24,7 @@ const WORD = 0x1_0000_0000;
 const LONG = new DataView(new ArrayBuffer(8));
 
 /** The shared buffer is replaced by a small one when it has grown beyond this. */
-export const SHARED_BUFFER_BYTES_MAX = 1_048_576;
+export const WRITER_BUFFER_BYTES_MAX = 1_048_576;
 
 /**
  * Appends to a buffer that doubles when it is full. Numbers are written byte by byte, which is faster than creating a
@@ -51,7 +51,7 @@ export class ByteWriter {
       return use(shared.finish());
     } finally {
       // One large message must not pin a large buffer permanently.
-      if (shared.#bytes.length > SHARED_BUFFER_BYTES_MAX) ByteWriter.#shared = new ByteWriter(1024);
+      if (shared.#bytes.length > WRITER_BUFFER_BYTES_MAX) ByteWriter.#shared = new ByteWriter(1024);
       shared.#length = 0;
     }
   }

@@ -57,7 +57,7 @@ export function withProgramName(text: string, program: string): string {
 }
 
 /** Replaces the names of library options by those of flags. */
-export function replaceOptionsWithFlags(text: string): string {
+export function optionNamesToCliFlags(text: string): string {
   return text
     .replace(/allow it \(allowFaults: (\d+)\)/u, 'pass --allow-faults $1')
     .replace('(ignoreOldNodes: true)', 'by adding --ignore-old-nodes');

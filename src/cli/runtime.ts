@@ -41,6 +41,9 @@ export interface CliRuntime {
 }
 
 /** Adds fields to a runtime through its prototype chain. A copy would evaluate the getters, which must stay lazy. */
-export function extendRuntime<W extends CliRuntime, M extends object>(runtime: W, more: M): W & M {
+export function extendCliRuntime<W extends CliRuntime, M extends object>(
+  runtime: W,
+  more: M,
+): W & M {
   return Object.assign(Object.create(runtime) as W, more);
 }

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { errorText } from '../base/text.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import type { CliRuntime } from './runtime.ts';
 
 const run = promisify(execFile);
@@ -16,7 +16,7 @@ const TIMEOUT_MS = 10_000;
 /** Without a `NOTIFY_SOCKET`, all functions do nothing. */
 export function createSystemdNotifier(
   env: CliRuntime['env'],
-  log: Log,
+  log: Logger,
 ): Readonly<Record<'ready' | 'stopping', () => void>> {
   if ((env['NOTIFY_SOCKET'] ?? '') === '')
     return { ready: () => undefined, stopping: () => undefined };

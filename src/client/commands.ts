@@ -3,7 +3,10 @@ import { prefixRange, utf8 } from '../base/bytes.ts';
 import type * as Machine from '../key-value/command.ts';
 import { COMMAND_BYTES_MAX, commandProblem } from '../key-value/command-problem.ts';
 import type { KeyValueFormatVersion, Revision, Value } from '../key-value/value.ts';
-import { encodeCustomMachineCommand, type CustomMachineCommand } from '../machine/frame.ts';
+import {
+  encodeCustomMachineCommand,
+  type CustomMachineCommand,
+} from '../machine/custom-encoding.ts';
 import { revisionIndex, revisionOrder } from './answers.ts';
 import type * as Api from './api.ts';
 import { notSentError } from './errors.ts';

@@ -1,6 +1,6 @@
 /** Deadlines and abort signals of all operations, checked by a single timer. */
 import type { TangaroaError } from './errors.ts';
-import { clientError } from './explain.ts';
+import { clientError } from './error-messages.ts';
 import type { AbortSignalLike, CallOptions, ClientClock } from './ports.ts';
 
 const TICK_MS = 25;

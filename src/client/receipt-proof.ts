@@ -11,17 +11,17 @@ import { SignatureChecker } from '../crypto/signatures.ts';
 import { firstFailure } from '../crypto/verdict.ts';
 import { decodeCommand } from '../key-value/command.ts';
 import type { KeyValueCommand } from '../key-value/command.ts';
-import { decodeCustomMachineCommand } from '../machine/frame.ts';
-import type { CustomMachineCommand } from '../machine/frame.ts';
+import { decodeCustomMachineCommand } from '../machine/custom-encoding.ts';
+import type { CustomMachineCommand } from '../machine/custom-encoding.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { receiptStatements } from '../wire/receipt.ts';
 import type { Receipt } from '../wire/receipt.ts';
 import { parseReceipt } from '../wire/receipt-file.ts';
 import { encodeCommands } from '../wire/request.ts';
-import { proofFailure, checkClusterId } from './admin/evidence-proof.ts';
-import type { EvidenceDeps, ProofFailure } from './admin/evidence-proof.ts';
+import { invalidProofResult, checkClusterId } from './admin/evidence-proof.ts';
+import type { EvidenceDeps, InvalidProofResult } from './admin/evidence-proof.ts';
 import { resultToAnswer, decodeAnyCommandResult } from './answers.ts';
-import type { AnswerByCommand } from './answers.ts';
+import type { AnswerByCommandType } from './answers.ts';
 import type { Bytes } from './api.ts';
 import { toBytes } from './commands.ts';
 import { checkArguments, notSentError } from './errors.ts';
@@ -33,7 +33,7 @@ import type { Sealer } from './sealing/sealer.ts';
 export type ReceiptContent = {
   readonly [T in (KeyValueCommand | CustomMachineCommand)['type']]: {
     readonly command: (KeyValueCommand | CustomMachineCommand) & { readonly type: T };
-    readonly answer: AnswerByCommand[T];
+    readonly answer: AnswerByCommandType[T];
   };
 }[(KeyValueCommand | CustomMachineCommand)['type']];
 
@@ -58,7 +58,8 @@ export type ProvenReceipt = ReceiptContent & {
   readonly voters: number;
 };
 
-export type ReceiptVerdict = { readonly ok: true; readonly receipt: ProvenReceipt } | ProofFailure;
+export type ReceiptVerdict =
+  { readonly ok: true; readonly receipt: ProvenReceipt } | InvalidProofResult;
 
 /**
  * What the verifier expects of a receipt. Without these demands, the presenter could show a valid receipt of another
@@ -100,16 +101,16 @@ export function verifyReceipt(
   const other = checkClusterId(clusterId, genesis);
   if (other !== null) return other;
   if (genesis.document.protocol !== 'tangaroa')
-    return proofFailure('nodes of a Raft cluster sign nothing');
+    return invalidProofResult('nodes of a Raft cluster sign nothing');
   const verified = verifyEpochs(genesis, epochs, deps);
-  if (typeof verified === 'string') return proofFailure(verified);
+  if (typeof verified === 'string') return invalidProofResult(verified);
   const known = new EpochHistory(genesis.entry, verified);
   const fault = faultOf(receipt, clusterId, known, deps);
-  if (fault !== null) return proofFailure(fault);
+  if (fault !== null) return invalidProofResult(fault);
   const content = contentOf(receipt);
-  if (typeof content === 'string') return proofFailure(content);
+  if (typeof content === 'string') return invalidProofResult(content);
   const unmet = unmetDemand(receipt, content, demands, nowMs);
-  if (unmet !== null) return proofFailure(unmet);
+  if (unmet !== null) return invalidProofResult(unmet);
   const opened = unsealContent(deps.sealer, content);
   return { ok: true, receipt: { ...opened, ...describe(receipt, clusterId, known) } };
 }

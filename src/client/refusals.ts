@@ -4,14 +4,14 @@
  */
 import { compareBytes, fromUtf8, prefixRange, toHex, utf8 } from '../base/bytes.ts';
 import { wildcardWarning } from '../base/prefix.ts';
-import { permittedPrefixes, type KeyInterval, type AccessedRange } from '../base/role.ts';
+import { permittedPrefixes, type KeyInterval, type KeyRangeAccess } from '../base/role.ts';
 import { findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { shellQuote, sanitize } from '../base/text.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
 import { decodeCommand, type KeyValueCommand } from '../key-value/command.ts';
 import { findForbiddenRange, valuesWrittenBy } from '../key-value/permission.ts';
 import type { TangaroaError } from './errors.ts';
-import { clientError } from './explain.ts';
+import { clientError } from './error-messages.ts';
 import { MISSING_SEALING_KEY_ADVICE, SealError } from './sealing/seal-error.ts';
 import type { Sealer } from './sealing/sealer.ts';
 
@@ -100,7 +100,7 @@ function keyText(key: Uint8Array): string {
  * Returns advice for a forbidden range, such as a permitted prefix. Nodes never trim a range to the readable keys
  * themselves, because the omitted keys would look deleted.
  */
-function advice(keys: AccessedRange, role: string): string {
+function advice(keys: KeyRangeAccess, role: string): string {
   const prefixes = permittedPrefixes(role, keys.access);
   const warning = prefixes.map(wildcardWarning).find((each) => each !== null);
   if (warning !== undefined) return `. In that role, ${warning}`;

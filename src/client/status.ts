@@ -6,11 +6,11 @@ import type { NodeId } from '../consensus/model/ids.ts';
 import type { ClusterView, ClusterMembership } from '../monitoring/health/cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { TangaroaError } from './errors.ts';
-import { incompatibleVersionError } from './explain.ts';
+import { incompatibleVersionError } from './error-messages.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
 import { withToJsonMethod } from './readable.ts';
-import type { LocalReadOptions, LocalReadClient, LocalReadGroup } from './reads/local-reads.ts';
+import type { LocalReadOptions, LocalReadClient, MultiNodeQuery } from './reads/local-reads.ts';
 
 /** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
@@ -48,7 +48,7 @@ export function fetchAllStatuses(
   { waitForAll = true, ...options }: StatusOptions = {},
   isOwn = false,
 ): Promise<readonly NodeReport[]> {
-  const round: LocalReadGroup | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
+  const round: MultiNodeQuery | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
   return Promise.all(
     nodes.map(async (node): Promise<NodeReport> => {
       try {

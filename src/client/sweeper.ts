@@ -5,15 +5,15 @@
  */
 import { concatBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
-import { blockingSetValue } from '../consensus/model/quorum.ts';
+import { highestValueOfBlockingSet } from '../consensus/model/quorum.ts';
 import { decodeCommand, type KeyValueCommand, type ScanCommand } from '../key-value/command.ts';
 import { valuesWrittenBy } from '../key-value/permission.ts';
 import { parseStatusReport } from '../wire/report.ts';
-import type { AnswerByCommand } from './answers.ts';
+import type { AnswerByCommandType } from './answers.ts';
 import type { ReadablePage, ReadOptions, ReceiptOptions } from './api.ts';
 import type { ClientEngine } from './engine.ts';
 import { TangaroaError } from './errors.ts';
-import { clientError } from './explain.ts';
+import { clientError } from './error-messages.ts';
 import type { CallOptions } from './ports.ts';
 import { fetchAllStatuses, STATUS_TIMEOUT_MS } from './status.ts';
 
@@ -42,11 +42,11 @@ export class ExpirySweeper {
   order<C extends KeyValueCommand>(
     command: C,
     options?: ReceiptOptions,
-  ): Promise<AnswerByCommand[C['type']]> {
+  ): Promise<AnswerByCommandType[C['type']]> {
     const { pipeline, deadlines } = this.#engine;
     const bytes = pipeline.encode(command);
     const remaining = deadlines.within(options);
-    const attempt = (type: C['type'], round: number): Promise<AnswerByCommand[C['type']]> => {
+    const attempt = (type: C['type'], round: number): Promise<AnswerByCommandType[C['type']]> => {
       const before = this.#leftAt;
       return pipeline
         .send(type, bytes, round === 0 ? options : remaining())
@@ -154,7 +154,7 @@ export class ExpirySweeper {
         each.ok ? parseStatusReport(each.status.report).expiredLeftAt : 0,
       ]),
     );
-    const leftAt = blockingSetValue(voters, (id) => reported.get(id) ?? 0);
+    const leftAt = highestValueOfBlockingSet(voters, (id) => reported.get(id) ?? 0);
     this.#leftAt = Math.max(this.#leftAt, leftAt);
     return identity.isQuorum(answers.filter(({ ok }) => ok).map(({ node }) => node));
   }

@@ -3,7 +3,7 @@
  * store, send, report, halt.
  */
 import { limits } from '../base/limits.ts';
-import type { Effect, CoreInput, CoreLogLevel, CurrentTime, WriteTicket } from './core.ts';
+import type { Effect, CoreInput, CoreLogLevel, ClockReadings, DiskWriteTicket } from './core.ts';
 import type { RecoveredState, StoreRecord } from './model/record.ts';
 import type { Configuration } from './model/configuration.ts';
 import type { LogIndex, NodeId, Term } from './model/ids.ts';
@@ -36,7 +36,7 @@ export class CoreState<M> {
   /** A node that is not a voter follows the log, and signs no votes or Responses (G1). */
   readonly isVoter: boolean;
   readonly eagerEntries: number;
-  now: CurrentTime;
+  now: ClockReadings;
   /** The effects of the current step. */
   effects: Effect<M>[] = [];
   /**
@@ -48,18 +48,18 @@ export class CoreState<M> {
    * Writes are numbered by _tickets_. `ticket` is the number of the newest write, and `durable` that of the newest
    * durable write.
    */
-  ticket: WriteTicket = 0;
-  durable: WriteTicket = 0;
+  ticket: DiskWriteTicket = 0;
+  durable: DiskWriteTicket = 0;
   term: Term;
   /** The write that makes the term durable. The node sends nothing in the term until this write completes. */
-  termTicket: WriteTicket = 0;
+  termTicket: DiskWriteTicket = 0;
   applied: LogIndex;
   readonly batches: BatchScheduler = new BatchScheduler();
   readonly pool: RequestPool;
   /** Whether some waiting requests may not have been forwarded to the leader. */
   forwarding = false;
 
-  constructor(options: CoreOptions, { committed }: RecoveredState, now: CurrentTime, term: Term) {
+  constructor(options: CoreOptions, { committed }: RecoveredState, now: ClockReadings, term: Term) {
     const { self, configuration, votes = true, eagerEntries = limits.eagerEntries } = options;
     const { voters, parameters } = configuration;
     this.self = self;
@@ -88,7 +88,10 @@ export function runCoreStep<M, S extends CoreState<M>>(
 }
 
 /** Writes the records atomically. An effect that must wait until they are durable names the returned ticket. */
-export function emitStore<M>(s: CoreState<M>, records: readonly StoreRecord[]): WriteTicket {
+export function emitStoreEffect<M>(
+  s: CoreState<M>,
+  records: readonly StoreRecord[],
+): DiskWriteTicket {
   s.ticket++;
   s.effects.push({ type: 'store', ticket: s.ticket, records });
   return s.ticket;
@@ -98,17 +101,17 @@ export function emitStore<M>(s: CoreState<M>, records: readonly StoreRecord[]): 
  * Emits a message. The replica holds it back until the write `after` is durable, so that the node never promises what its
  * disk lacks (N3; Raft's figure 2).
  */
-export function emitSend<M>(
+export function emitSendEffect<M>(
   s: CoreState<M>,
   to: NodeId | 'all',
   message: M,
-  after: WriteTicket | null = null,
+  after: DiskWriteTicket | null = null,
 ): void {
   const wait = after !== null && after > s.durable ? after : null;
   s.effects.push({ type: 'send', to, message, after: wait });
 }
 
-export function emitReport<M>(
+export function emitLogEffect<M>(
   s: CoreState<M>,
   level: CoreLogLevel,
   code: string,

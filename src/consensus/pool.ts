@@ -7,8 +7,8 @@ import type { FinishedRequest } from './core.ts';
 import type { ClientId, Hash, NodeId, Term } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 import { lastSequenceNumber } from './model/request.ts';
-import { FORWARD_BATCH_LIMITS, ForwardQueue, UnorderedRequests } from './pool/lanes.ts';
-import type { ForwardBatchLimits, PendingRequest } from './pool/lanes.ts';
+import { FORWARD_BATCH_LIMITS, ForwardQueue, UnorderedRequests } from './pool/queues.ts';
+import type { ForwardBatchLimits, PendingRequest } from './pool/queues.ts';
 import { ExecutedSequenceNumbers } from './pool/executed-numbers.ts';
 
 /**

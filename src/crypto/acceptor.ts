@@ -10,11 +10,11 @@ import type {
   HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
-import type { LinkRole } from '../consensus/model/statement.ts';
+import type { LinkRemoteKind } from '../consensus/model/statement.ts';
 import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
-  EpochFrameReader,
-  toEpochFrames,
+  EpochProofReader,
+  toEpochProofFrames,
   handshakeSigningBytes,
   createRejectFrame,
 } from './handshake.ts';
@@ -30,7 +30,7 @@ export type HandshakeAcceptorStep =
   | {
       readonly type: 'accepted';
       readonly frames: readonly HandshakeFrame[];
-      readonly role: LinkRole;
+      readonly role: LinkRemoteKind;
       /** The proven id, and the key that proved it. */
       readonly id: string;
       readonly key: PublicKey;
@@ -47,7 +47,7 @@ export class HandshakeAcceptor {
   readonly #challenge: ChallengeFrame;
   readonly #channel: string | null;
   readonly #deps: HandshakeDeps;
-  readonly #reader: EpochFrameReader;
+  readonly #reader: EpochProofReader;
   #hello: HelloFrame | null = null;
   /**
    * Whether this side has sent its signature first, because it is in an earlier epoch. The initiator may then send
@@ -66,7 +66,7 @@ export class HandshakeAcceptor {
     this.#challenge = { kind: 'challenge', id: self, nonce, epoch };
     this.#channel = channel;
     this.#deps = deps;
-    this.#reader = new EpochFrameReader(deps);
+    this.#reader = new EpochProofReader(deps);
   }
 
   /** Whether epoch frames, which are larger than others, may arrive. */
@@ -136,7 +136,7 @@ export class HandshakeAcceptor {
     const key = keys.find((each) => verify(signature, message, each));
     if (key === undefined)
       return rejected('signature', `the answer is not signed with the key of ${id}`);
-    const proofs = toEpochFrames(epochs.proofsAfter(epoch));
+    const proofs = toEpochProofFrames(epochs.proofsAfter(epoch));
     const removed = epochs.whyRemoved(role, id);
     if (removed !== null) return rejected('unknown-id', removed, proofs);
     return { type: 'accepted', frames: [...proofs, this.#welcome(hello)], role, id, key };

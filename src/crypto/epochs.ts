@@ -4,13 +4,13 @@ import { equalBytes } from '../base/bytes.ts';
 import {
   epochOfCurrentKey,
   memberOf,
-  findReplacingStandby,
+  findPromotedStandby,
 } from '../consensus/model/configuration.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
-import { configurationIn } from '../consensus/model/entry.ts';
+import { configurationOfEntry } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
-import type { LinkRole } from '../consensus/model/statement.ts';
+import type { LinkRemoteKind } from '../consensus/model/statement.ts';
 import type {
   ClientId,
   ClusterId,
@@ -79,7 +79,10 @@ function successorFault(
   options: Omit<SignatureCheckerOptions, 'keyring'>,
   deps: SignatureCheckerDeps,
 ): string | null {
-  const keyring = new Keyring({ configuration: configurationIn(beginning), genesis: beginning });
+  const keyring = new Keyring({
+    configuration: configurationOfEntry(beginning),
+    genesis: beginning,
+  });
   const fault = checkEpochProof(proof, new SignatureChecker({ ...options, keyring }, deps));
   if (fault?.type !== 'other-epoch') return fault?.reason ?? null;
   return `a proof of epoch ${fault.epoch + 1} where that of ${keyring.epoch + 1} is next`;
@@ -95,7 +98,7 @@ export class EpochHistory {
 
   constructor(genesis: Entry, proofs?: VerifiedEpochs) {
     this.#genesis = genesis;
-    this.#recordKeys(configurationIn(genesis));
+    this.#recordKeys(configurationOfEntry(genesis));
     for (const proof of proofs ?? []) this.add(proof);
   }
 
@@ -112,17 +115,17 @@ export class EpochHistory {
   }
 
   get configuration(): Configuration {
-    return configurationIn(this.current);
+    return configurationOfEntry(this.current);
   }
 
   /** The configurations of all known epochs, the newest last. */
   get #configurations(): readonly Configuration[] {
-    return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationIn);
+    return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationOfEntry);
   }
 
   /** Adds a proof that this node has committed or verified itself. Use `follow` for unverified proofs. */
   add(proof: EpochProof): void {
-    const next = configurationIn(proof.entry);
+    const next = configurationOfEntry(proof.entry);
     assert(next.epoch === this.#proofs.length + 1, 'epochs follow one another');
     this.#proofs.push(proof);
     this.#recordKeys(next);
@@ -161,7 +164,7 @@ export class EpochHistory {
   }
 
   configurationOf(epoch: Epoch): Configuration {
-    return configurationIn(this.beginningOf(epoch));
+    return configurationOfEntry(this.beginningOf(epoch));
   }
 
   /** The most recent name of a client; null if no configuration ever listed it. */
@@ -190,7 +193,7 @@ export class EpochHistory {
    * If a client was removed from the configuration, returns the reason for rejecting its link; otherwise null. Always
    * null for a node, because a removed node serves its peers until they can continue without it (G8).
    */
-  whyRemoved(role: LinkRole, id: string): string | null {
+  whyRemoved(role: LinkRemoteKind, id: string): string | null {
     const lists = ({ clients }: Configuration): boolean => clients.some((each) => each.id === id);
     if (role === 'peer' || lists(this.configuration)) return null;
     const until = this.#configurations.findLast(lists)?.epoch ?? 0;
@@ -230,7 +233,7 @@ export class EpochHistory {
     const listed = new Map<string, { readonly key: PublicKey; readonly sinceMs: number }>();
     const changes = new Map<string, ClientKeyRotation>();
     for (const entry of [this.#genesis, ...this.#proofs.map((proof) => proof.entry)])
-      for (const { name, publicKey: key } of configurationIn(entry).clients) {
+      for (const { name, publicKey: key } of configurationOfEntry(entry).clients) {
         const former = listed.get(name);
         if (former !== undefined && equalBytes(former.key, key)) continue;
         const sinceMs = entry.header.timestamp;
@@ -242,7 +245,7 @@ export class EpochHistory {
 
   /** The standby that replaced a voter; null if none did. */
   replacementOf(id: NodeId): NodeId | null {
-    return findReplacingStandby(this.#configurations, id);
+    return findPromotedStandby(this.#configurations, id);
   }
 
   /** The last known address. */
@@ -252,7 +255,7 @@ export class EpochHistory {
   }
 
   /** L1: the keys with which a node or client may authenticate, the newest first. They include removed keys. */
-  keysOf(role: LinkRole, id: string): readonly PublicKey[] {
+  keysOf(role: LinkRemoteKind, id: string): readonly PublicKey[] {
     return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
   }
 

@@ -57,7 +57,7 @@ export function handshakeSigningBytes(
  * Reads the epoch proofs of a handshake. It accepts each epoch once and in order, because otherwise an unauthenticated
  * peer could send old proofs indefinitely.
  */
-export class EpochFrameReader {
+export class EpochProofReader {
   readonly #follow: HandshakeEpochDeps['follow'];
   /** The epoch that this side announced, or the last one received since. The next proof must end this epoch. */
   #known: Epoch;
@@ -77,7 +77,7 @@ export class EpochFrameReader {
   }
 }
 
-export function toEpochFrames(proofs: readonly EpochProof[]): readonly EpochProofFrame[] {
+export function toEpochProofFrames(proofs: readonly EpochProof[]): readonly EpochProofFrame[] {
   return proofs.map((proof) => ({ kind: 'epoch', proof }));
 }
 

@@ -9,18 +9,18 @@ import type {
   HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
-import type { LinkRole } from '../consensus/model/statement.ts';
+import type { LinkRemoteKind } from '../consensus/model/statement.ts';
 import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
-  EpochFrameReader,
-  toEpochFrames,
+  EpochProofReader,
+  toEpochProofFrames,
   toPrintableAscii,
   handshakeSigningBytes,
 } from './handshake.ts';
 import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
 export interface HandshakeInitiatorOptions extends HandshakeOptions {
-  readonly role: LinkRole;
+  readonly role: LinkRemoteKind;
   /** The id of this node or client. */
   readonly id: string;
   readonly acceptor: NodeId;
@@ -45,7 +45,7 @@ export class HandshakeInitiator {
   readonly #acceptor: NodeId;
   readonly #channel: string | null;
   readonly #deps: HandshakeDeps;
-  readonly #reader: EpochFrameReader;
+  readonly #reader: EpochProofReader;
   #challenge: ChallengeFrame | null = null;
   /**
    * True while this side waits for the signature of an acceptor that is in an earlier epoch, and so must sign first.
@@ -63,7 +63,7 @@ export class HandshakeInitiator {
     this.#acceptor = acceptor;
     this.#channel = channel;
     this.#deps = deps;
-    this.#reader = new EpochFrameReader(deps);
+    this.#reader = new EpochProofReader(deps);
   }
 
   /**
@@ -130,7 +130,7 @@ export class HandshakeInitiator {
       return failed('signature', `the end that answered as ${id} does not hold its key`);
     if (!this.#acceptorSignsFirst) return { type: 'connected', key };
     this.#acceptorSignsFirst = false;
-    const proofs = toEpochFrames(this.#deps.epochs.proofsAfter(epoch));
+    const proofs = toEpochProofFrames(this.#deps.epochs.proofsAfter(epoch));
     return { type: 'answer', frames: [...proofs, this.#signAnswer(challenge)] };
   }
 }

@@ -9,9 +9,9 @@ import type {
   VoteRefusal,
 } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
-import type { ReadyStatement, Signed } from '../consensus/model/statement.ts';
+import type { ReadyToVoteStatement, Signed } from '../consensus/model/statement.ts';
 import {
-  checkBaseCertificate,
+  checkElectionBaseProof,
   checkVoteBundle,
   checkCertificate,
   checkElectionBase,
@@ -47,7 +47,7 @@ function checkSigner(signed: Signed, signatures: SignatureChecker): Verification
   return 'bodyDigest' in signed.statement ? signatures.member(signed) : signatures.voter(signed);
 }
 
-function isReady(signed: Signed): signed is Signed<ReadyStatement> {
+function isReady(signed: Signed): signed is Signed<ReadyToVoteStatement> {
   return signed.statement.kind === 'ready';
 }
 
@@ -129,7 +129,7 @@ function checkClaimedBase(
   const { baseRank, base } = signed.statement;
   return (
     checkElectionBase(signed.statement, signatures.keyring) ??
-    checkBaseCertificate({ rank: baseRank, position: base, certificate }, signatures)
+    checkElectionBaseProof({ rank: baseRank, position: base, certificate }, signatures)
   );
 }
 

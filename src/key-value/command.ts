@@ -1,7 +1,7 @@
 /** Commands of the key-value state machine and their encoding. Runs in a browser too. */
 import { decode, type DecodeResult } from '../base/binary.ts';
 import {
-  withCheck,
+  withDecodeCheck,
   constant,
   encode,
   flag,
@@ -142,7 +142,7 @@ const COMMANDS: UnionCodecs<KeyValueCommand, 'type', KeyValueFormatVersion> = {
     type: constant('scan'),
     start: rangeBoundCodec,
     end: optional(rangeBoundCodec),
-    limit: withCheck(u32, (limit) =>
+    limit: withDecodeCheck(u32, (limit) =>
       limit < 1 || limit > limits.scanLimitMax ? `a scan for ${limit} items` : null,
     ),
   }),

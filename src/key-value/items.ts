@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts';
 import type { ByteWriter } from '../base/writer.ts';
 import { DamagedState } from '../machine/raw.ts';
 import type { RawContext, RawQueryContext } from '../machine/raw.ts';
-import { COUNTER_FLAG, EXPIRY_MS_MAX, storedValueCodec, revisionCodec } from './value.ts';
+import { COUNTER_VALUE_BIT, EXPIRY_MS_MAX, storedValueCodec, revisionCodec } from './value.ts';
 import type { ExpiringValue, ValueWithTtl, Revision } from './value.ts';
 
 interface ItemRecord extends ExpiringValue {
@@ -39,7 +39,7 @@ const REVISION_BYTES = 12;
 /** X2: when a record expires; null for never. */
 export function recordExpiryMs(key: Uint8Array, record: Uint8Array): number | null {
   // Fast path: most records never expire. The flag byte after the revision shows this without decoding the record.
-  if ((record[REVISION_BYTES] ?? 0) <= COUNTER_FLAG) return null;
+  if ((record[REVISION_BYTES] ?? 0) <= COUNTER_VALUE_BIT) return null;
   return itemRecordCodec.decode(key, record).expiresAtMs ?? null;
 }
 

@@ -8,7 +8,7 @@ import {
   type ErrorResult,
   type ResultCode,
 } from '../machine/error-result.ts';
-import { ReadBudgetExhausted } from '../machine/raw.ts';
+import { ReadBudgetError } from '../machine/raw.ts';
 import type { KeyRange, RawContext, RawMachine, RawQueryContext } from '../machine/raw.ts';
 import {
   COMMAND_CODE,
@@ -164,7 +164,7 @@ async function scan(
       items.push(item);
     }
   } catch (error) {
-    if (error instanceof ReadBudgetExhausted) return upTo(error.next);
+    if (error instanceof ReadBudgetError) return upTo(error.next);
     throw error;
   }
   return upTo(null);

@@ -2,14 +2,14 @@
  * P2: the keys that a command names, and whether its client may use them. The state machine refuses commands by these
  * rules, and clients use the same rules to explain a refusal.
  */
-import { isRole, mayAccess, singleKeyRange, type AccessedRange } from '../base/role.ts';
+import { isRole, mayAccess, singleKeyRange, type KeyRangeAccess } from '../base/role.ts';
 import type { WrittenValue } from '../base/sealed-prefixes.ts';
 import type { KeyValueCommand, KeyValueOperation } from './command.ts';
 
-const ANY_WRITE: AccessedRange = { access: 'write', start: new Uint8Array(), end: null };
+const ANY_WRITE: KeyRangeAccess = { access: 'write', start: new Uint8Array(), end: null };
 
 /** The first key range that the role does not permit; null if the client may execute the whole command. */
-export function findForbiddenRange(command: KeyValueCommand, role: string): AccessedRange | null {
+export function findForbiddenRange(command: KeyValueCommand, role: string): KeyRangeAccess | null {
   if (role === 'writer' || role === 'admin') return null;
   // The role `reader` may run no transaction, not even a read-only one. The first releases refused them, and nodes of
   // all releases must return the same result.
@@ -22,7 +22,7 @@ export function findForbiddenRange(command: KeyValueCommand, role: string): Acce
  * The key ranges that a command may access. Both branches of a transaction count, because a client's rights must not
  * depend on the data.
  */
-function touchedBy(command: KeyValueCommand): readonly AccessedRange[] {
+function touchedBy(command: KeyValueCommand): readonly KeyRangeAccess[] {
   switch (command.type) {
     case 'scan':
       return [{ access: 'read', start: command.start, end: command.end }];
@@ -53,6 +53,6 @@ export function valuesWrittenBy(command: KeyValueCommand): readonly WrittenValue
   }
 }
 
-function touchedByOne({ type, key }: KeyValueOperation): AccessedRange {
+function touchedByOne({ type, key }: KeyValueOperation): KeyRangeAccess {
   return { access: type === 'get' ? 'read' : 'write', ...singleKeyRange(key) };
 }

@@ -1,7 +1,7 @@
 /** Keys, values and revisions, with their order and encoding. Runs in a browser too. */
 import { DecodeError } from '../base/binary.ts';
 import { compareBytes } from '../base/bytes.ts';
-import { bytes, withCheck, mapCodec, struct, u32, u53, type Codec } from '../base/codec.ts';
+import { bytes, withDecodeCheck, mapCodec, struct, u32, u53, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 
 /** Bytes, or a signed 64-bit counter. Only counters can be incremented. */
@@ -66,12 +66,12 @@ export const rangeBoundCodec: Codec<Uint8Array> = {
   },
 };
 
-export const keyCodec: Codec<Uint8Array> = withCheck(rangeBoundCodec, ({ length }) =>
+export const keyCodec: Codec<Uint8Array> = withDecodeCheck(rangeBoundCodec, ({ length }) =>
   length === 0 ? 'empty key' : null,
 );
 
 /** This bit of an encoded value's first byte is set if the value is a counter. */
-export const COUNTER_FLAG = 1;
+export const COUNTER_VALUE_BIT = 1;
 /** Bits 1 and 2 of an encoded value's first byte say whether an expiry time or a TTL follows. */
 const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 
@@ -79,7 +79,7 @@ const EXPIRES = { never: 0, at: 2, after: 4 } as const;
 function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, KeyValueFormatVersion> {
   return {
     write: (writer, { value: written, expiresAtMs, ttlMs }) => {
-      const kind = typeof written === 'bigint' ? COUNTER_FLAG : 0;
+      const kind = typeof written === 'bigint' ? COUNTER_VALUE_BIT : 0;
       if (expiresAtMs !== undefined) writer.u8(EXPIRES.at | kind).u53(expiresAtMs);
       else if (ttlMs !== undefined) writer.u8(EXPIRES.after | kind).u53(ttlMs);
       else writer.u8(EXPIRES.never | kind);
@@ -87,12 +87,12 @@ function valueWithTtl(content: Codec<Uint8Array>): Codec<ValueWithTtl, KeyValueF
     },
     read: (reader, version) => {
       const code = reader.u8();
-      const expires = code & ~COUNTER_FLAG;
+      const expires = code & ~COUNTER_VALUE_BIT;
       if (expires > (version === 1 ? EXPIRES.never : EXPIRES.after))
         throw new DecodeError(`no kind of value: ${code}`);
       const ms = expires === EXPIRES.never ? 0 : reader.u53();
       if (ms > EXPIRY_MS_MAX) throw new DecodeError(`a value that expires too late: ${ms}`);
-      const read = (code & COUNTER_FLAG) === 0 ? content.read(reader, null) : reader.i64();
+      const read = (code & COUNTER_VALUE_BIT) === 0 ? content.read(reader, null) : reader.i64();
       if (expires === EXPIRES.never) return { value: read };
       return expires === EXPIRES.at ? { value: read, expiresAtMs: ms } : { value: read, ttlMs: ms };
     },

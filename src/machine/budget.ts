@@ -7,7 +7,7 @@ import type { ResultCode } from './error-result.ts';
 import type { Budget } from './raw.ts';
 
 /** Every result of a put, delete or increment, and every error, fits this size. */
-export const SMALL_RESULT_BYTES = 32;
+export const SMALL_RESULT_BYTES_MAX = 32;
 
 /**
  * The reads and result bytes that all requests of a log entry share, so that no batch of reads can block the cluster or
@@ -35,7 +35,7 @@ export class RequestBudget implements Budget {
   #operations: number = limits.operationsPerRequestMax;
   #resultBytes: number = limits.resultBytesMax;
   #work = 0;
-  /** Commands without a result so far. `SMALL_RESULT_BYTES` are reserved for each. */
+  /** Commands without a result so far. `SMALL_RESULT_BYTES_MAX` are reserved for each. */
   #unanswered: number;
 
   constructor(entry: EntryExecutionBudget, commands: number) {
@@ -74,7 +74,7 @@ export class RequestBudget implements Budget {
   }
 
   #bytesLeftInRequest(): number {
-    return this.#resultBytes - SMALL_RESULT_BYTES * (this.#unanswered - 1);
+    return this.#resultBytes - SMALL_RESULT_BYTES_MAX * (this.#unanswered - 1);
   }
 
   room(): number {
@@ -83,7 +83,7 @@ export class RequestBudget implements Budget {
 
   /** Null if a result of this size fits, otherwise the error that replaces it. */
   refuses(resultBytes: number): ResultCode | null {
-    if (resultBytes <= SMALL_RESULT_BYTES) return null;
+    if (resultBytes <= SMALL_RESULT_BYTES_MAX) return null;
     if (resultBytes > this.#bytesLeftInRequest()) return 'result-too-large';
     return resultBytes > this.#entry.resultBytes ? 'busy' : null;
   }

@@ -22,14 +22,14 @@ import {
   sessionSlotDbKey,
 } from './layout.ts';
 import type { ExecutedRequest, ProcessSessionsHeader, SessionRequestRecord } from './layout.ts';
-import type { MachineRequest, RequestId } from './machine.ts';
+import type { RequestToExecute, RequestId } from './machine.ts';
 import type { WriteOverlay } from './overlay.ts';
 import { ClientSession } from './session.ts';
-import type { RequestClassification } from './session.ts';
+import type { RequestDedupResult } from './session.ts';
 
 const NUMBER_MAX = (1n << 64n) - 1n;
 
-type Numbered = Pick<MachineRequest, 'session' | 'first' | 'acknowledged' | 'commands'>;
+type Numbered = Pick<RequestToExecute, 'session' | 'first' | 'acknowledged' | 'commands'>;
 
 /**
  * Whether the request's sequence numbers are valid. In a per-process session they must be above the acknowledged
@@ -94,7 +94,7 @@ export class ClientSessions {
     return session === undefined ? this.#own : this.#processes.get(session);
   }
 
-  classify({ session, first, count, digest }: Omit<RequestId, 'client'>): RequestClassification {
+  classify({ session, first, count, digest }: Omit<RequestId, 'client'>): RequestDedupResult {
     const status = this.#sessionOf(session)?.classify(first, count, digest);
     if (session === undefined || (status && status.type !== 'new'))
       return status ?? { type: 'new' };

@@ -1,7 +1,7 @@
 /** A4, for tests: runs each command twice on the same state, and compares the effects. */
 import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
-import { encodeCustomMachineResult } from './frame.ts';
+import { encodeCustomMachineResult } from './custom-encoding.ts';
 import type { RawContext, RawMachine, RawStore } from './raw.ts';
 
 interface Trial {

@@ -1,6 +1,6 @@
 /** The result of a command that was refused or undone as a whole. Runs in a browser too. */
 import {
-  withCheck,
+  withDecodeCheck,
   constant,
   mapCodec,
   encode,
@@ -62,7 +62,7 @@ export const ERROR_RESULT_TAG = 0;
 
 /** Encodes which operation of a transaction failed: its index plus 1, or 0 for null. */
 const operation: Codec<number | null> = mapCodec(
-  withCheck(u8, (position) =>
+  withDecodeCheck(u8, (position) =>
     position > limits.operationsPerTransactionMax ? 'no such operation' : null,
   ),
   (at) => (at === null ? 0 : at + 1),

@@ -5,7 +5,7 @@
 import { u53 } from '../base/codec.ts';
 import type { DatabaseReader } from './database.ts';
 import {
-  EXPIRY_BACKLOG_KEY,
+  EXPIRY_BACKLOG_DB_KEY,
   EXPIRY_INDEX_RANGE,
   parseExpiryIndexKey,
   expiryIndexKey,
@@ -28,7 +28,7 @@ const DELETED_PER_WRITE = 2;
 const EXPIRED = recordLayout(u53, () => 'time of the last expiry');
 const NO_BYTES = new Uint8Array();
 
-export type RecordExpiryFunction = NonNullable<RawMachine['expiryOf']>;
+export type RecordExpiryLookup = NonNullable<RawMachine['expiryOf']>;
 
 export interface ExpiryOptions {
   /** The timestamp of the entry. */
@@ -42,7 +42,7 @@ export interface ExpiryOptions {
 
 export class RecordExpirer {
   readonly #state: WriteOverlay;
-  readonly #expiryOf: RecordExpiryFunction;
+  readonly #expiryOf: RecordExpiryLookup;
   readonly #nowMs: number;
   #nextMs: number;
   #writesBefore = 0;
@@ -59,7 +59,7 @@ export class RecordExpirer {
 
   private constructor(
     state: WriteOverlay,
-    expiryOf: RecordExpiryFunction,
+    expiryOf: RecordExpiryLookup,
     { nowMs, nextMs }: ExpiryOptions,
   ) {
     this.#state = state;
@@ -92,9 +92,9 @@ export class RecordExpirer {
     this.#index();
     await this.#delete(DELETED_PER_WRITE * writes);
     if (this.hasExpiredLeft)
-      this.#state.put(EXPIRY_BACKLOG_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
-    else if (this.#hasDeleted && this.#state.getSync(EXPIRY_BACKLOG_KEY) !== undefined)
-      this.#state.delete(EXPIRY_BACKLOG_KEY);
+      this.#state.put(EXPIRY_BACKLOG_DB_KEY, EXPIRED.encode(this.#state.arena, this.#nowMs));
+    else if (this.#hasDeleted && this.#state.getSync(EXPIRY_BACKLOG_DB_KEY) !== undefined)
+      this.#state.delete(EXPIRY_BACKLOG_DB_KEY);
   }
 
   /**
@@ -182,7 +182,7 @@ export class QueryExpiryClock {
    * state hold records that have expired by the log's time.
    */
   #leftBehindMs(): number {
-    const record = this.#state.getSync(EXPIRY_BACKLOG_KEY);
-    return record === undefined ? 0 : EXPIRED.decode(EXPIRY_BACKLOG_KEY, record);
+    const record = this.#state.getSync(EXPIRY_BACKLOG_DB_KEY);
+    return record === undefined ? 0 : EXPIRED.decode(EXPIRY_BACKLOG_DB_KEY, record);
   }
 }

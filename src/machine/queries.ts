@@ -6,7 +6,7 @@ import type { MachineDatabase } from './database.ts';
 import { encodeError } from './error-result.ts';
 import { EntryExecutionState, QUERY_EXECUTION_OPTIONS } from './execution.ts';
 import { QueryExpiryClock } from './expiry.ts';
-import { encodeBuiltInQueryResult } from './host-query.ts';
+import { encodeBuiltInQueryResult } from './built-in-query.ts';
 import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
 import type { RequestingClient, RawMachine } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';

@@ -13,12 +13,7 @@ import {
   localIndexDbKey,
 } from './layout.ts';
 import { mergeRowsWithWrites, type DatabaseRow } from './merge.ts';
-import {
-  ReadBudgetExhausted,
-  type KeyRange,
-  type RawStore,
-  type SerializeFunction,
-} from './raw.ts';
+import { ReadBudgetError, type KeyRange, type RawStore, type SerializeFunction } from './raw.ts';
 import { PREFETCH_ROWS } from './scan-prefetcher.ts';
 
 /**
@@ -88,7 +83,7 @@ export class MachineRecordStore implements RawStore {
       let stored = await first;
       for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
         for (const { key, value } of mergeRowsWithWrites(stored, own)) {
-          if (!this.#budget.readOne()) throw new ReadBudgetExhausted(fromItemDbKey(key));
+          if (!this.#budget.readOne()) throw new ReadBudgetError(fromItemDbKey(key));
           if (value !== null) yield [fromItemDbKey(key), value];
         }
         if (stored.length === 0) return;

@@ -8,18 +8,18 @@ import { hasValidSequenceNumbers, type ClientSessions } from './client-sessions.
 import { CommandContext } from './context.ts';
 import { encodeError, type ResultCode } from './error-result.ts';
 import type { EntryExecutionState } from './execution.ts';
-import { isSnapshotCommand } from './host-query.ts';
+import { isSnapshotCommand } from './built-in-query.ts';
 import type { ExecutedRequest } from './layout.ts';
-import type { MachineRequest, RequestOutcome } from './machine.ts';
+import type { RequestToExecute, RequestOutcome } from './machine.ts';
 import type { RawMachine } from './raw.ts';
 
 /** The results of a request that the session refuses to execute (C2): a single error. */
-export function resultsOfVoidedRequest(code: ResultCode): readonly Uint8Array[] {
+export function resultsOfSkippedRequest(code: ResultCode): readonly Uint8Array[] {
   return [encodeError(code)];
 }
 
 async function runCommands(
-  { commands, client, role }: MachineRequest,
+  { commands, client, role }: RequestToExecute,
   machine: RawMachine,
   execution: EntryExecutionState,
 ): Promise<Pick<RequestOutcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
@@ -50,7 +50,7 @@ async function runCommands(
  * change.
  */
 export async function executeRequest(
-  request: MachineRequest,
+  request: RequestToExecute,
   sessions: ClientSessions,
   machine: RawMachine,
   execution: EntryExecutionState,
@@ -60,9 +60,9 @@ export async function executeRequest(
     return { client, first, digest, index, results, floor: sessions.floorOf(session), work };
   };
   if (!hasValidSequenceNumbers(request))
-    return outcome(0, resultsOfVoidedRequest('invalid-request'));
+    return outcome(0, resultsOfSkippedRequest('invalid-request'));
   const status = sessions.classify({ session, first, count: commands.length, digest });
-  if (status.type === 'void') return outcome(0, resultsOfVoidedRequest(status.code));
+  if (status.type === 'void') return outcome(0, resultsOfSkippedRequest(status.code));
   const { state, budget } = execution;
   if (status.type === 'repeat') {
     const results = sessions.resultsOf(session, status.of, state);

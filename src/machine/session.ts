@@ -4,7 +4,7 @@
  */
 import type { ExecutedRequest, SessionHeader } from './layout.ts';
 
-export type RequestClassification =
+export type RequestDedupResult =
   | { readonly type: 'new' }
   | { readonly type: 'repeat'; readonly of: ExecutedRequest }
   | { readonly type: 'void'; readonly code: 'too-old' | 'sequence-reused' | 'superseded' };
@@ -69,7 +69,7 @@ export class ClientSession {
    * because the client needs no answer to it. A request is also void if it shares sequence numbers with a different
    * request.
    */
-  classify(first: bigint, count: number, digest: string): RequestClassification {
+  classify(first: bigint, count: number, digest: string): RequestDedupResult {
     if (first <= this.#head.floor) return { type: 'void', code: 'too-old' };
     const used = this.#executed[this.#countBelow(first)];
     if (used === undefined || used.first >= first + BigInt(count)) return { type: 'new' };

@@ -19,8 +19,8 @@ export type StateQuery<T> = (context: RawQueryContext, stateId: object) => T | P
  * The requested entry has not been applied to the state. This is also thrown for any entry while the node installs a
  * snapshot (K6).
  */
-export class StateMissing extends Error {
-  override readonly name = 'StateMissing';
+export class StateNotAppliedError extends Error {
+  override readonly name = 'StateNotAppliedError';
 }
 
 const NO_POSITION = new Uint8Array();
@@ -60,7 +60,7 @@ export class CrossThreadStateReader {
    * Runs a query on a state in which the entry `index` is applied. Returns a promise only if the query scans, or has to
    * be repeated on a snapshot. The cached applied position can serve for the consistency check, because every later
    * state has a different position.
-   * @throws StateMissing, QueryTimeout
+   * @throws StateNotAppliedError, QueryTimeout
    */
   ask<T>(query: StateQuery<T>, index: number): T | Promise<T> {
     const access = this.#access;
@@ -102,7 +102,8 @@ export class CrossThreadStateReader {
           : APPLIED_POSITION_LAYOUT.decode(APPLIED_POSITION_KEY, position).index;
       this.#position = position;
     }
-    if (this.#index < index) throw new StateMissing(`the state does not contain entry ${index}`);
+    if (this.#index < index)
+      throw new StateNotAppliedError(`the state does not contain entry ${index}`);
     return this.#position;
   }
 

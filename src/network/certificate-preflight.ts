@@ -28,7 +28,7 @@ const RESETS: readonly (string | null)[] = [
  * Whether a probe shows that the two nodes do not trust each other's certificates. Expired certificates do not count,
  * because they can be renewed while the node runs.
  */
-export function isTrustFailure({
+export function isTlsTrustFailure({
   answer,
   reason,
 }: Pick<NodeProbeResult, 'answer' | 'reason'>): boolean {
@@ -65,7 +65,7 @@ export async function diagnoseTlsIsolation(
       const { answer } = await probeNode(id, target, handshakes, null);
       if (answer === 'challenge') result = { ...result, reason: NO_TLS_MESSAGE };
     }
-    if (isTrustFailure(result)) refusing.set(id, result.reason);
+    if (isTlsTrustFailure(result)) refusing.set(id, result.reason);
     else if (result.answer !== null) accepting.add(id);
   };
   await new Promise<void>((resolve) => {

@@ -5,7 +5,7 @@
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import { CLOSE_CODES } from './connection.ts';
 import type { Connection, ConnectionHandlers, KeepaliveOptions } from './connection.ts';
 
@@ -17,12 +17,12 @@ export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'frame' | '
 const KEEPALIVE: KeepaliveOptions = { pingIntervalMs: 10_000, silenceMs: 30_000 };
 
 export class ClientLinks {
-  readonly #log: Log;
+  readonly #log: Logger;
   /** The connections of each client, in order of arrival. Clients without a connection are not here. */
   readonly #clients = new Map<ClientId, Set<Connection>>();
   connections = 0;
 
-  constructor(deps: { readonly log: Log }) {
+  constructor(deps: { readonly log: Logger }) {
     this.#log = deps.log;
   }
 

@@ -10,7 +10,7 @@ import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../base/redial.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame } from '../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import { formatAddress } from './address.ts';
 import type { Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
@@ -30,7 +30,7 @@ export interface DialerOptions {
 }
 
 export interface DialerDeps extends Pick<HandshakeFactory, 'initiate' | 'context'> {
-  readonly log: Log;
+  readonly log: Logger;
   readonly nowMs: () => number;
   /** Uniformly distributed in [0, 1). */
   readonly random: () => number;

@@ -5,7 +5,7 @@
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew } from '../replica/clocks.ts';
 import type { ClockOffsetBounds } from '../replica/clocks.ts';
-import type { Clock, Log } from '../replica/ports.ts';
+import type { Clock, Logger } from '../replica/ports.ts';
 import type { HandshakeFactoryOptions } from './handshakes.ts';
 
 /** Six bytes are enough for milliseconds since 1970 until the year 10889. */
@@ -24,7 +24,7 @@ const READINGS = 5;
 const CHECKS_BEFORE_LOG = 3;
 
 interface PeerClocksDeps {
-  readonly log: Log;
+  readonly log: Logger;
   readonly clock: Clock;
 }
 

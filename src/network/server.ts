@@ -16,11 +16,11 @@ import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model/handshake.ts';
-import type { LinkRole } from '../consensus/model/statement.ts';
+import type { LinkRemoteKind } from '../consensus/model/statement.ts';
 import type { PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
 import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf } from './address.ts';
 import type { Address } from './address.ts';
@@ -34,11 +34,15 @@ import {
 } from './tls/channel.ts';
 import { isTlsHandshake, TlsDemultiplexer, peekTlsRecord } from './tls/demultiplexer.ts';
 import type { TlsDemultiplexerDeps, NodeTlsSettings } from './tls/demultiplexer.ts';
-import { createCertlessTlsServer } from './tls/listed-key-server.ts';
-import { ENCRYPTION_HEADER, LOG_TIME_HEADER, WEB_SOCKET_OPTIONS } from './web-socket.ts';
+import { createKeyAuthTlsServer } from './tls/key-auth-server.ts';
+import {
+  ENCRYPTION_SUPPORT_HEADER,
+  LOG_TIMESTAMP_HEADER,
+  WEB_SOCKET_OPTIONS,
+} from './web-socket.ts';
 
 export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'context'> {
-  readonly log: Log;
+  readonly log: Logger;
   readonly nowMs: () => number;
   /** Null while this node has no certificate. */
   readonly tls: () => NodeTlsSettings | null;
@@ -52,14 +56,14 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   /** N1: the timestamp that the log has reached, if that is ahead of this node's clock; otherwise null. */
   readonly logAheadUntilMs?: () => number | null;
   /** Returns the refusal for an authenticated node or client that may not have a link now; otherwise null. */
-  readonly refusalFor: (role: LinkRole, id: string) => RejectFrame | null;
+  readonly refusalFor: (role: LinkRemoteKind, id: string) => RejectFrame | null;
   /**
    * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
    * connection.
    */
   readonly authenticated: (
     connection: Connection,
-    role: LinkRole,
+    role: LinkRemoteKind,
     id: string,
     key: PublicKey,
   ) => void;
@@ -75,7 +79,7 @@ interface PendingConnection {
   connection: Connection | null;
   /** The other end's first handshake frame, with the name that it claims. */
   hello: HelloFrame | null;
-  /** Whether the other end has sent `ENCRYPTION_HEADER`. */
+  /** Whether the other end has sent `ENCRYPTION_SUPPORT_HEADER`. */
   knowsEncryption: boolean;
 }
 
@@ -125,7 +129,7 @@ export class LinkServer {
     this.#upgrader.on('headers', (headers) => {
       headers.push(`Date: ${new Date().toUTCString()}`);
       const untilMs = deps.logAheadUntilMs?.() ?? null;
-      if (untilMs !== null) headers.push(`${LOG_TIME_HEADER}: ${untilMs}`);
+      if (untilMs !== null) headers.push(`${LOG_TIMESTAMP_HEADER}: ${untilMs}`);
     });
     this.#http.on('clientError', (_error, socket) => socket.destroy());
     this.#upgrader.on('wsClientError', (_error, socket) => socket.destroy());
@@ -220,7 +224,7 @@ export class LinkServer {
     if (this.#currentDemultiplexer !== null)
       return this.#currentDemultiplexer.accept(socket, record);
     if (!record.includes(ALPN_WITHOUT_CERTIFICATES)) return void socket.destroy();
-    this.#listedKeyServer ??= createCertlessTlsServer((secure) => this.#onTlsEstablished(secure));
+    this.#listedKeyServer ??= createKeyAuthTlsServer((secure) => this.#onTlsEstablished(secure));
     this.#listedKeyServer.emit('connection', socket);
   }
 
@@ -262,7 +266,7 @@ export class LinkServer {
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const pending = this.#pending.get(request.socket);
     if (pending === undefined) return void socket.destroy();
-    pending.knowsEncryption = ENCRYPTION_HEADER in request.headers;
+    pending.knowsEncryption = ENCRYPTION_SUPPORT_HEADER in request.headers;
     this.#upgrader.handleUpgrade(request, socket, head, (ws) => this.#startHandshake(ws, pending));
   }
 

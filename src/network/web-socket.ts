@@ -24,7 +24,7 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
 const CONNECT_TIMEOUT_MS = 5_000;
 
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
-export const ENCRYPTION_HEADER = 'tangaroa-encryption';
+export const ENCRYPTION_SUPPORT_HEADER = 'tangaroa-encryption';
 
 const CONCURRENT_DIALS = 4;
 
@@ -78,7 +78,7 @@ export function dialWebSocket(
     const ws = new WebSocket(`ws://${address}/`, {
       ...WEB_SOCKET_OPTIONS,
       followRedirects: false,
-      headers: { [ENCRYPTION_HEADER]: '1' },
+      headers: { [ENCRYPTION_SUPPORT_HEADER]: '1' },
       // A zero mask is enough. Masks only keep a page in a browser from choosing the bytes that a proxy sees (RFC 6455,
       // 10.3), and this program is not a browser.
       generateMask: (mask) => mask.fill(0),
@@ -120,4 +120,4 @@ export function describeDialError(error: NodeJS.ErrnoException): string {
  * A header of the upgrade response. It carries the timestamp that the log has reached, if that is ahead of the node's
  * clock. `doctor` relies on it, because without a client key it cannot ask the node.
  */
-export const LOG_TIME_HEADER = 'tangaroa-log-time';
+export const LOG_TIMESTAMP_HEADER = 'tangaroa-log-time';

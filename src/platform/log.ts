@@ -2,7 +2,7 @@
 import { destination, pino } from 'pino';
 import { escapeControls } from '../base/text.ts';
 import type { CoreLogLevel } from '../consensus/core.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 
 const STANDARD_ERROR = 2;
 
@@ -19,7 +19,7 @@ const RETRY_MS = 50;
 export function createJsonLog(
   options: { readonly level: CoreLogLevel | 'silent' },
   fd: number = STANDARD_ERROR,
-): Log {
+): Logger {
   const lines = destination({
     fd,
     sync: true,

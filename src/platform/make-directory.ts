@@ -69,7 +69,7 @@ const CREATED_BY_SYSTEMS: ReadonlySet<string> = new Set([
  * Lists a directory without automatically created names such as `lost+found`, so that the root of a new disk counts as
  * empty.
  */
-export async function listUserFiles(directory: string): Promise<readonly string[]> {
+export async function listNonSystemFiles(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => !CREATED_BY_SYSTEMS.has(name));
 }
 
@@ -93,7 +93,7 @@ export async function createDirectoryAtomically(
 ): Promise<void> {
   const name = temporaryFileName('new');
   await removeStaleTemporaries(join(directory, name));
-  const names = existsSync(directory) ? await listUserFiles(directory) : null;
+  const names = existsSync(directory) ? await listNonSystemFiles(directory) : null;
   if (names !== null && names.length > 0)
     throw new DirectoryNotEmptyError(
       'data-exists',

@@ -4,7 +4,7 @@
  * happens to others. After lines were dropped, the next line of that kind reports how many.
  */
 import { TokenBucket } from '../base/token-bucket.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 
 /** The limits of one log code. */
 export const LOG_RATE_LIMITS = {
@@ -16,7 +16,7 @@ export const LOG_RATE_LIMITS = {
  * Wraps a log with rate limits. Its maps cannot grow without bound, because log codes are constants of this program,
  * and ids belong to authenticated members.
  */
-export function rateLimitedLog(log: Log, deps: { readonly nowMs: () => number }): Log {
+export function rateLimitedLog(log: Logger, deps: { readonly nowMs: () => number }): Logger {
   const byCode = new Map<string, TokenBucket>();
   /** Keyed by the log code and the id of the peer or client. */
   const byMember = new Map<string, TokenBucket>();

@@ -60,16 +60,16 @@ async function writeViaTemporary(
 const UNFINISHED = '.new';
 
 /** Whether this is the name of a temporary file that was not yet renamed into place. */
-export function isUnfinishedFile(name: string): boolean {
+export function isLeftoverTempFile(name: string): boolean {
   return /\.\d+\.new$/u.test(name);
 }
 
 /**
  * Removes the temporary files that a killed process has left. No other process may write to the directory meanwhile.
  */
-export async function removeUnfinishedFiles(directory: string): Promise<void> {
+export async function removeLeftoverTempFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory))
-    if (isUnfinishedFile(name)) await rm(join(directory, name), { force: true });
+    if (isLeftoverTempFile(name)) await rm(join(directory, name), { force: true });
 }
 
 /** A new file is only durable once its directory is synced. */

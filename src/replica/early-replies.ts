@@ -6,9 +6,9 @@ import type { Entry } from '../consensus/model/entry.ts';
 import type { Hash, LogIndex, Term } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
-import { EARLY_REPLIES_QUERY, encodeEarlyReply, sessionNonce } from '../wire/early-reply.ts';
+import { EARLY_REPLIES_QUERY, encodeEarlyReply, nonceOfSession } from '../wire/early-reply.ts';
 import type { ClientResponder } from './client-responder.ts';
-import { requestsOf } from './machine-entry.ts';
+import { requestsOfEntry } from './machine-entry.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 
 export interface EarlyReplySenderDeps extends Pick<
@@ -44,7 +44,7 @@ export class EarlyReplySender {
     const { index } = entry.header;
     const digests = new Set<Hash>();
     this.#answered.set(index, { hash: entry.hash, term, digests });
-    const requests = requestsOf(entry);
+    const requests = requestsOfEntry(entry);
     for (const [at, request] of requests.entries()) {
       const { statement, digest } = request;
       const { client, session } = statement;
@@ -56,7 +56,7 @@ export class EarlyReplySender {
       if (replyKinds.of(request, requests) !== 'early') continue;
       digests.add(digest);
       const reply = encodeEarlyReply({ term, index, requestDigest: digest, results });
-      const nonce = sessionNonce(session);
+      const nonce = nonceOfSession(session);
       const read = { kind: 'read', client, nonce, queryDigest: this.#queryDigest } as const;
       answers.readReply({ statement: read }, machine.applied.index as LogIndex, reply);
     }

@@ -2,7 +2,7 @@
 import { errorText } from '../base/text.ts';
 
 /** Why a running node has stopped, by code. */
-export const HOST_FAILURES = {
+export const REPLICA_HOST_FAILURES = {
   halted:
     'more members lie than the protocol tolerates: more than f (E5), or any in plain Raft; or the data directory was restored from an old copy (restored-copy, B6). The proof is on the disk, and the message says what to do',
   'store-failed':
@@ -10,20 +10,20 @@ export const HOST_FAILURES = {
   'machine-failed': 'the state could not be written or read, so the node stopped',
   internal: 'a bug',
 } as const;
-export type HostFailureCode = keyof typeof HOST_FAILURES;
+export type ReplicaHostFailureCode = keyof typeof REPLICA_HOST_FAILURES;
 
-export class HostFailure extends Error {
+export class ReplicaHostFailure extends Error {
   override readonly name = 'HostFailure';
-  readonly code: HostFailureCode;
+  readonly code: ReplicaHostFailureCode;
 
-  constructor(code: HostFailureCode, message: string, cause?: unknown) {
+  constructor(code: ReplicaHostFailureCode, message: string, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
   }
 }
 
-export function rethrowAsHostFailure(code: HostFailureCode): (error: unknown) => never {
+export function rethrowAsReplicaFailure(code: ReplicaHostFailureCode): (error: unknown) => never {
   return (error) => {
-    throw new HostFailure(code, errorText(error), error);
+    throw new ReplicaHostFailure(code, errorText(error), error);
   };
 }

@@ -5,7 +5,7 @@
 import type { Configuration, ReleaseGatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
-import type { ReplicatedMachine } from '../machine/machine.ts';
+import type { ReplicatedStateMachine } from '../machine/machine.ts';
 import type { Links, PeerFeature } from './ports.ts';
 
 type Voting = Pick<Configuration, 'voters'> & { readonly self: NodeId };
@@ -48,7 +48,7 @@ export function clusterSupportsFeature(
  */
 export function acceptsProcessSessions(
   voting: Voting,
-  deps: Deps & { readonly machine: Pick<ReplicatedMachine, 'hasProcesses'> },
+  deps: Deps & { readonly machine: Pick<ReplicatedStateMachine, 'hasProcesses'> },
 ): boolean {
   return deps.machine.hasProcesses || clusterSupportsFeature('sessions', voting, deps);
 }
@@ -64,6 +64,6 @@ export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<ReleaseGatedFeature, stri
   exchanges: `${OUTDATED_OR_OFFLINE} that standbys replace convicted voters`,
   sealing: `${OUTDATED_OR_OFFLINE} which keys have sealed values`,
   encryption: `${OUTDATED_OR_OFFLINE} that links are encrypted`,
-  duties: `${OUTDATED_OR_OFFLINE} the roles signer, backup and compactor`,
+  privileges: `${OUTDATED_OR_OFFLINE} the roles signer, backup and compactor`,
   parameters: `${OUTDATED_OR_OFFLINE} a change of timeouts`,
 };

@@ -6,7 +6,7 @@ import { certifiedPosition, certifiedHeader } from '../consensus/model/certifica
 import { positionOf } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
-import type { EntriesBody } from '../consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../consensus/model/message.ts';
 import { countEntrySignatures } from '../wire/entry.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import type { LogStore } from './ports.ts';
@@ -19,24 +19,24 @@ export type CommittedLogReader = Pick<
   'readCommitted' | 'readHeaders' | 'readCertificate'
 >;
 
-export interface FetchAnswer {
+export interface EntryFetchAnswer {
   /** Null if no certificate covers the entry `from`, or if the next certificate is too far above it. */
-  readonly body: EntriesBody | null;
+  readonly body: FetchedEntriesBody | null;
   /** All entries that were read for the answer. */
   readonly read: readonly Entry[];
 }
 
-const NOTHING: FetchAnswer = { body: null, read: [] };
+const NOTHING: EntryFetchAnswer = { body: null, read: [] };
 
 /**
  * Reads as many entries as fit into one answer. It adds the certificate that proves them, and the headers that link the
  * last entry to that certificate.
  */
-export async function readFetchAnswer(
+export async function readEntriesForFetch(
   store: CommittedLogReader,
   { from, proof }: FetchRequest,
   epochs: Pick<EpochHistory, 'endAbove'>,
-): Promise<FetchAnswer> {
+): Promise<EntryFetchAnswer> {
   const end = epochs.endAbove(from);
   const highest = end === null ? proof : proofByEnd(end);
   const read = highest === null ? [] : await readEntries(store, from, highest);

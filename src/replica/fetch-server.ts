@@ -5,14 +5,14 @@
  * cannot occupy a processor core by fetching in a loop.
  */
 import { limits } from '../base/limits.ts';
-import type { Core, Effect, WriteTicket } from '../consensus/core.ts';
+import type { Core, Effect, DiskWriteTicket } from '../consensus/core.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { Epoch, NodeId, Term } from '../consensus/model/ids.ts';
-import type { EntriesBody } from '../consensus/model/message.ts';
-import { readFetchAnswer } from './fetch-answer.ts';
-import type { FetchAnswer, FetchRequest, CommittedLogReader } from './fetch-answer.ts';
+import type { FetchedEntriesBody } from '../consensus/model/message.ts';
+import { readEntriesForFetch } from './fetch-answer.ts';
+import type { EntryFetchAnswer, FetchRequest, CommittedLogReader } from './fetch-answer.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
-import type { PeerRateLimiter } from './peer-accounts.ts';
+import type { PeerRateLimiter } from './peer-rate-limiter.ts';
 import { WORK_COST_US } from './work.ts';
 
 /**
@@ -53,7 +53,7 @@ export interface FetchServerDeps {
   readonly accounts: Pick<PeerRateLimiter, 'charge' | 'mayRepeat'>;
   readonly core: Pick<Core, 'basicStatus'>;
   readonly nowMs: () => number;
-  readonly send: (to: NodeId, body: EntriesBody, after: WriteTicket | null) => void;
+  readonly send: (to: NodeId, body: FetchedEntriesBody, after: DiskWriteTicket | null) => void;
   readonly onIdle: () => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -136,12 +136,12 @@ export class FetchServer {
   async #answer(
     lane: PeerFetchState,
     request: FetchRequest | UncommittedAnswer,
-  ): Promise<FetchAnswer & { readonly after: WriteTicket | null }> {
+  ): Promise<EntryFetchAnswer & { readonly after: DiskWriteTicket | null }> {
     if ('body' in request) {
       for (const entry of request.body.entries) lane.served.add(entry);
       return { ...request, read: request.body.entries };
     }
-    const answer = await readFetchAnswer(this.#deps.store, request, this.#deps.epochs);
+    const answer = await readEntriesForFetch(this.#deps.store, request, this.#deps.epochs);
     const last = (answer.body?.entries ?? answer.read).at(-1)?.header.index ?? 0;
     if (last > lane.servedUpTo) lane.servedUpTo = last;
     return { ...answer, after: null };

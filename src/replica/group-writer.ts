@@ -4,7 +4,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import type { WriteTicket } from '../consensus/core.ts';
+import type { DiskWriteTicket } from '../consensus/core.ts';
 import type { StoreRecord } from '../consensus/model/record.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 
@@ -13,7 +13,7 @@ export interface GroupCommitWriterDeps extends Pick<
   'store' | 'syncs' | 'nowMs'
 > {
   /** Called when all records up to this ticket are durable. */
-  readonly onDurable: (ticket: WriteTicket) => void;
+  readonly onDurable: (ticket: DiskWriteTicket) => void;
   /** Called after a failed write. The writer writes nothing more. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -24,15 +24,15 @@ export class GroupCommitWriter {
   /** The payload bytes of queued entries. They use memory even if the core has dropped these entries. */
   #waitingBytes = 0;
   #writingBytes = 0;
-  #highest: WriteTicket = 0;
-  #durable: WriteTicket = 0;
+  #highest: DiskWriteTicket = 0;
+  #durable: DiskWriteTicket = 0;
   #state: 'idle' | 'writing' | 'failed' = 'idle';
 
   constructor(deps: GroupCommitWriterDeps) {
     this.#deps = deps;
   }
 
-  get durable(): WriteTicket {
+  get durable(): DiskWriteTicket {
     return this.#durable;
   }
 
@@ -53,7 +53,7 @@ export class GroupCommitWriter {
     return this.#waitingBytes + this.#writingBytes > limits.writesBytesMax;
   }
 
-  add(ticket: WriteTicket, records: readonly StoreRecord[]): void {
+  add(ticket: DiskWriteTicket, records: readonly StoreRecord[]): void {
     assert(ticket >= this.#highest, 'tickets ascend');
     this.#highest = ticket;
     for (const record of records) {

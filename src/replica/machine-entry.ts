@@ -7,11 +7,11 @@ import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import { limits } from '../base/limits.ts';
-import { roleHasDuty } from '../base/role.ts';
-import { isSnapshotCommand } from '../machine/host-query.ts';
-import type { ReplicatedMachine, MachineEntry, RequestOutcome } from '../machine/machine.ts';
+import { roleHasPrivilege } from '../base/role.ts';
+import { isSnapshotCommand } from '../machine/built-in-query.ts';
+import type { ReplicatedStateMachine, EntryToExecute, RequestOutcome } from '../machine/machine.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
-import { rethrowAsHostFailure } from './failure.ts';
+import { rethrowAsReplicaFailure } from './failure.ts';
 import type { LogStore } from './ports.ts';
 
 /** Returns a client's access role (C1); null if the configuration does not list the client. */
@@ -32,7 +32,7 @@ const NO_ROLE = 'none';
  * The requests of a committed entry. Throws if this node cannot decode the entry although a quorum could, which means
  * that it runs a release with other limits. Skipping the entry would make its state diverge.
  */
-export function requestsOf({ header, content }: Entry): readonly ClientRequest[] {
+export function requestsOfEntry({ header, content }: Entry): readonly ClientRequest[] {
   if (content.kind === 'malformed')
     throw new Error(`entry ${header.index} is committed, but cannot be read: ${content.reason}`);
   return content.kind === 'batch' ? content.requests : [];
@@ -42,11 +42,11 @@ export function requestsOf({ header, content }: Entry): readonly ClientRequest[]
  * Converts a log entry for the state machine. `configuration` must belong to the entry's epoch. @throws Error if the
  * entry cannot be read
  */
-export function toMachineEntry(
+export function toEntryToExecute(
   entry: Entry,
   configuration: Configuration,
   roleOf: ClientRoleLookup = createClientRoleLookup(configuration),
-): MachineEntry {
+): EntryToExecute {
   const { header, hash } = entry;
   return {
     forgotten: removedBy(entry, configuration),
@@ -55,7 +55,7 @@ export function toMachineEntry(
     timestamp: header.timestamp,
     limits: configuration.limits,
     sealed: configuration.sealed,
-    requests: requestsOf(entry).map(({ statement, digest, commands }) => ({
+    requests: requestsOfEntry(entry).map(({ statement, digest, commands }) => ({
       client: statement.client,
       session: statement.session,
       role: roleOf(statement.client) ?? NO_ROLE,
@@ -72,12 +72,12 @@ export function toMachineEntry(
  * count, or a faulty leader could trigger any number of snapshots.
  */
 export function isBackupRequestEntry(
-  { index, requests }: MachineEntry,
+  { index, requests }: EntryToExecute,
   outcomes: readonly RequestOutcome[],
 ): boolean {
   return requests.some(
     ({ role, commands }, i) =>
-      roleHasDuty(role, 'backup') &&
+      roleHasPrivilege(role, 'backup') &&
       outcomes[i]?.index === index &&
       commands.some(isSnapshotCommand),
   );
@@ -99,7 +99,7 @@ export function toExecutedRequests(
   entry: Entry,
   outcomes: readonly RequestOutcome[],
 ): readonly FinishedRequest[] {
-  const requests = requestsOf(entry);
+  const requests = requestsOfEntry(entry);
   assert(outcomes.length === requests.length, 'an outcome for each request');
   return requests.map(({ statement, digest }, i) => {
     const outcome = outcomes[i] as RequestOutcome;
@@ -110,7 +110,7 @@ export function toExecutedRequests(
   });
 }
 
-export interface RequestVolume {
+export interface RequestCountAndBytes {
   readonly requests: number;
   readonly bytes: number;
 }
@@ -119,10 +119,13 @@ export interface RequestVolume {
  * Counts the requests, and their bytes, that an entry executed for the first time. A faulty leader may repeat a
  * request, even within one entry.
  */
-export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome[]): RequestVolume {
+export function countNewRequests(
+  entry: Entry,
+  outcomes: readonly RequestOutcome[],
+): RequestCountAndBytes {
   const seen = new Set<string>();
   let bytes = 0;
-  for (const [at, request] of requestsOf(entry).entries()) {
+  for (const [at, request] of requestsOfEntry(entry).entries()) {
     if (outcomes[at]?.index !== entry.header.index || seen.has(request.digest)) continue;
     seen.add(request.digest);
     bytes += request.bytes.length;
@@ -134,11 +137,11 @@ export function countNewRequests(entry: Entry, outcomes: readonly RequestOutcome
  * Reapplies the committed entries that the state machine lost in a crash, which can happen because its writes are not
  * synced. Call it before the core is created (`RecoveredState.applied`).
  *
- * @throws HostFailure
+ * @throws ReplicaHostFailure
  */
 export async function replayCommitted(
   options: { readonly recovered: RecoveredState; readonly epochs: EpochHistory },
-  deps: { readonly machine: ReplicatedMachine; readonly store: LogStore },
+  deps: { readonly machine: ReplicatedStateMachine; readonly store: LogStore },
 ): Promise<void> {
   const { committed } = options.recovered;
   const { machine, store } = deps;
@@ -147,13 +150,13 @@ export async function replayCommitted(
     const { fetchEntriesMax, fetchBytesMax } = limits;
     const entries = await store
       .readCommitted(from, committed, fetchEntriesMax, fetchBytesMax)
-      .catch(rethrowAsHostFailure('store-failed'));
+      .catch(rethrowAsReplicaFailure('store-failed'));
     assert(entries.length > 0, 'what is committed is stored');
     for (const entry of entries) {
       const configuration = options.epochs.configurationOf(entry.header.epoch);
       await machine
-        .apply(toMachineEntry(entry, configuration))
-        .catch(rethrowAsHostFailure('machine-failed'));
+        .apply(toEntryToExecute(entry, configuration))
+        .catch(rethrowAsReplicaFailure('machine-failed'));
     }
   }
 }

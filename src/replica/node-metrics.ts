@@ -10,10 +10,10 @@ import { describeSlowLeader } from '../consensus/model/slowness.ts';
 import type { SlowLeaderCause, SlowLeaderReport } from '../consensus/model/slowness.ts';
 import { encodeCommand } from '../key-value/command.ts';
 import { readErrorCode, RESULT_ERRORS, type ResultCode } from '../machine/error-result.ts';
-import { isSnapshotCommand } from '../machine/host-query.ts';
+import { isSnapshotCommand } from '../machine/built-in-query.ts';
 import { parseStatusReport } from '../wire/report.ts';
 import type { ReportCounters, RefusalSummary, StatusReport } from '../wire/report.ts';
-import type { Log } from './ports.ts';
+import type { Logger } from './ports.ts';
 
 export function createReportCounters(): ReportCounters {
   return parseStatusReport({}).counters;
@@ -62,7 +62,7 @@ export function recordRefusal(
  * Counts the commands and reads that the state machine refused, for example for lack of a permission or of space. It
  * skips the client library's epoch query and the snapshot command (B1), whose normal results look like refusals.
  */
-export function recordRefusedResults(
+export function countRejectedCommands(
   { refusals }: Pick<NodeMetrics, 'refusals'>,
   client: ClientId,
   commands: readonly Uint8Array[],
@@ -98,7 +98,7 @@ export function recordSlowLeader(
   { slowLeaders }: NodeMetrics,
   slowness: SlowLeaderReport,
   atMs: number,
-  log: Log,
+  log: Logger,
 ): void {
   const count = (slowLeaders.get(slowness.cause)?.count ?? 0) + 1;
   slowLeaders.set(slowness.cause, { ...slowness, count, atMs });

@@ -1,6 +1,6 @@
 /** Sends messages to peers. A message that vouches for stored data is held until that data is durable (N3). */
 import { limits } from '../base/limits.ts';
-import type { Effect, WriteTicket } from '../consensus/core.ts';
+import type { Effect, DiskWriteTicket } from '../consensus/core.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { PeerMessageCodec } from './protocol.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
@@ -23,7 +23,7 @@ export class PeerOutbox<M> {
     this.#deps = deps;
   }
 
-  send(effect: Send<M>, durable: WriteTicket): void {
+  send(effect: Send<M>, durable: DiskWriteTicket): void {
     if (effect.after !== null && effect.after > durable) this.#hold(effect);
     else this.#transmit(effect);
   }
@@ -58,7 +58,7 @@ export class PeerOutbox<M> {
   }
 
   /** Sends the messages that waited for tickets up to `durable`, in order. */
-  release(durable: WriteTicket): void {
+  release(durable: DiskWriteTicket): void {
     const held = this.#held;
     this.#held = held.filter(({ after }) => after !== null && after > durable);
     for (const effect of held)

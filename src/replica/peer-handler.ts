@@ -6,8 +6,8 @@ import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { Core, CoreEvent } from '../consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../consensus/model/ids.ts';
-import type { RequestVolume } from './machine-entry.ts';
-import type { PeerRateLimiter } from './peer-accounts.ts';
+import type { RequestCountAndBytes } from './machine-entry.ts';
+import type { PeerRateLimiter } from './peer-rate-limiter.ts';
 import type { Links } from './ports.ts';
 import type { AnyPeerMessage, InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
 import type { ReportCounters, QueueSizes } from '../wire/report.ts';
@@ -73,7 +73,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   /** L2: credits peers for forwarding these requests, which this node has ordered. */
-  creditForwards(load: RequestVolume): void {
+  creditForwards(load: RequestCountAndBytes): void {
     this.#deps.accounts.creditForwards(load);
   }
 

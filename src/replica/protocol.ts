@@ -2,13 +2,13 @@
 import type { Core } from '../consensus/core.ts';
 import type { DecodeResult } from '../base/binary.ts';
 import type { NodeId, Term } from '../consensus/model/ids.ts';
-import type { EntriesBody } from '../consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import type { VerificationResult } from '../crypto/verdict.ts';
 import type { MessageVerifier } from '../crypto/verify.ts';
-import type { DirectRequestTracker } from './reply-policy.ts';
+import type { DirectRequestTracker } from './direct-requests.ts';
 
 export interface AnyPeerMessage {
   readonly kind: string;
@@ -35,7 +35,7 @@ export interface PeerMessageCodec<M> {
   /** Verifies a message. `proven` returns the positions that the core already knows to be proven (`Core.proven`). */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */
-  readonly entries: (body: EntriesBody) => M;
+  readonly entries: (body: FetchedEntriesBody) => M;
 }
 
 export interface ConsensusProtocol<M extends AnyPeerMessage> {

@@ -5,7 +5,7 @@
 import { FairQueue } from '../base/fair-queue.ts';
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import type { ClientFairScheduler } from './client-accounts.ts';
+import type { ClientFairScheduler } from './client-scheduler.ts';
 
 /** A waiting read. The queue calls either `run` or `refuse`, or neither if it is cleared first. */
 export interface QueuedRead {

@@ -1,24 +1,24 @@
 /** The components of a replica, and how they are connected. */
 import { unreachable } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
-import type { CoreEvent, Effect, WriteTicket } from '../consensus/core.ts';
+import type { CoreEvent, Effect, DiskWriteTicket } from '../consensus/core.ts';
 import { addedGatedFeatures } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
 import { ClientResponder } from './client-responder.ts';
 import { EntryApplier } from './applier.ts';
-import { ClientFairScheduler } from './client-accounts.ts';
+import { ClientFairScheduler } from './client-scheduler.ts';
 import { ClientHandler } from './client-handler.ts';
 import { EarlyReplySender } from './early-replies.ts';
-import type { HostFailureCode } from './failure.ts';
+import type { ReplicaHostFailureCode } from './failure.ts';
 import { clusterSupportsFeature, acceptsProcessSessions } from './features.ts';
 import { FetchServer } from './fetch-server.ts';
 import { GroupCommitWriter } from './group-writer.ts';
 import { createClientRoleLookup } from './machine-entry.ts';
 import type { NodeMetrics } from './node-metrics.ts';
 import { PeerOutbox } from './outbox.ts';
-import { PeerRateLimiter } from './peer-accounts.ts';
+import { PeerRateLimiter } from './peer-rate-limiter.ts';
 import { PeerHandler } from './peer-handler.ts';
 import type { AnyPeerMessage } from './protocol.ts';
 import { ReceiptHandler } from './receipt-handler.ts';
@@ -29,13 +29,13 @@ import type { LocalNodeStatus } from './status.ts';
 import { WORK_COST_US } from './work.ts';
 
 interface ComponentCallbacks<M> {
-  readonly onDurable: (ticket: WriteTicket) => void;
+  readonly onDurable: (ticket: DiskWriteTicket) => void;
   readonly onApplied: (entry: Entry, outcomes: readonly RequestOutcome[]) => void;
   /** Called when reads see the state after this entry. */
   readonly onWritten: (index: LogIndex) => void;
   readonly onLoaded: (peer: NodeId, entries: readonly Entry[]) => void;
   readonly onIdle: () => void;
-  readonly onFailure: (code: HostFailureCode, error: unknown) => void;
+  readonly onFailure: (code: ReplicaHostFailureCode, error: unknown) => void;
   readonly onEvent: (event: CoreEvent<M>) => void;
   readonly wake: () => void;
   readonly status: () => LocalNodeStatus;

@@ -4,9 +4,9 @@ import type { Hash } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
 import type { ClientResponder, SharedReplyItem } from './client-responder.ts';
-import { requestsOf } from './machine-entry.ts';
+import { requestsOfEntry } from './machine-entry.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
-import { DirectRequestTracker } from './reply-policy.ts';
+import { DirectRequestTracker } from './direct-requests.ts';
 
 /**
  * A result larger than this gets a usual reply with its own signature. With a Merkle path it might not fit into a
@@ -44,7 +44,7 @@ export class SharedReplySender {
     const { answers, replyKinds, replyPolicy } = this.#deps;
     // Plain Raft signs nothing, so there is nothing to share.
     if (replyPolicy !== undefined) return new Set();
-    const requests = requestsOf(entry);
+    const requests = requestsOfEntry(entry);
     const done = new Set<Hash>();
     const shared: SharedReplyItem[] = [];
     for (const [at, request] of requests.entries()) {

@@ -1,11 +1,11 @@
 /** Connects a node to its admin port. The port can open before the node's components exist. */
 import { parseListenAddress } from '../network/user-address.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import { toWireStatusReport } from '../replica/status.ts';
 import { faultModelOf } from '../wire/protocol.ts';
 import { KeyFileError } from '../storage/key-files.ts';
 import { readSealingKeyFiles } from '../storage/sealing-files.ts';
-import type { NodeStorage } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
 import type { AdminPort } from '../monitoring/port/admin-port.ts';
 import { missingSealingKeys } from './missing-sealing-keys.ts';
 import type { NodeComponents } from './node-components.ts';
@@ -16,7 +16,7 @@ const CACHE_MS = 10_000;
 export async function openAdminPort(
   listen: string,
   { self, genesis, known }: Pick<NodeStorage, 'self' | 'genesis' | 'known'>,
-  log: Log,
+  log: Logger,
 ): Promise<AdminPort> {
   // Loaded on demand, because most nodes have no admin port.
   const [{ AdminPort: Port }, { loadDashboardFile: page }] = await Promise.all([
@@ -55,7 +55,7 @@ function cachedSealingPrefixes(directory: string): () => readonly string[] {
  * Lets the admin port report about the running node. `missing` returns the reasons why the node cannot serve
  * applications yet.
  */
-export function connectAdminPort(
+export function attachNodeToAdminPort(
   admin: AdminPort,
   components: NodeComponents,
   missing: () => readonly string[],

@@ -11,11 +11,11 @@ import {
 } from '../wire/client.ts';
 import { STATUS_OPCODE } from '../wire/report.ts';
 import type { LinkHandlers, NodeLinks } from '../network/peer-links.ts';
-import type { NodeStorage } from '../storage/node-data.ts';
-import type { MakeHostDeps } from './make-host.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
+import type { CreateReplicaHostDeps } from './create-host.ts';
 
 interface CatchUpResponderDeps extends Pick<
-  MakeHostDeps,
+  CreateReplicaHostDeps,
   'machine' | 'context' | 'ed25519' | 'newest'
 > {
   readonly links: Pick<NodeLinks, 'peers' | 'sendToClient'>;

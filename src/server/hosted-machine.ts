@@ -3,11 +3,11 @@ import { inspect } from 'node:util';
 import { isError } from '../base/text.ts';
 import type { EtcdFormatVersion } from '../etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../etcd/machine/machine.ts';
-import type { Log } from '../replica/ports.ts';
+import type { Logger } from '../replica/ports.ts';
 import { keyValueMachine } from '../key-value/machine.ts';
 import type { KeyValueFormatVersion } from '../key-value/value.ts';
 import type { Machine } from '../machine/api.ts';
-import { toRawMachine, type MachineErrorReporter } from '../machine/framed.ts';
+import { toRawMachine, type MachineErrorReporter } from '../machine/custom-adapter.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { withDeterminismCheck } from '../machine/determinism-check.ts';
 import { systemClock } from '../platform/clock.ts';
@@ -23,7 +23,7 @@ import { createQueryTimeLimit } from './query-limit.ts';
 export function createNodeStateMachine(
   machine: Machine | RawMachine | undefined,
   { service, edition = 1 }: Pick<GenesisDocument, 'service' | 'edition'>,
-  options: { readonly checkDeterminism?: boolean | undefined; readonly log: Log },
+  options: { readonly checkDeterminism?: boolean | undefined; readonly log: Logger },
 ): RawMachine {
   const { checkDeterminism = false, log } = options;
   const report: MachineErrorReporter = (code, error) =>

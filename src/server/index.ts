@@ -1,7 +1,7 @@
 /** The library in Node: `import { openClient, parseGenesis } from 'tangaroa'`. */
 export type { ClientTls, NodeClientOptions } from '../network/client-transport.ts';
 export { nodeClientDeps, nodeTransport, openClient } from '../network/client-transport.ts';
-export { readCluster } from './cluster-folder.ts';
+export { readCluster } from './cluster-directory.ts';
 export { KeyFileError, readKeyFile } from '../storage/key-files.ts';
 export type { KeyFileCode } from '../storage/key-files.ts';
 export { restore, startNode } from './on-demand.ts';
@@ -9,7 +9,7 @@ export type { RestoreOptions } from './restore-cluster.ts';
 export type { DirectoryOptions, NodeOptions, StartDeps } from './node-options.ts';
 export type { RunningNode } from './node.ts';
 export type { Progress } from './progress.ts';
-export type { MemoryStore } from '../storage/memory-data.ts';
+export type { MemoryStore } from '../storage/memory-storage.ts';
 export { startTestCluster } from './test-cluster.ts';
 export type { TestCluster, TestClusterOptions } from './test-cluster.ts';
 export { Rejected } from '../machine/api.ts';

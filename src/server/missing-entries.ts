@@ -7,20 +7,20 @@ import { errorText } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../consensus/model/ids.ts';
-import type { EntriesBody, FetchEntriesBody } from '../consensus/model/message.ts';
+import type { FetchedEntriesBody, FetchEntriesBody } from '../consensus/model/message.ts';
 import { isHashChain, isOnHashChain, hashHeaders } from '../crypto/chain.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import { FetchServer } from '../replica/fetch-server.ts';
-import { PeerRateLimiter } from '../replica/peer-accounts.ts';
+import { PeerRateLimiter } from '../replica/peer-rate-limiter.ts';
 import type { CompactableLogStore, Links } from '../replica/ports.ts';
 import { parentPositionOf } from '../storage/log-entries.ts';
 import { LostEntriesError } from '../storage/log-errors.ts';
 import type { WireContext } from '../wire/context.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
-import type { HostComponentDeps } from './host-parts.ts';
+import type { ReplicaHostComponentDeps } from './host-deps.ts';
 
 export interface LostEntryFetcherDeps extends Pick<
-  HostComponentDeps,
+  ReplicaHostComponentDeps,
   'newest' | 'clock' | 'log' | 'context'
 > {
   readonly store: CompactableLogStore;
@@ -123,7 +123,7 @@ export class LostEntryFetcher {
       this.#onAnswer(message.body, this.#pending.body);
   }
 
-  #onAnswer(body: EntriesBody, request: FetchEntriesBody): void {
+  #onAnswer(body: FetchedEntriesBody, request: FetchEntriesBody): void {
     const { store, log, clock } = this.#deps;
     const entries = verifiedEntriesOf(body, request, this.#deps.context);
     const [first] = entries;
@@ -149,7 +149,7 @@ export class LostEntryFetcher {
 
 /** The requested entries in an answer; empty unless they form a hash chain up to the requested head. */
 function verifiedEntriesOf(
-  { entries, headers }: EntriesBody,
+  { entries, headers }: FetchedEntriesBody,
   { from, head }: FetchEntriesBody,
   { digest }: WireContext,
 ): readonly Entry[] {

@@ -5,13 +5,13 @@ import { errorText } from '../base/text.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import { makeSigner } from '../crypto/sign.ts';
 import type { LinkKeyLookup } from '../crypto/signatures.ts';
-import type { Host } from '../replica/host.ts';
+import type { ReplicaHost } from '../replica/host.ts';
 import type { Clock } from '../replica/ports.ts';
 import { ReplyModeRegistry } from '../replica/reply-kinds.ts';
 import { NodeMetrics } from '../replica/node-metrics.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import type { OwnClientStatus, NodePublicKeys } from '../wire/report.ts';
-import type { ReplicatedMachine } from '../machine/machine.ts';
+import type { ReplicatedStateMachine } from '../machine/machine.ts';
 import type { RequestingClient, RawMachine } from '../machine/raw.ts';
 import { encodeBody } from '../wire/body.ts';
 import type { WireContext } from '../wire/context.ts';
@@ -22,7 +22,7 @@ import {
   completeKeyRotation,
   whyNodeRemoved,
 } from './membership.ts';
-import type { NodeStorage } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
 import { openNodeFiles } from './node-files.ts';
 import type { NodeFilesDeps } from './node-files.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
@@ -31,7 +31,7 @@ import { NodeProgressFeed } from './progress.ts';
 import { createCatchUpResponder } from './catch-up-responder.ts';
 import { NodeSnapshots } from './snapshots.ts';
 import { RemovedError } from './removal-detector.ts';
-import { makeHost } from './make-host.ts';
+import { createReplicaHost } from './create-host.ts';
 import { secureRandomBytes } from '../platform/native-crypto.ts';
 import { RELEASE } from '../platform/release.ts';
 import { NodeLinks } from '../network/peer-links.ts';
@@ -50,8 +50,8 @@ export interface NodeComponents {
   /** The configurations that this node has committed. */
   readonly epochs: EpochHistory;
   readonly context: WireContext;
-  readonly machine: ReplicatedMachine;
-  readonly host: Host;
+  readonly machine: ReplicatedStateMachine;
+  readonly host: ReplicaHost;
   readonly links: NodeLinks;
   readonly disk: DiskUsageMonitor;
   readonly progress: NodeProgressFeed;
@@ -149,51 +149,52 @@ export async function openNodeComponents(
     defer: (callback) => clock.defer(callback),
   });
   const onEmptied = (): void => progress.stateEmptied();
-  const { host, snapshots }: Awaited<ReturnType<typeof makeHost>> = await makeHost({
-    machine,
-    links,
-    clock,
-    log,
-    context,
-    mayRead,
-    data,
-    loaded,
-    newest,
-    ed25519,
-    signer,
-    kept:
-      document.protocol === 'raft'
-        ? null
-        : await NodeSnapshots.open(data, {
-            log,
-            clock,
-            ed25519,
-            machine,
-            context,
-            layout,
-            onEmptied,
-          }),
-    whileAbsent: createCatchUpResponder(data, {
-      links,
-      newest,
+  const { host, snapshots }: Awaited<ReturnType<typeof createReplicaHost>> =
+    await createReplicaHost({
       machine,
+      links,
+      clock,
+      log,
       context,
+      mayRead,
+      data,
+      loaded,
+      newest,
       ed25519,
-      processStatus,
-    }),
-    makeReplica: (of, onSettled) => makeReplica(of, { ...shared, onSettled }),
-    whyRemoved: (known, settled) =>
-      whyNodeRemoved({ self, keys: data.keys, epochs: known, settled }),
-    onInstalled: () => progress.stateInstalled(),
-    onSettled: () => {
-      data.saveEpochs(newest.proofsAfter(genesis.configuration.epoch)).catch((error: unknown) => {
-        log('warn', 'epochs-unsaved', errorText(error));
-      });
-      completeKeyRotation(data, epochs.current).catch((error: unknown) =>
-        log('error', 'key-not-erased', `the old key is still there: ${errorText(error)}`),
-      );
-    },
-  });
+      signer,
+      kept:
+        document.protocol === 'raft'
+          ? null
+          : await NodeSnapshots.open(data, {
+              log,
+              clock,
+              ed25519,
+              machine,
+              context,
+              layout,
+              onEmptied,
+            }),
+      whileAbsent: createCatchUpResponder(data, {
+        links,
+        newest,
+        machine,
+        context,
+        ed25519,
+        processStatus,
+      }),
+      makeReplica: (of, onSettled) => makeReplica(of, { ...shared, onSettled }),
+      whyRemoved: (known, settled) =>
+        whyNodeRemoved({ self, keys: data.keys, epochs: known, settled }),
+      onInstalled: () => progress.stateInstalled(),
+      onSettled: () => {
+        data.saveEpochs(newest.proofsAfter(genesis.configuration.epoch)).catch((error: unknown) => {
+          log('warn', 'epochs-unsaved', errorText(error));
+        });
+        completeKeyRotation(data, epochs.current).catch((error: unknown) =>
+          log('error', 'key-not-erased', `the old key is still there: ${errorText(error)}`),
+        );
+      },
+    });
   const disk = new DiskUsageMonitor(data, clock);
   try {
     await links.checkCertificates();
@@ -239,7 +240,7 @@ function explainListenError(isListed: boolean): (error: unknown) => never {
 }
 
 /** Waits until the node takes part in the cluster. `stop` aborts the wait. @throws RemovedError */
-async function startHost(host: Host, stop: AbortSignal): Promise<void> {
+async function startHost(host: ReplicaHost, stop: AbortSignal): Promise<void> {
   const end = (): void => void host.stop().catch(() => undefined);
   host.start();
   if (stop.aborted) end();

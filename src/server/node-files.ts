@@ -9,14 +9,14 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import { openExecutor } from '../machine/executor.ts';
 import type { EntryExecutor } from '../machine/executor.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { rethrowAsHostFailure } from '../replica/failure.ts';
-import type { LoadedLog, Log } from '../replica/ports.ts';
+import { rethrowAsReplicaFailure } from '../replica/failure.ts';
+import type { LoadedLog, Logger } from '../replica/ports.ts';
 import { SnapshotRangeTracker } from '../replica/snapshots/snapshot-layout.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { checkNodeKeyListed } from '../storage/data-directory.ts';
 import { DiskError } from '../storage/disk-error.ts';
 import { openNodeLog } from '../storage/level-log.ts';
-import type { NodeStorage } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
 import { dropIncompleteState } from '../storage/restore-state.ts';
 import { withAutoCompaction } from '../storage/state-database.ts';
 import type { WireContext } from '../wire/context.ts';
@@ -36,13 +36,13 @@ export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
 }
 
 export interface NodeFilesDeps {
-  readonly log: Log;
+  readonly log: Logger;
   readonly ed25519: Ed25519;
   /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
   readonly compose?: (data: NodeStorage, ed25519: Ed25519) => ReplicaFactory;
 }
 
-/** @throws DiskError, HostFailure */
+/** @throws DiskError, ReplicaHostFailure */
 export async function openNodeFiles(
   data: NodeStorage,
   raw: RawMachine,
@@ -68,11 +68,11 @@ export async function openNodeFiles(
         onWrite,
       }),
     )
-    .catch(rethrowAsHostFailure('machine-failed'));
+    .catch(rethrowAsReplicaFailure('machine-failed'));
   if (damage.state !== null)
     log('warn', 'state-damaged', `the state is rebuilt, because it was damaged: ${damage.state}`);
   const loaded = await openNodeLog(data, { machine, context }).catch(
-    rethrowAsHostFailure('store-failed'),
+    rethrowAsReplicaFailure('store-failed'),
   );
   const { epochs } = loaded;
   // Uses the epochs from epochs.json if they reach further than the log, as they may on a node that has just joined.
@@ -86,7 +86,7 @@ export async function openNodeFiles(
 function checkGenesis(
   directory: string,
   { configuration, document: { protocol } }: Genesis,
-  log: Log,
+  log: Logger,
 ): void {
   const { voters } = configuration;
   const reason = configurationKeyProblem(configuration);

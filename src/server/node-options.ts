@@ -2,8 +2,8 @@
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import type { NodeTlsOptions } from '../network/tls/node-tls.ts';
-import type { Log } from '../replica/ports.ts';
-import type { MemoryStore } from '../storage/memory-data.ts';
+import type { Logger } from '../replica/ports.ts';
+import type { MemoryStore } from '../storage/memory-storage.ts';
 
 /** Options of every node. */
 export interface NodeNetworkOptions {
@@ -42,7 +42,7 @@ export interface DirectoryOptions extends NodeNetworkOptions {
 
 export interface StartDeps {
   /** Receives log lines; default: warnings and errors go to standard error as JSON. */
-  readonly log?: Log | undefined;
+  readonly log?: Logger | undefined;
   /** Aborts a start that waits for peers (D6), which then rejects. Use `stop()` to end a running node. */
   readonly stop?: AbortSignal | undefined;
 }

@@ -36,7 +36,7 @@ type KnownClients = NonNullable<GenesisDocument['clients']>;
  * The clients that the restored cluster keeps. This omits the clients named in `replaced`, and the nodes' own clients,
  * which get new keys (W1).
  */
-export function inheritedClients(
+export function clientsKeptByRestore(
   { configuration, genesis }: ClusterToRestore,
   replaced: readonly string[],
 ): KnownClients {
@@ -51,7 +51,7 @@ export function inheritedClients(
  * W1: returns a function that gives the role of each node's own client. An existing node keeps its client's role, or
  * gets null if it had no client. A new node's client is a writer.
  */
-export function inheritedNodeRoles({
+export function nodeRolesKeptByRestore({
   configuration,
 }: ClusterToRestore): (node: string) => Role | null {
   return (node) => {
@@ -60,7 +60,7 @@ export function inheritedNodeRoles({
   };
 }
 
-export function inheritedVoters({ configuration }: ClusterToRestore): readonly PlannedNode[] {
+export function votersKeptByRestore({ configuration }: ClusterToRestore): readonly PlannedNode[] {
   const { members, voters } = configuration;
   return members
     .filter(({ id }) => voters.includes(id))

@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { Random } from '../base/random.ts';
 import type { RecoveredState } from '../consensus/model/record.ts';
-import { configurationIn } from '../consensus/model/entry.ts';
+import { configurationOfEntry } from '../consensus/model/entry.ts';
 import type { EntryHasher } from '../consensus/model/entry.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import { createRaft } from '../consensus/raft/core.ts';
@@ -17,7 +17,7 @@ import { Keyring } from '../crypto/keyring.ts';
 import { makeSigner } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import { mapClientsToOwnerNodes } from '../replica/reply-kinds.ts';
-import { DirectRequestTracker } from '../replica/reply-policy.ts';
+import { DirectRequestTracker } from '../replica/direct-requests.ts';
 import type { AnyReplica } from '../replica/host.ts';
 import { Replica } from '../replica/replica.ts';
 import type { ReplicaDeps } from '../replica/replica-deps.ts';
@@ -27,7 +27,7 @@ import { tangaroaMessageCodec } from '../replica/tangaroa.ts';
 import { encodeBody } from '../wire/body.ts';
 import { entryHasherOf } from '../wire/protocol.ts';
 import { encodeEntryContent } from '../wire/payload.ts';
-import type { NodeStorage } from '../storage/node-data.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { signingKeys } from './membership.ts';
 import type { NodeKeyLookup } from './membership.ts';
@@ -73,7 +73,7 @@ export function tangaroaReplicaFactory(
   return {
     naming: entryHasherOf('tangaroa', digest),
     makeReplica: (recovered, deps) => {
-      const configuration = configurationIn(recovered.genesis);
+      const configuration = configurationOfEntry(recovered.genesis);
       const { votes, ...secrets } = signingKeys(self, configuration, keys);
       const options = { self, configuration, votes, noticesCopies };
       const nodes = mapClientsToOwnerNodes(configuration);
@@ -130,7 +130,7 @@ export function raftReplicaFactory(
   return {
     naming,
     makeReplica: (recovered, deps) => {
-      const configuration = configurationIn(recovered.genesis);
+      const configuration = configurationOfEntry(recovered.genesis);
       const options = { self, configuration };
       const keyring = new Keyring({ configuration, genesis: recovered.genesis });
       const protocol = alter({

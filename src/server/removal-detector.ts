@@ -7,24 +7,24 @@ import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
-import type { HostDeps } from '../replica/host.ts';
+import type { ReplicaHostDeps } from '../replica/host.ts';
 import type { Links } from '../replica/ports.ts';
 import type { SnapshotManager } from '../replica/snapshots/snapshots.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
-import type { HostComponentDeps } from './host-parts.ts';
+import type { ReplicaHostComponentDeps } from './host-deps.ts';
 
 export class RemovedError extends Error {
   override readonly name = 'RemovedError';
 }
 
 export interface RemovalDetectorDeps extends Pick<
-  HostComponentDeps,
+  ReplicaHostComponentDeps,
   'newest' | 'clock' | 'context' | 'ed25519'
 > {
   readonly links: Pick<Links, 'peers' | 'sendToPeer' | 'enter'>;
   readonly snapshots: Pick<SnapshotManager, 'settled'>;
   readonly signer: Pick<NodeSigner, 'sign'>;
-  readonly whyRemoved: HostDeps['whyRemoved'];
+  readonly whyRemoved: ReplicaHostDeps['whyRemoved'];
 }
 
 const INTERVAL_MS = 1_000;

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { writeRestoredCluster } from '../backup/restored-cluster.ts';
 import type { RestoredClusterOptions } from '../backup/restored-cluster.ts';
 import { requireSameCluster } from '../backup/proven-snapshot.ts';
-import { roleHasDuty } from '../base/role.ts';
+import { roleHasPrivilege } from '../base/role.ts';
 import { notSentError } from '../client/errors.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
@@ -22,10 +22,10 @@ import {
 } from '../storage/key-files.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import {
-  inheritedClients,
+  clientsKeptByRestore,
   copyClusterSecrets,
-  inheritedNodeRoles,
-  inheritedVoters,
+  nodeRolesKeptByRestore,
+  votersKeptByRestore,
 } from './old-cluster.ts';
 import { openRestoreSource } from './restore-source.ts';
 
@@ -43,8 +43,8 @@ export async function restoreCluster(
       genesis: await readGenesis(described),
       of: old,
     });
-  const known = inheritedClients(source, []);
-  const nodes = inheritedVoters(source);
+  const known = clientsKeptByRestore(source, []);
+  const nodes = votersKeptByRestore(source);
   const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
   if (unknownNode !== undefined)
     throw notSentError(
@@ -63,7 +63,7 @@ export async function restoreCluster(
     voters,
     clients: [],
     known,
-    ownRole: inheritedNodeRoles(source),
+    ownRole: nodeRolesKeptByRestore(source),
   };
   const planned = generateCluster(plan, Date.now());
   if (!planned.ok) throw notSentError('invalid-argument', `restore: ${planned.reason}`);
@@ -84,7 +84,7 @@ async function administratorIn(
   { configuration: { clients } }: Genesis,
   old: string,
 ): Promise<RestoredClusterOptions['administrator']> {
-  const admins = clients.filter(({ role }) => roleHasDuty(role, 'signer'));
+  const admins = clients.filter(({ role }) => roleHasPrivilege(role, 'signer'));
   const found = admins.find(({ name }) => existsSync(clientKeyFile(staging, name)));
   if (found === undefined) {
     const names = admins.map(({ name }) => name).join(', ') || 'none is listed';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { openBackup } from '../backup/backup-directory.ts';
 import { BackupError } from '../backup/backup-error.ts';
-import { BACKUP_FILE } from '../backup/special-files.ts';
+import { BACKUP_PROOF_FILE } from '../backup/special-files.ts';
 import type { RestoreInput } from '../backup/restore-input.ts';
 import { openClusterRecovery } from '../backup/recovery.ts';
 import type { ClusterRecovery } from '../backup/recovery.ts';
@@ -45,7 +45,7 @@ export async function openRestoreSource(
   const [first = ''] = paths;
   if (
     paths.length === 1 &&
-    (existsSync(path.join(first, BACKUP_FILE)) || !existsSync(path.join(first, 'log')))
+    (existsSync(path.join(first, BACKUP_PROOF_FILE)) || !existsSync(path.join(first, 'log')))
   ) {
     const origin = await openBackup(first);
     const own = customStateMachineName(origin.genesis.document.service, origin.machine);
@@ -64,7 +64,7 @@ export async function openRestoreSource(
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
   }
-  const backup = paths.find((each) => existsSync(path.join(each, BACKUP_FILE)));
+  const backup = paths.find((each) => existsSync(path.join(each, BACKUP_PROOF_FILE)));
   if (backup !== undefined)
     throw new BackupError(
       'unsupported',

@@ -130,7 +130,7 @@ function readPage(
 }
 
 /** The ids of the sealing keys that were used for the first page of values under the prefix. */
-export async function sampleSealingKeyIds(
+export async function findSealingKeyIdsInUse(
   options: SealValuesOptions,
   client: TangaroaClient,
 ): Promise<readonly string[]> {

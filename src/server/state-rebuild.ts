@@ -11,8 +11,8 @@ import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import { readAppliedPosition } from '../machine/executor.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
-import { rethrowAsHostFailure } from '../replica/failure.ts';
-import type { Clock, CompactableLogStore, Log } from '../replica/ports.ts';
+import { rethrowAsReplicaFailure } from '../replica/failure.ts';
+import type { Clock, CompactableLogStore, Logger } from '../replica/ports.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { directorySize } from '../storage/disk-use.ts';
@@ -43,7 +43,7 @@ export interface StateRebuildDeps extends NodeFilesDeps {
  * Archives an outdated state, so that the node rebuilds it. If a rebuild is impossible, the node keeps the state, and
  * tries again at its next start.
  *
- * @throws HostFailure, DiskError
+ * @throws ReplicaHostFailure, DiskError
  */
 export async function replaceOutdatedState(
   data: DataDirectory,
@@ -53,7 +53,7 @@ export async function replaceOutdatedState(
   const { log } = deps;
   const applied = await Promise.resolve(data.state)
     .then(positionOf)
-    .catch(rethrowAsHostFailure('machine-failed'));
+    .catch(rethrowAsReplicaFailure('machine-failed'));
   if (applied.index > 0) {
     log('info', 'rebuilding', `${OUTDATED}: checking whether the node can rebuild it`);
     const obstacle =
@@ -89,12 +89,12 @@ async function findMissingData(
   const { naming } = (deps.compose ?? createReplicaFactory)(data, deps.ed25519);
   const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
   const opening = openNodeLog(data, { machine: { applied }, context });
-  const { store } = await opening.catch(rethrowAsHostFailure('store-failed'));
+  const { store } = await opening.catch(rethrowAsReplicaFailure('store-failed'));
   // A state that is older than the log's first entry needs no check, because the node would replace it anyway (K4).
   if (applied.index < (store.base?.header.index ?? 0)) return null;
   const problem =
     (await checkSnapshot(store, await data.openParts(), deps.stop)) ??
-    (await checkLog(store, applied, deps.stop).catch(rethrowAsHostFailure('store-failed')));
+    (await checkLog(store, applied, deps.stop).catch(rethrowAsReplicaFailure('store-failed')));
   deps.stop.throwIfAborted();
   if (problem === null) return null;
   const isRaft = data.genesis.document.protocol === 'raft';
@@ -147,7 +147,7 @@ async function checkLog(
 /** Reports the progress of a rebuild, also after a restart, and deletes the old state once the new one has caught up. */
 export class StateRebuildMonitor {
   readonly #data: Pick<DataDirectory, 'path' | 'state'>;
-  readonly #log: Log;
+  readonly #log: Logger;
   readonly #clock: Clock;
   readonly #old: readonly ArchivedState[];
   /** The index of the last entry that the old state had applied. */

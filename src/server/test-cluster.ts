@@ -8,9 +8,9 @@ import type { NodeId } from '../consensus/model/ids.ts';
 import { openClient } from '../network/client-transport.ts';
 import { findFreePorts } from '../network/free-ports.ts';
 import { systemClock } from '../platform/clock.ts';
-import type { Clock, Log } from '../replica/ports.ts';
+import type { Clock, Logger } from '../replica/ports.ts';
 import { generateCluster } from '../storage/cluster-files.ts';
-import type { MemoryStore } from '../storage/memory-data.ts';
+import type { MemoryStore } from '../storage/memory-storage.ts';
 import { formatGenesis } from '../wire/genesis.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { RunningNode } from './node.ts';
@@ -42,7 +42,7 @@ export interface TestCluster extends AsyncDisposable {
 const HOST = '127.0.0.1';
 const CLIENTS_OF_ROLE = 16;
 
-async function quietLog(): Promise<Log> {
+async function quietLog(): Promise<Logger> {
   // Loaded on demand, because clients do not need it.
   const { createJsonLog } = await import('../platform/log.ts');
   return filterTestClusterLog(createJsonLog({ level: 'warn' }), () => performance.now());
@@ -128,7 +128,7 @@ const MACHINE_FAULT_CODES = ['command-failed', 'late-access', 'query-timeout', '
  * Drops all log lines except errors and the state machine's faults, because tests start and stop clusters all the time.
  * Repetitions of a fault are dropped, too, because every node reports it.
  */
-export function filterTestClusterLog(log: Log, nowMs: () => number): Log {
+export function filterTestClusterLog(log: Logger, nowMs: () => number): Logger {
   const loggedAtMs = new Map<string, number>();
   return (level, code, text, detail) => {
     if (MACHINE_FAULT_CODES.includes(code)) {

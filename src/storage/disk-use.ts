@@ -6,7 +6,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../replica/ports.ts';
 import type { DiskUsage } from '../wire/report.ts';
-import type { NodeStorage } from './node-data.ts';
+import type { NodeStorage } from './node-storage.ts';
 
 const INTERVAL_MS = 10_000;
 

@@ -5,7 +5,7 @@ import type { Position } from '../consensus/model/position.ts';
 
 /**
  * The log's errors by code. A LogError can also have the codes `key-not-of-log` and `later-release`, which
- * `DISK_ERRORS` describes, and `halted`, which `HOST_FAILURES` describes.
+ * `DISK_ERRORS` describes, and `halted`, which `REPLICA_HOST_FAILURES` describes.
  */
 export const LOG_ERRORS = {
   'damaged-log':
@@ -37,7 +37,7 @@ export class DamageError extends LogError {
 }
 
 /** A later release wrote the log. The log is not damaged, so the node leaves it unchanged and does not start. */
-export class LaterLogError extends LogError {
+export class LaterReleaseLogError extends LogError {
   override readonly name = 'LaterLogError';
   readonly code = 'later-release';
 
@@ -48,7 +48,7 @@ export class LaterLogError extends LogError {
 
 export function undecodableRecordError(record: string, reason: string): LogError {
   return isLaterReleaseError(reason)
-    ? new LaterLogError(record, reason)
+    ? new LaterReleaseLogError(record, reason)
     : new DamageError(record, `cannot be read: ${reason}`);
 }
 

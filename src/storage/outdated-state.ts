@@ -32,7 +32,7 @@ export async function isStateFromEarlierRelease(directory: string): Promise<bool
  * Records that this release was the last to open the state. Call this after each opening of a state that is not
  * outdated.
  */
-export async function markStateFromThisRelease(directory: string): Promise<void> {
+export async function stampStateWithRelease(directory: string): Promise<void> {
   const state = join(directory, 'state');
   await replaceFile(join(state, GUARDED), await readFile(join(state, LEVELDB_CURRENT_FILE)));
 }

@@ -27,7 +27,7 @@ import {
   makeSealingKey,
   sortSealingKeys,
   parseSealingFile,
-  supersedingKeyLines,
+  sealingKeysToAppend,
   floorToSeconds,
   type SealingKeyFile,
 } from '../wire/sealing-file.ts';
@@ -170,7 +170,7 @@ export async function createSealingKeyFile(
 ): Promise<StoredSealingKeyFile> {
   const known = readSealingKeyFiles(location).filter((file) => file.prefix === prefix);
   const key = makeSealingKey(secureRandomBytes(32), floorToSeconds(fromMs), nativeDigest);
-  const sealing = { prefix, keys: supersedingKeyLines(key, known) };
+  const sealing = { prefix, keys: sealingKeysToAppend(key, known) };
   const last = sortSealingKeys(known).at(-1);
   const newest = known.find(({ keys }) => last !== undefined && keys.includes(last))?.path;
   const folder = newest === undefined ? foldersOf(location)[0] : dirname(newest);

@@ -1,7 +1,7 @@
 /** Message bodies, whose digests are signed (M1). Each body has one encoding; see `BodyDigestStatement.bodyDigest`. */
 import {
   bytes,
-  withCheck,
+  withDecodeCheck,
   clippedText,
   constant,
   copyOnRead,
@@ -24,7 +24,7 @@ import { configurationChangeCodec } from './change.ts';
 import type { ClientWireContext, WireContext } from './context.ts';
 import { countUncertifiedSignatures } from './signature-count.ts';
 import { entriesCodec } from './entry.ts';
-import { sentEpochProofCodec } from './epoch-proof.ts';
+import { wireEpochProofCodec } from './epoch-proof.ts';
 import { evidenceCodec } from './evidence.ts';
 import { embeddedRequestCodec } from './request.ts';
 import { withDigestCheckedField, signedCodec } from './signed.ts';
@@ -61,7 +61,7 @@ export const forwardedRequestsCodec: Codec<readonly ClientRequest[], ClientWireC
 
 export const BODY_CODECS: Bodies = {
   'fetch-entries': struct({ from: indexCodec, head: positionCodec }),
-  entries: withCheck(
+  entries: withDecodeCheck(
     struct({
       entries: entriesCodec(limits.fetchEntriesMax, limits.fetchSignaturesMax),
       headers,
@@ -78,7 +78,7 @@ export const BODY_CODECS: Bodies = {
   forward: struct({ requests: forwardedRequestsCodec }),
   'forward-change': configurationChangeCodec,
   proof: struct({ term: termProofCodec, commit: optional(commitCertificateCodec) }),
-  succession: sentEpochProofCodec,
+  succession: wireEpochProofCodec,
   evidence: evidenceCodec,
   refusal: refusalCodec,
 };

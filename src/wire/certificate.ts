@@ -4,7 +4,7 @@
  */
 import { assert } from '../base/assert.ts';
 import {
-  withCheck,
+  withDecodeCheck,
   constant,
   mapCodec,
   list,
@@ -38,7 +38,7 @@ export function signaturesCodec<K extends NodeStatement['kind']>(
   kind: K,
 ): Codec<readonly Signed<NodeStatement & StatementOf<K>>[]> {
   const all = list(signedCodec(kind), { min: 1, max: limits.votersMax, what: 'signatures' });
-  return withCheck(all, (items) =>
+  return withDecodeCheck(all, (items) =>
     items.every(({ signer }, i) => i === 0 || signer > (items[i - 1] as Signed).signer)
       ? null
       : 'signers do not ascend',
@@ -71,7 +71,7 @@ function certificateWith<P extends Phase>(
 const anyPhase = oneOf<Phase>(['prepare', 'commit'], 'phase of a certificate');
 
 function only<P extends Phase>(phase: P): Codec<P> {
-  return withCheck(anyPhase, (found) =>
+  return withDecodeCheck(anyPhase, (found) =>
     found === phase ? null : `a ${found} certificate in place of a ${phase} one`,
   ) as unknown as Codec<P>;
 }

@@ -2,7 +2,7 @@
  * Encodings of configuration changes (G3), and of each later epoch's configuration with the reason for the change (G5).
  */
 import { decode, DecodeError } from '../base/binary.ts';
-import { bytes, withCheck, constant, mapCodec, list, struct, union } from '../base/codec.ts';
+import { bytes, withDecodeCheck, constant, mapCodec, list, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { limits } from '../base/limits.ts';
@@ -35,7 +35,7 @@ export function configurationDigest(value: Configuration, digest: HashFunction):
 export const configurationChangeCodec: Codec<ConfigurationChange, ClientWireContext> = mapCodec(
   struct({
     encoded: bytes(limits.configurationBytesMax),
-    signatures: withCheck(
+    signatures: withDecodeCheck(
       list(struct({ client: clientIdCodec, signature: signatureCodec }), {
         min: 1,
         max: limits.clientsMax,

@@ -14,7 +14,7 @@ import { STATEMENT_CODECS, STATEMENT_CODE } from '../consensus/model/signing.ts'
 import { refusalCodec, signedBodyCodec } from './body.ts';
 import { configurationChangeCodec } from './change.ts';
 import type { ClientWireContext, WireContext } from './context.ts';
-import { sentEpochProofCodec } from './epoch-proof.ts';
+import { wireEpochProofCodec } from './epoch-proof.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 import { embeddedRequestCodec } from './request.ts';
 import { resultsCodec } from './results.ts';
@@ -64,7 +64,7 @@ const nodeMessages: Codec<Exclude<NodeToClientMessage, SharedReply>, WireContext
       (reply) => reply.signed.statement.resultDigest,
     ),
     refusal: signedBodyCodec('refusal', refusalCodec),
-    succession: signedBodyCodec('succession', sentEpochProofCodec),
+    succession: signedBodyCodec('succession', wireEpochProofCodec),
   },
   'nothing that a node sends to a client',
 );

@@ -46,7 +46,7 @@ export function decodeReplyModeQuery([
  * The nonce for a session's reply-mode query: the session id, twice. The id must be in the first half, by which a
  * refusal identifies a query.
  */
-export function sessionNonce(session: string): string {
+export function nonceOfSession(session: string): string {
   return session.repeat(2);
 }
 

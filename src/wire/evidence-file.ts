@@ -21,7 +21,7 @@ const FORMAT: ProofFileFormat = {
   charactersMax: limits.evidenceLineBytesMax,
 };
 
-export interface EvidenceLine {
+export interface EvidenceFileLine {
   readonly clusterId: ClusterId;
   readonly id: EvidenceId;
   readonly body: EvidenceBody;
@@ -65,14 +65,14 @@ export function formatEvidenceLine(
 export function parseEvidenceLine(
   text: string,
   digest: HashFunction,
-): ProofLineResult<EvidenceLine> {
+): ProofLineResult<EvidenceFileLine> {
   return parseProofLine(text, FORMAT, (line) => readEvidence(line, digest));
 }
 
 function readEvidence(
   { clusterId, bytes, fields }: ProofFileLine,
   digest: HashFunction,
-): EvidenceLine {
+): EvidenceFileLine {
   const decoded = decodeEvidence(bytes);
   if (!decoded.ok) throw new ProofLineError(`evidence.bytes holds no evidence: ${decoded.reason}`);
   const body = decoded.value;

@@ -7,7 +7,7 @@ import { DecodeError, decode } from '../base/binary.ts';
 import { ByteWriter } from '../base/writer.ts';
 import type { DecodeResult } from '../base/binary.ts';
 import {
-  withCheck,
+  withDecodeCheck,
   clippedText,
   constant,
   hex,
@@ -33,7 +33,7 @@ import {
 } from '../consensus/model/layout.ts';
 import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { WireContext } from './context.ts';
-import { sentEpochProofCodec } from './epoch-proof.ts';
+import { wireEpochProofCodec } from './epoch-proof.ts';
 
 const CLIENT_ID = /^[0-9a-f]{64}$/u;
 const nonce = hex(LINK_NONCE_BYTES);
@@ -64,7 +64,7 @@ const frames: Codec<Fields, WireContext | null> = union(
   'kind',
   CODES,
   {
-    hello: withCheck(hello, ({ role, id }) =>
+    hello: withDecodeCheck(hello, ({ role, id }) =>
       (role === 'peer' ? isNodeId(id) : CLIENT_ID.test(id)) ? null : `not the id of a ${role}`,
     ),
     challenge: struct({ kind: constant('challenge'), id: nodeIdCodec, nonce, epoch: epochCodec }),
@@ -72,10 +72,10 @@ const frames: Codec<Fields, WireContext | null> = union(
     welcome: struct({ kind: constant('welcome'), signature: signatureCodec }),
     turn: struct({ kind: constant('turn') }),
     epoch: {
-      write: (writer, { proof }) => sentEpochProofCodec.write(writer, proof),
+      write: (writer, { proof }) => wireEpochProofCodec.write(writer, proof),
       read: (reader, context) => {
         if (context === null) throw new DecodeError('an unrequested proof of an epoch');
-        return { kind: 'epoch', proof: sentEpochProofCodec.read(reader, context) };
+        return { kind: 'epoch', proof: wireEpochProofCodec.read(reader, context) };
       },
     },
     reject: struct({

@@ -5,7 +5,7 @@ import { toHex, utf8 } from '../base/bytes.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 
-export const NEXT_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_OPCODES.nextKey);
+export const NEXT_NODE_KEY_QUERY: Uint8Array = Uint8Array.of(NODE_OPCODES.nextKey);
 
 /**
  * The bytes that a node signs with its next key, to prove that it has the secret key. They begin with a letter, so they

@@ -2,9 +2,9 @@
 import { chainHasher } from '../consensus/model/entry.ts';
 import type { EntryHasher } from '../consensus/model/entry.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
-import { faultsTolerated, noByzantineFaults } from '../consensus/model/quorum.ts';
+import { faultsTolerated, crashOnlyFaultModel } from '../consensus/model/quorum.ts';
 import type { FaultModel } from '../consensus/model/quorum.ts';
-import { raftHasher } from '../consensus/raft/naming.ts';
+import { raftHasher } from '../consensus/raft/entry-hash.ts';
 
 /** With `tangaroa`, f of 3f+1 nodes may be faulty in any way. With `raft`, nodes may only crash. */
 export type ProtocolName = 'tangaroa' | 'raft';
@@ -30,6 +30,6 @@ export function faultModelOf(protocol: ProtocolName): FaultModel {
     case 'tangaroa':
       return faultsTolerated;
     case 'raft':
-      return noByzantineFaults;
+      return crashOnlyFaultModel;
   }
 }

@@ -3,7 +3,7 @@
  * Tangaroa protocol, so that a node can recognise and refuse the other protocol's messages.
  */
 import type { DecodeResult } from '../base/binary.ts';
-import { withCheck, constant, flag, list, oneOf, struct, union } from '../base/codec.ts';
+import { withDecodeCheck, constant, flag, list, oneOf, struct, union } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { indexCodec, positionCodec, termCodec } from '../consensus/model/layout.ts';
@@ -15,7 +15,7 @@ import type {
 } from '../consensus/raft/message.ts';
 import { forwardedRequestsCodec } from './body.ts';
 import type { WireContext } from './context.ts';
-import { sentEntryCodec } from './entry.ts';
+import { wireEntryCodec } from './entry.ts';
 import { decodeFrame, encodeFrame } from './frame.ts';
 
 const indexAndTerm = struct<IndexAndTerm>({ index: indexCodec, term: termCodec });
@@ -53,19 +53,19 @@ const messages: Codec<RaftMessage, WireContext> = union(
     forward: 69,
   },
   {
-    'append-entries': withCheck(
+    'append-entries': withDecodeCheck(
       struct({
         kind: constant('append-entries'),
         term: termCodec,
         previous: positionCodec,
         previousTerm: termCodec,
         committed: indexCodec,
-        entries: list(sentEntryCodec, { min: 0, max: limits.fetchEntriesMax, what: 'entries' }),
+        entries: list(wireEntryCodec, { min: 0, max: limits.fetchEntriesMax, what: 'entries' }),
       }),
       entriesOrderProblem,
     ),
     'append-entries-response': response,
-    'request-vote': withCheck(
+    'request-vote': withDecodeCheck(
       struct({
         kind: constant('request-vote'),
         term: termCodec,

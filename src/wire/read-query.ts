@@ -2,7 +2,7 @@
 import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
-import { decodeAwaitIndexQuery, type AwaitIndexQuery } from './awaited-query.ts';
+import { decodeMinIndexQuery, type MinIndexQuery } from './min-index-query.ts';
 import { decodeReplyModeQuery, type ReplyMode } from './early-reply.ts';
 import { decodeEvidenceQuery } from './evidence.ts';
 import { decodeReceiptQuery } from './receipt.ts';
@@ -25,7 +25,7 @@ export type ReadQuery =
   /** The id is null if it is malformed. The node then answers that it has no such evidence. */
   | { readonly type: 'evidence'; readonly id: EvidenceId | null }
   | { readonly type: 'reply-mode'; readonly mode: ReplyMode }
-  | { readonly type: 'awaited'; readonly awaited: AwaitIndexQuery }
+  | { readonly type: 'awaited'; readonly awaited: MinIndexQuery }
   | { readonly type: 'watch'; readonly watch: WatchQuery };
 
 /**
@@ -48,7 +48,7 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
       return mode === null ? MACHINE_QUERY : { type: 'reply-mode', mode };
     }
     case NODE_OPCODES.awaited: {
-      const awaited = decodeAwaitIndexQuery(bytes);
+      const awaited = decodeMinIndexQuery(bytes);
       return awaited.ok ? { type: 'awaited', awaited: awaited.value } : MACHINE_QUERY;
     }
     case NODE_OPCODES.watch: {

@@ -4,7 +4,7 @@
  */
 import { decode, DecodeError, ByteReader } from '../base/binary.ts';
 import type { DecodeResult } from '../base/binary.ts';
-import { withCheck, encode, hex, struct, u8 } from '../base/codec.ts';
+import { withDecodeCheck, encode, hex, struct, u8 } from '../base/codec.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import { NODE_OPCODES } from '../base/node-codes.ts';
@@ -37,12 +37,15 @@ const statement: Codec<RequestStatement> = {
 };
 
 /** R1: the entry that executed a request, and the results. */
-export interface RequestExecution {
+export interface RequestExecutionRecord {
   readonly header: EntryHeader;
   readonly results: readonly Uint8Array[];
 }
 
-const execution: Codec<RequestExecution> = struct({ header: headerCodec, results: resultsCodec });
+const execution: Codec<RequestExecutionRecord> = struct({
+  header: headerCodec,
+  results: resultsCodec,
+});
 
 export function encodeReceiptQuery(request: RequestStatement): Uint8Array {
   return ByteWriter.toBytes((writer) => statement.write(writer.u8(RECEIPT_OPCODE), request));
@@ -59,11 +62,13 @@ export function decodeReceiptQuery(bytes: Uint8Array): DecodeResult<RequestState
  * Encodes a voter's answer to a receipt query. `answer` is null, which gives no bytes, if the node does not know
  * whether the request was executed.
  */
-export function encodeRequestExecution(answer: RequestExecution | null): Uint8Array {
+export function encodeRequestExecution(answer: RequestExecutionRecord | null): Uint8Array {
   return answer === null ? new Uint8Array() : encode(execution, answer);
 }
 
-export function decodeRequestExecution(bytes: Uint8Array): DecodeResult<RequestExecution | null> {
+export function decodeRequestExecution(
+  bytes: Uint8Array,
+): DecodeResult<RequestExecutionRecord | null> {
   if (bytes.length === 0) return { ok: true, value: null };
   return decode(bytes, (reader) => execution.read(reader, null));
 }
@@ -72,7 +77,7 @@ export function decodeRequestExecution(bytes: Uint8Array): DecodeResult<RequestE
 export type ReceiptSignature = Pick<ReadReplyStatement, 'nonce' | 'applied' | 'prepared'> &
   Pick<Signed, 'signer' | 'signature'>;
 
-export interface Receipt extends RequestExecution {
+export interface Receipt extends RequestExecutionRecord {
   readonly request: RequestStatement;
   readonly commands: readonly Uint8Array[];
   /** The epoch in which the voters signed. It may be later than the entry's. */
@@ -122,7 +127,7 @@ const signatures: Codec<readonly ReceiptSignature[]> = {
   },
 };
 
-const receipt: Codec<Receipt> = withCheck(
+const receipt: Codec<Receipt> = withDecodeCheck(
   struct({
     request: statement,
     commands: lengthPrefixed(commandsCodec, limits.requestBytesMax),

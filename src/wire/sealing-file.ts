@@ -72,7 +72,7 @@ export function sortSealingKeys(files: readonly SealingKeyFile[]): readonly Seal
  * `key` is written twice, first with a still later start time, which ranks it above that key. Otherwise the existing
  * key, which a departing user may have copied, would take over later.
  */
-export function supersedingKeyLines(
+export function sealingKeysToAppend(
   key: SealingKey,
   files: readonly SealingKeyFile[],
 ): readonly SealingKey[] {
@@ -89,7 +89,10 @@ export function floorToSeconds(ms: number): number {
  * Returns the newest key whose start time has passed. If none has, for example because the clock is slow, it returns
  * the oldest key. `keys` is sorted oldest first.
  */
-export function sealingKeyAt(keys: readonly SealingKey[], nowMs: number): SealingKey | undefined {
+export function sealingKeyAtTime(
+  keys: readonly SealingKey[],
+  nowMs: number,
+): SealingKey | undefined {
   return keys.findLast(({ fromMs }) => fromMs <= nowMs) ?? keys[0];
 }
 

@@ -22,7 +22,7 @@ export function isServiceName(text: string): text is ServiceName {
  */
 export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 3 } as const;
 
-export interface VersionedService {
+export interface ServiceAndFormatVersion {
   readonly name: ServiceName;
   readonly edition: number;
 }
@@ -39,7 +39,7 @@ export function isKnownFormatVersion(name: ServiceName, edition: unknown): boole
  * The last field of a genesis. Version 1 of the key-value service writes nothing, because the field did not exist
  * before there were other services. Version 1 of any other service writes only the name.
  */
-export const serviceCodec: Codec<VersionedService> = {
+export const serviceCodec: Codec<ServiceAndFormatVersion> = {
   write: (writer, { name, edition }) => {
     if (name === 'key-value' && edition === 1) return;
     writer.text(name);

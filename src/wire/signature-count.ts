@@ -4,7 +4,7 @@ import type { Certificate } from '../consensus/model/certificate.ts';
 import { hashHeader } from '../consensus/model/header.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
-import type { EntriesBody, PeerMessage, TermProofBody } from '../consensus/model/message.ts';
+import type { FetchedEntriesBody, PeerMessage, TermProofBody } from '../consensus/model/message.ts';
 import { countEntrySignatures } from './entry.ts';
 
 /** An upper bound on the signatures that verifying a message takes: its own, and all that it contains. */
@@ -46,13 +46,16 @@ export function countMessageSignatures(message: PeerMessage, digest: HashFunctio
  * Counts the signatures in the fetched entries that the message's commit certificate does not cover. Only these have to
  * be verified.
  */
-export function countUncertifiedSignatures(body: EntriesBody, digest: HashFunction): number {
+export function countUncertifiedSignatures(body: FetchedEntriesBody, digest: HashFunction): number {
   const proven = provenIndex(body, digest);
   return inEntries(body.entries.filter(({ header }) => header.index > proven));
 }
 
 /** The index of the last entry that the message's commit certificate covers; 0 if it covers none. */
-function provenIndex({ entries, headers, commit }: EntriesBody, digest: HashFunction): number {
+function provenIndex(
+  { entries, headers, commit }: FetchedEntriesBody,
+  digest: HashFunction,
+): number {
   if (commit === null) return 0;
   const { index, hash } = certifiedPosition(commit);
   const entry = entries.find(({ header }) => header.index === index);

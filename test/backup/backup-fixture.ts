@@ -5,7 +5,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { openClient } from '../../src/network/client-transport.ts';
-import { readCluster } from '../../src/server/cluster-folder.ts';
+import { readCluster } from '../../src/server/cluster-directory.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import type { Machine } from '../../src/machine/api.ts';
 import { startNode } from '../../src/server/on-demand.ts';

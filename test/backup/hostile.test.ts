@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
-import { chooseRecoveryChain } from '../../src/backup/choose-chain.ts';
+import { chooseRecoveryChain } from '../../src/backup/recovery-chain.ts';
 import { readOfflineLog } from '../../src/backup/offline-log.ts';
 import type { OfflineLogCopy } from '../../src/backup/offline-log.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';

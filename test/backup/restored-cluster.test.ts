@@ -5,7 +5,7 @@ import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { writeRestoredCluster } from '../../src/backup/restored-cluster.ts';
 import type { RestoreInput } from '../../src/backup/restore-input.ts';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
-import { configurationIn } from '../../src/consensus/model/entry.ts';
+import { configurationOfEntry } from '../../src/consensus/model/entry.ts';
 import { hashHeader } from '../../src/consensus/model/header.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
@@ -129,7 +129,7 @@ test('B3: anybody with the genesis document can follow to epoch 1, and use the s
   // Reading the file checks its proofs.
   for (const proof of await readEpochsFile(directory, genesis))
     expect(epochs.follow(proof, { clusterId, digest }, { ed25519 })).toBeNull();
-  expect(configurationIn(epochs.current).epoch).toBe(1);
+  expect(configurationOfEntry(epochs.current).epoch).toBe(1);
   await using found = await open('n2');
   const checkpoints = new CheckpointTracker({ epochs, clusterId, digest, ed25519 });
   for (const each of found.log.store.base?.checkpoints ?? []) checkpoints.add(each);

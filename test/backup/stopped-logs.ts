@@ -1,6 +1,6 @@
 /** Logs of stopped nodes in memory, with the content that a test chooses. */
 import type { OfflineLogCopy } from '../../src/backup/offline-log.ts';
-import type { VerificationContext } from '../../src/backup/proven-snapshot.ts';
+import type { BackupVerifyContext } from '../../src/backup/proven-snapshot.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
@@ -20,7 +20,7 @@ import { entryRecords, NOTHING_APPLIED } from '../storage/fixtures.ts';
 
 export const cluster: TestCluster = makeTestCluster();
 const { genesis, context } = cluster;
-export const verificationContext: VerificationContext = { genesis, context, ed25519: fakeEd25519 };
+export const verificationContext: BackupVerifyContext = { genesis, context, ed25519: fakeEd25519 };
 /** The entries 2 to 7, of term 1. */
 export const CHAIN: readonly Entry[] = chainOf(cluster, 5);
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decode, ByteReader } from '../../src/base/binary.ts';
-import { SHARED_BUFFER_BYTES_MAX, ByteWriter } from '../../src/base/writer.ts';
+import { WRITER_BUFFER_BYTES_MAX, ByteWriter } from '../../src/base/writer.ts';
 
 /** A reader in the middle of a larger buffer, which is the usual case. */
 function within(bytes: Uint8Array): ByteReader {
@@ -71,7 +71,7 @@ describe('Writer.passing', () => {
     );
 
   test('holds data larger than its buffer, and small data after it', () => {
-    expect(lengthOf(2 * SHARED_BUFFER_BYTES_MAX)).toBe(2 * SHARED_BUFFER_BYTES_MAX);
+    expect(lengthOf(2 * WRITER_BUFFER_BYTES_MAX)).toBe(2 * WRITER_BUFFER_BYTES_MAX);
     expect(lengthOf(10)).toBe(10);
   });
 
@@ -79,7 +79,7 @@ describe('Writer.passing', () => {
     let kept: ArrayBufferLike | null = null;
     const look = (bytes: Uint8Array): void => void (kept = bytes.buffer);
     ByteWriter.withShared(
-      (writer) => writer.raw(new Uint8Array(2 * SHARED_BUFFER_BYTES_MAX)),
+      (writer) => writer.raw(new Uint8Array(2 * WRITER_BUFFER_BYTES_MAX)),
       look,
     );
     const large = kept;
@@ -87,7 +87,7 @@ describe('Writer.passing', () => {
     expect(kept).not.toBe(large);
     ByteWriter.withShared((writer) => writer.u8(2), look);
     const small = kept as ArrayBufferLike | null;
-    expect(small?.byteLength).toBeLessThanOrEqual(SHARED_BUFFER_BYTES_MAX);
+    expect(small?.byteLength).toBeLessThanOrEqual(WRITER_BUFFER_BYTES_MAX);
   });
 
   test('can be used again after a failure', () => {

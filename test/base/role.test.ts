@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, utf8 } from '../../src/base/bytes.ts';
 import {
-  roleHasDuty,
+  roleHasPrivilege,
   isRole,
   mayAccess,
   singleKeyRange,
@@ -64,20 +64,20 @@ test('P2: a range is allowed exactly if each of its keys lies in one prefix', ()
   expect(mayAccess('reader:a/,reader:a0', 'read', range('a/', 'a1'))).toBe(false);
 });
 
-test('P1: a role with an operational duty gives no access to keys, and no other duty', () => {
-  for (const duty of ['signer', 'backup', 'compactor'] as const) {
-    expect([isRole(duty), roleHasDuty(duty, duty), roleHasDuty('admin', duty)]).toEqual([
-      true,
-      true,
-      true,
-    ]);
-    expect([roleHasDuty('writer', duty), roleHasDuty(`writer:${duty}`, duty)]).toEqual([
-      false,
-      false,
-    ]);
-    expect(mayAccess(duty, 'read', singleKeyRange(utf8('a')))).toBe(false);
+test('P1: a role with an operational privilege gives no access to keys, and no other privilege', () => {
+  for (const privilege of ['signer', 'backup', 'compactor'] as const) {
+    expect([
+      isRole(privilege),
+      roleHasPrivilege(privilege, privilege),
+      roleHasPrivilege('admin', privilege),
+    ]).toEqual([true, true, true]);
+    expect([
+      roleHasPrivilege('writer', privilege),
+      roleHasPrivilege(`writer:${privilege}`, privilege),
+    ]).toEqual([false, false]);
+    expect(mayAccess(privilege, 'read', singleKeyRange(utf8('a')))).toBe(false);
   }
-  expect(roleHasDuty('backup', 'signer')).toBe(false);
+  expect(roleHasPrivilege('backup', 'signer')).toBe(false);
   expect(permittedPrefixes('compactor,writer:acme/', 'write')).toEqual(['acme/']);
   for (const role of ['writer:acme/,compactor', 'signer,backup'])
     expect(roleProblem(role)).toContain('must begin the role');

@@ -15,7 +15,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { checkSuspension } from '../../src/cli/doctor/files.ts';
+import { checkNodeSuspended } from '../../src/cli/doctor/files.ts';
 import type { NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
@@ -252,11 +252,11 @@ test('doctor checks a node according to the newest configuration that it knows',
 
 test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };
-  const [finding] = checkSuspension({ self: 'n3', known } as unknown as NodeUnderDiagnosis);
+  const [finding] = checkNodeSuspended({ self: 'n3', known } as unknown as NodeUnderDiagnosis);
   expect(finding).toMatchObject({
     verdict: 'warning',
     text: 'n3 contradicted itself, and n5 votes in its place',
   });
   expect(finding?.advice).toContain('tangaroa member rotate-key n3');
-  expect(checkSuspension({ self: 'n1', known } as unknown as NodeUnderDiagnosis)).toEqual([]);
+  expect(checkNodeSuspended({ self: 'n1', known } as unknown as NodeUnderDiagnosis)).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeCommandsPasteable, withProgramName } from '../../src/cli/printed-commands.ts';
-import { clusterStartInstructions } from '../../src/cli/cluster/make.ts';
+import { clusterStartInstructions } from '../../src/cli/cluster/create.ts';
 import { exampleCommands } from '../../src/cli/commands/dev.ts';
 import { run } from './fake-world.ts';
 

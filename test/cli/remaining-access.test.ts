@@ -5,7 +5,7 @@ import type { Role } from '../../src/base/role.ts';
 import {
   accessCleanupInstructions,
   clientsOfRemovedNodes,
-  compactionWarnings,
+  missingCompactorWarnings,
 } from '../../src/cli/output/remaining-access.ts';
 import { editConfiguration } from '../../src/client/admin/edit.ts';
 import type { Edit } from '../../src/client/admin/edit.ts';
@@ -113,5 +113,5 @@ test("P4: revoking the last node's access to all keys warns that no node compact
   // The warning is not repeated by later changes, but by `status`.
   const shared = after(alone, role);
   expect(steps({ type: 'set-role', name: ids[1] ?? '', role: 'reader:acme/' }, shared)).toBe('');
-  expect(compactionWarnings(shared)).toHaveLength(1);
+  expect(missingCompactorWarnings(shared)).toHaveLength(1);
 });

@@ -17,7 +17,7 @@ import {
 } from '../../src/cli/output/status.ts';
 import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { NO_CERTIFICATES_REASON } from '../../src/cli/cluster/tls-diagnosis.ts';
+import { NODE_WITHOUT_TLS_REASON } from '../../src/cli/cluster/tls-diagnosis.ts';
 import { CLOSED_BEFORE_TLS_MESSAGE } from '../../src/network/tls/channel.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { run } from './fake-world.ts';
@@ -55,8 +55,8 @@ describe('status', () => {
       const error = new TangaroaError('unreachable', reason, detail);
       return statusNotes(view(IDS.map((id) => ({ node: id, ok: false, error }))));
     };
-    const sentences = said(NO_CERTIFICATES_REASON);
-    expect(sentences).toContain(`n1 cannot be reached: ${NO_CERTIFICATES_REASON}`);
+    const sentences = said(NODE_WITHOUT_TLS_REASON);
+    expect(sentences).toContain(`n1 cannot be reached: ${NODE_WITHOUT_TLS_REASON}`);
     expect(sentences.filter((text) => text.includes('--plain'))).toHaveLength(1);
     expect(said(CLOSED_BEFORE_TLS_MESSAGE).join()).not.toContain('--plain');
   });

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { createSystemdNotifier } from '../../src/cli/systemd.ts';
-import type { Log } from '../../src/replica/ports.ts';
+import type { Logger } from '../../src/replica/ports.ts';
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-systemd-'))));
@@ -27,7 +27,7 @@ function environment(more: Readonly<Record<string, string>> = {}) {
 test('systemd is notified that a node is ready, that it is alive, and that it stops', async () => {
   // `waitFor` advances these timers.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  const log = vi.fn<Log>();
+  const log = vi.fn<Logger>();
   const env = environment({ WATCHDOG_USEC: '40000', WATCHDOG_PID: String(process.pid) });
   const manager = createSystemdNotifier(env, log);
   manager.ready();
@@ -42,7 +42,7 @@ test('systemd is notified that a node is ready, that it is alive, and that it st
 });
 
 test('the watchdog of another process gets no messages, and without a service manager there are none', async () => {
-  const log = vi.fn<Log>();
+  const log = vi.fn<Logger>();
   const env = environment({ WATCHDOG_USEC: '2000', WATCHDOG_PID: '1' });
   createSystemdNotifier({ ...env, NOTIFY_SOCKET: undefined }, log).ready();
   const manager = createSystemdNotifier(env, log);
@@ -53,7 +53,7 @@ test('the watchdog of another process gets no messages, and without a service ma
 });
 
 test('a node continues if systemd-notify is missing, and logs this', async () => {
-  const log = vi.fn<Log>();
+  const log = vi.fn<Logger>();
   createSystemdNotifier({ PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify' }, log).ready();
   await vi.waitFor(() => expect(log).toHaveBeenCalled(), 60_000);
   expect(log).toHaveBeenCalledWith(

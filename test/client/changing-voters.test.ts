@@ -10,7 +10,7 @@ import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReadRequest } from '../../src/consensus/model/message.ts';
-import { encodeCustomMachineResult } from '../../src/machine/frame.ts';
+import { encodeCustomMachineResult } from '../../src/machine/custom-encoding.ts';
 import { encodeQueryResult } from '../../src/tools/simulator/queries.ts';
 import { proveNextEpoch } from '../epochs.ts';
 import { testSecretKey } from '../fixtures-crypto.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TangaroaError } from '../../src/client/errors.ts';
-import { clientClosedError } from '../../src/client/explain.ts';
+import { clientClosedError } from '../../src/client/error-messages.ts';
 import { DeadlineTracker } from '../../src/client/deadlines.ts';
 import type { WaitingCaller, CancelReason } from '../../src/client/deadlines.ts';
 import { FakeClock } from './fake-clock.ts';

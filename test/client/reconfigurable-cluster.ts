@@ -1,7 +1,7 @@
 /**
  * A fake cluster that applies every change of an administrator after a short delay. The next voters are always ready.
  */
-import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
+import { leaveJointConfiguration } from '../../src/consensus/model/change.ts';
 import type { ConfigurationChange } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeCluster } from './fake-cluster.ts';
@@ -34,6 +34,6 @@ export class ReconfigurableFakeCluster extends FakeCluster {
   }
 
   step(): void {
-    this.enter(configurationAfterJoint(this.present, this.leader.id));
+    this.enter(leaveJointConfiguration(this.present, this.leader.id));
   }
 }

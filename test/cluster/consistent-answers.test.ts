@@ -13,7 +13,10 @@ import { EtcdHistoryChecker } from '../../src/tools/simulator/checkers/etcd-hist
 import type { SimEtcdClientDeps } from '../../src/tools/simulator/etcd/checked-call.ts';
 import type { SimEtcdServer } from '../../src/tools/simulator/etcd/endpoint.ts';
 import { toEtcdKeyRange, toEtcdModelEvent } from '../../src/tools/simulator/etcd/messages.ts';
-import { ALL_WORKLOAD_KEYS, EtcdWorkloadClient } from '../../src/tools/simulator/etcd/program.ts';
+import {
+  ALL_WORKLOAD_KEYS,
+  EtcdWorkloadClient,
+} from '../../src/tools/simulator/etcd/workload-client.ts';
 import { EtcdWatchClient } from '../../src/tools/simulator/etcd/watcher.ts';
 import { startLyingNode } from './lying-node.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';

@@ -12,7 +12,7 @@ import { expect, test } from 'vitest';
 import { addStandbys } from '../../scripts/attack/lab/standbys.ts';
 import type { EvidenceReport } from '../../src/client/admin/evidence.ts';
 import type { Effect } from '../../src/consensus/core.ts';
-import type { Hash, LogIndex, AppendSequence } from '../../src/consensus/model/ids.ts';
+import type { Hash, LogIndex, AppendEntriesSequence } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ConsensusProtocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
@@ -40,7 +40,7 @@ function equivocator(honest: ConsensusProtocol<PeerMessage>): ConsensusProtocol<
       return say({ kind, signed: signer.sign(statement) });
     }
     const kind = 'append-entries';
-    const counted = { previous: head, head, sequence: sequence as AppendSequence };
+    const counted = { previous: head, head, sequence: sequence as AppendEntriesSequence };
     const signed = signer.sign({ kind, epoch, term, ...counted });
     return say({ kind, signed, entries: [], commit: null });
   };

@@ -12,11 +12,14 @@ import {
   etcdAnswerWriter,
   type EtcdAnswer,
 } from '../../src/etcd/machine/query.ts';
-import { decodeCustomMachineResult, encodeCustomMachineResult } from '../../src/machine/frame.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineResult,
+} from '../../src/machine/custom-encoding.ts';
 import {
   decodeBuiltInQueryResult,
   encodeBuiltInQueryResult,
-} from '../../src/machine/host-query.ts';
+} from '../../src/machine/built-in-query.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { Links } from '../../src/replica/ports.ts';
 import { startNode, type NodeDeps, type RunningNode } from '../../src/server/node.ts';

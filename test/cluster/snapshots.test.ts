@@ -13,7 +13,7 @@ import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryKeyRange } from '../../src/storage/log-records.ts';
-import { markStateFromThisRelease } from '../../src/storage/outdated-state.ts';
+import { stampStateWithRelease } from '../../src/storage/outdated-state.ts';
 import { classicLevel } from '../storage/fixtures.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
@@ -128,7 +128,7 @@ test(
     await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
     await state.close();
     // D8: otherwise the node would notice that another program has opened its state.
-    await markStateFromThisRelease(cluster.dataDirectory('node3'));
+    await stampStateWithRelease(cluster.dataDirectory('node3'));
     await cluster.start('node3');
     const local = { consistency: 'local', node: 'node3' } as const;
     const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);

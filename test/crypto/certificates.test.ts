@@ -6,7 +6,7 @@ import type { VoteBundle } from '../../src/consensus/model/entry.ts';
 import {
   electionBaseOf,
   certifiedPosition,
-  rankOf,
+  certificateRankOf,
 } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
@@ -294,7 +294,7 @@ describe('a base', () => {
     ],
     [
       'must have the rank of its certificate',
-      { ...proven, rank: { ...rankOf(certificate), term: 2 as Term } },
+      { ...proven, rank: { ...certificateRankOf(certificate), term: 2 as Term } },
       false,
     ],
     [

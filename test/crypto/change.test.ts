@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ConfigurationChange } from '../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
-import { configurationAfterJoint } from '../../src/consensus/model/change.ts';
+import { leaveJointConfiguration } from '../../src/consensus/model/change.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
 import type { EvidenceBody } from '../../src/consensus/model/equivocation.ts';
@@ -182,7 +182,7 @@ describe('G7: the transition to the next voters', () => {
     }),
   });
   const parent = termEntryOn(joint, joint.genesis, 1);
-  const step = configurationAfterJoint(joint.configuration, n00);
+  const step = leaveJointConfiguration(joint.configuration, n00);
   const all = [
     signedReady(joint, n01, {}, nextSecret),
     signedReady(joint, n02),
@@ -208,7 +208,7 @@ describe('G7: the transition to the next voters', () => {
   test('leads exactly to the announced target', () => {
     expect(judge(all, { ...step, clients: [] })).toEqual(accused(/follows from the target/u));
     expect(judge(all, { ...step, first: null })).toEqual(accused(/follows from the target/u));
-    const plain = configurationAfterJoint(cluster.configuration, n00);
+    const plain = leaveJointConfiguration(cluster.configuration, n00);
     const ready = cluster.nodes.map((id) => signedReady(cluster, id));
     const content = { kind: 'configuration', configuration: plain } as const;
     const base = termEntryOn(cluster, cluster.genesis, 1);

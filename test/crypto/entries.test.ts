@@ -4,7 +4,7 @@ import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { CheckpointCertificate, Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import type { EntriesBody } from '../../src/consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../../src/consensus/model/message.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
 import {
   appendStatement,
@@ -33,18 +33,18 @@ import {
 } from './bad-entries.ts';
 
 describe('N2, F4: Entries', () => {
-  const body: EntriesBody = {
+  const body: FetchedEntriesBody = {
     entries: chain.slice(1, 3),
     headers: chain.slice(3).map(({ header }) => header),
     leader: appendStatement(cluster, leader, chain),
     commit: null,
   };
-  const entries = (change: Partial<EntriesBody>, proven: readonly Position[] = []): object =>
+  const entries = (change: Partial<FetchedEntriesBody>, proven: readonly Position[] = []): object =>
     verify(
       cluster.signer(server).signBody({ kind: 'entries', body: { ...body, ...change } }),
       proven,
     );
-  const all = (tail: Entry): Partial<EntriesBody> => ({
+  const all = (tail: Entry): Partial<FetchedEntriesBody> => ({
     entries: [...chain, tail],
     headers: [],
     leader: appendStatement(cluster, leader, [...chain, tail]),
@@ -143,7 +143,7 @@ describe('N2, F4: Entries', () => {
     const base = electionBaseOf(certificateOf(cluster, 'prepare', [lastEntry]));
     const second = termEntryOn(cluster, lastEntry, 2, base);
     const two = [...chain, second];
-    const led = (list: readonly Entry[], term: number): Partial<EntriesBody> => ({
+    const led = (list: readonly Entry[], term: number): Partial<FetchedEntriesBody> => ({
       entries: list,
       headers: [],
       leader: appendStatement(cluster, leader, list, { term: term as Term }),

@@ -1,7 +1,7 @@
 /** G5: tests the epochs that a node or client knows, and the proofs of later ones that it accepts. */
 import { describe, expect, test } from 'vitest';
 import type { EpochProof } from '../../src/consensus/model/certificate.ts';
-import { configurationIn, positionOf } from '../../src/consensus/model/entry.ts';
+import { configurationOfEntry, positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
@@ -105,7 +105,7 @@ describe('G5: the known epochs', () => {
     const target = cluster.configuration.voters;
     const rotation = signedChange(cluster, nextConfiguration(cluster, { members, target }));
     const epochs = epochsWith(immediateEpochProof(cluster, rotation));
-    const before = configurationIn(cluster.genesis);
+    const before = configurationOfEntry(cluster.genesis);
     expect(epochs.keysOf('peer', n01)).toEqual([
       nextKey,
       before.members.find(({ id }) => id === n01)?.publicKey,

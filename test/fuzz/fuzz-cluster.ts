@@ -5,7 +5,7 @@ import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { simClientSecretKey } from '../../src/tools/simulator/clients/clients.ts';
-import { SimCluster } from '../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../src/tools/simulator/cluster.ts';
 import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
 import { Random } from '../../src/base/random.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';

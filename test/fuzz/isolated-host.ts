@@ -9,13 +9,13 @@ import { limits } from '../../src/base/limits.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import { makeClientSigner } from '../../src/crypto/sign.ts';
-import type { HostFailure } from '../../src/replica/failure.ts';
+import type { ReplicaHostFailure } from '../../src/replica/failure.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
 import type { AnyReplica } from '../../src/replica/host.ts';
-import type { Clock, Links, Log } from '../../src/replica/ports.ts';
+import type { Clock, Links, Logger } from '../../src/replica/ports.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
@@ -65,9 +65,9 @@ export class IsolatedHost {
   readonly log = memoryDatabase();
   readonly #answers: NodeToClientMessage[] = [];
   readonly #closed = new Set<string>();
-  #machine: ReplicatedMachine | null = null;
+  #machine: ReplicatedStateMachine | null = null;
   #host: AnyReplica | null = null;
-  #failure: HostFailure | null = null;
+  #failure: ReplicaHostFailure | null = null;
   #reads = 0;
   /** The number of frames sent to peers, which distinguishes runs. */
   sent = 0;
@@ -76,7 +76,7 @@ export class IsolatedHost {
     this.protocol = protocol;
   }
 
-  get failure(): HostFailure | null {
+  get failure(): ReplicaHostFailure | null {
     return this.#failure;
   }
 
@@ -108,7 +108,7 @@ export class IsolatedHost {
   async #begin(): Promise<void> {
     const { genesis, context, keys } = fuzzClusterOf(this.protocol);
     const { configuration } = genesis;
-    const machine = this.#machine as ReplicatedMachine;
+    const machine = this.#machine as ReplicatedStateMachine;
     const publicKey = configuration.members.find(({ id }) => id === SELF)?.publicKey;
     if (publicKey === undefined) throw new Error('one of the members');
     const { store, recover, epochs } = await openLevelLog(this.log, {
@@ -126,12 +126,12 @@ export class IsolatedHost {
       this.protocol === 'raft'
         ? raftReplicaFactory(member, (honest) => honest, new Random(7))
         : tangaroaReplicaFactory(member, fakeEd25519);
-    const log: Log = () => undefined;
+    const log: Logger = () => undefined;
     this.#host = makeReplica(
       { ...recovered, applied: recovered.committed.index },
       { epochs, machine, store, links: this.#links(), clock: this.clock, log, context },
     );
-    this.#host.stopped.catch((failure: HostFailure) => (this.#failure = failure));
+    this.#host.stopped.catch((failure: ReplicaHostFailure) => (this.#failure = failure));
     this.#host.start();
   }
 

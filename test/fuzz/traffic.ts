@@ -11,7 +11,7 @@ import { FaultInjector } from '../../src/tools/simulator/faults.ts';
 import { nodeIdOfAddress } from '../../src/tools/simulator/network.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
 import type { SimPlan } from '../../src/tools/simulator/plan.ts';
-import { SimCluster } from '../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../src/tools/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../tools/simulator/node-runtime.ts';
 
 export interface PeerFrame {

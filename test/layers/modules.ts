@@ -14,12 +14,12 @@ const MODEL = ['base', 'consensus/model'];
 const CORE = ['consensus/core', 'consensus/effects', 'consensus/pool', 'consensus/requests'];
 
 /** The messages and names of plain Raft, as far as the codec needs them. */
-const RAFT_MODEL = ['consensus/raft/message', 'consensus/raft/naming'];
+const RAFT_MODEL = ['consensus/raft/message', 'consensus/raft/entry-hash'];
 
 /**
  * The interface between a machine and its host, which clients also read. The key-value service may use nothing else.
  */
-const MACHINE_API = ['api', 'error-result', 'frame', 'host-query', 'raw'].map(
+const MACHINE_API = ['api', 'error-result', 'custom-encoding', 'built-in-query', 'raw'].map(
   (name) => `machine/${name}`,
 );
 

@@ -5,10 +5,10 @@ import { limits } from '../../src/base/limits.ts';
 import {
   RequestBudget,
   EntryExecutionBudget,
-  SMALL_RESULT_BYTES,
+  SMALL_RESULT_BYTES_MAX,
 } from '../../src/machine/budget.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
 import { SCAN_OPEN_COST_IN_READS } from '../../src/machine/context.ts';
@@ -38,7 +38,7 @@ import {
   resultKind,
 } from './support.ts';
 
-let machine: ReplicatedMachine;
+let machine: ReplicatedStateMachine;
 beforeEach(async () => {
   machine = await open(memoryDatabase());
 });
@@ -140,7 +140,7 @@ test('every small result fits into the space that is reserved for it', () => {
     encodeResult({ type: 'increment', value: COUNTER_MIN, revision }),
     ...RESULT_CODES.map((code) => encodeResult({ type: 'error', code, operation: 127 })),
   ];
-  for (const bytes of small) expect(bytes.length).toBeLessThanOrEqual(SMALL_RESULT_BYTES);
+  for (const bytes of small) expect(bytes.length).toBeLessThanOrEqual(SMALL_RESULT_BYTES_MAX);
   const budget = new RequestBudget(new EntryExecutionBudget(), limits.commandsPerRequestMax);
   expect(budget.refuses(19 + limits.valueBytesMax)).toBeNull();
   expect(budget.room()).toBeGreaterThan(4_104 + 19 + limits.keyBytesMax + limits.valueBytesMax);
@@ -149,9 +149,9 @@ test('every small result fits into the space that is reserved for it', () => {
 test('a command may use all the space except that for the commands after it', () => {
   const budget = new RequestBudget(new EntryExecutionBudget(), 3);
   const whole = limits.resultBytesMax;
-  expect(budget.room()).toBe(whole - 2 * SMALL_RESULT_BYTES);
+  expect(budget.room()).toBe(whole - 2 * SMALL_RESULT_BYTES_MAX);
   budget.end(100);
-  expect(budget.room()).toBe(whole - 100 - SMALL_RESULT_BYTES);
+  expect(budget.room()).toBe(whole - 100 - SMALL_RESULT_BYTES_MAX);
   budget.end(100);
   expect(budget.room()).toBe(whole - 200);
 });

@@ -8,8 +8,8 @@ import { decodeResult, type KeyValueResult } from '../../src/key-value/result.ts
 import type { ValueWithTtl } from '../../src/key-value/value.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
 import { EXPIRY_INDEX_RANGE } from '../../src/machine/layout.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
-import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../src/machine/host-query.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
+import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../src/machine/built-in-query.ts';
 import { encodeQuery } from '../../src/tools/simulator/queries.ts';
 import {
   ALICE,
@@ -39,7 +39,7 @@ const keysIn = (result: KeyValueResult | undefined): readonly string[] =>
   result?.type === 'scan' ? result.items.map(({ key }) => Buffer.from(key).toString()) : [];
 
 let database: MemoryDatabase;
-let machine: ReplicatedMachine;
+let machine: ReplicatedStateMachine;
 beforeEach(async () => {
   database = memoryDatabase();
   machine = await open(database);

@@ -10,10 +10,10 @@ import type {
 } from '../../src/key-value/command.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type {
-  MachineEntry,
-  MachineRequest,
+  EntryToExecute,
+  RequestToExecute,
   RequestOutcome,
-  ReplicatedMachine,
+  ReplicatedStateMachine,
 } from '../../src/machine/machine.ts';
 import { encodeQuery, type SimQuery } from '../../src/tools/simulator/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
@@ -94,7 +94,7 @@ class Chance extends Random {
 }
 
 /** The next request of a client that sometimes repeats requests, reuses numbers, or loses track. */
-function requestOf(chance: Chance, taste: Taste, next: Map<string, bigint>): MachineRequest {
+function requestOf(chance: Chance, taste: Taste, next: Map<string, bigint>): RequestToExecute {
   const client = chance.pick(CLIENTS);
   const expected = next.get(client) ?? 1n;
   const strayed = chance.chance(1, 8) ? BigInt(chance.between(-9, 300)) : 0n;
@@ -119,7 +119,7 @@ function queries(chance: Chance, taste: Taste): readonly SimQuery[] {
 }
 
 export interface HistoryStep {
-  readonly entry: MachineEntry;
+  readonly entry: EntryToExecute;
   readonly outcomes: readonly RequestOutcome[];
   readonly stateDigest: string;
 }
@@ -137,14 +137,14 @@ export async function digestOfHistory(
   const chance = new Chance(seed);
   const taste = Object.values(TASTES)[seed % 3] as Taste;
   const next = new Map<string, bigint>();
-  let machine: ReplicatedMachine = await open(database);
+  let machine: ReplicatedStateMachine = await open(database);
   let digest = sha256(utf8(`history ${seed}`));
   const add = (write: (writer: ByteWriter) => unknown): void => {
     const writer = new ByteWriter().hex(digest);
     write(writer);
     digest = sha256(writer.finish());
   };
-  for (let at = 0, old: readonly MachineRequest[] = []; at < taste.entries; at++) {
+  for (let at = 0, old: readonly RequestToExecute[] = []; at < taste.entries; at++) {
     const fresh = chance.list(taste.requests, () => requestOf(chance, taste, next));
     const requests = [...fresh, ...old.filter(() => chance.chance(1, 5))];
     const forgotten = chance.chance(1, 12) ? [chance.pick(CLIENTS)] : [];

@@ -9,7 +9,7 @@ import type {
 } from '../../src/key-value/command.ts';
 import { COUNTER_MAX, COUNTER_MIN } from '../../src/key-value/value.ts';
 import type { Revision } from '../../src/key-value/value.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import {
   applyNext,
   queryMachine,
@@ -30,7 +30,7 @@ import {
   firstResultKind,
 } from './support.ts';
 
-let machine: ReplicatedMachine;
+let machine: ReplicatedStateMachine;
 beforeEach(async () => {
   machine = await open(memoryDatabase());
 });

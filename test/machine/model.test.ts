@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
-import type { ReplicatedMachine, MachineRequest } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine, RequestToExecute } from '../../src/machine/machine.ts';
 import {
   KeyValueModel,
   type KeyValueModelRequest,
@@ -23,7 +23,7 @@ import {
   type MemoryDatabase,
 } from './support.ts';
 
-type Sent = MachineRequest & { readonly plain: readonly KeyValueCommand[] };
+type Sent = RequestToExecute & { readonly plain: readonly KeyValueCommand[] };
 interface Step {
   readonly requests: readonly Sent[];
   readonly restart: boolean;
@@ -60,7 +60,7 @@ function modelled(requests: readonly Sent[]): readonly KeyValueModelRequest[] {
   return requests.map(({ plain, ...rest }) => ({ ...rest, commands: plain }));
 }
 
-async function expectState(machine: ReplicatedMachine, model: KeyValueModel): Promise<void> {
+async function expectState(machine: ReplicatedStateMachine, model: KeyValueModel): Promise<void> {
   const all = scan('', null, 1_000);
   expect(await queryMachine(machine, all)).toEqual(model.scan(all.start, null, all.limit));
   const none = { acknowledged: 0n, executed: 0n };
@@ -75,7 +75,7 @@ async function play(
   database: MemoryDatabase,
   steps: readonly Step[],
   restarts: boolean,
-): Promise<ReplicatedMachine> {
+): Promise<ReplicatedStateMachine> {
   let machine = await open(database);
   for (const step of steps) {
     await applyNext(machine, ...step.requests);

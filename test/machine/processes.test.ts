@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import {
   ALICE,
   applyNext,
@@ -25,7 +25,7 @@ import {
 const [ONE, TWO] = ['11'.repeat(8), '22'.repeat(8)];
 
 let database: MemoryDatabase;
-let machine: ReplicatedMachine;
+let machine: ReplicatedStateMachine;
 
 beforeEach(async () => {
   database = memoryDatabase();

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import {
   ALICE,
@@ -58,7 +58,7 @@ describe('C5: a local read', () => {
   });
 });
 
-test.each<[string, number, (machine: ReplicatedMachine) => Promise<unknown>]>([
+test.each<[string, number, (machine: ReplicatedStateMachine) => Promise<unknown>]>([
   ['applied position', 0, () => Promise.resolve()],
   ['session', 1, (machine) => machine.lookup({ ...request({ first: 1n }), count: 1 })],
   ['item 61', 2, (machine) => queryMachine(machine, get('a'))],

@@ -1,6 +1,6 @@
 /** C2: tests special cases of sequence numbers. `model.test.ts` tests the whole rule. */
 import { beforeEach, expect, test } from 'vitest';
-import type { MachineRequest, ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { RequestToExecute, ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import {
   applyNext,
   queryMachine,
@@ -17,13 +17,13 @@ import {
 } from './support.ts';
 
 let database: MemoryDatabase;
-let machine: ReplicatedMachine;
+let machine: ReplicatedStateMachine;
 beforeEach(async () => {
   database = memoryDatabase();
   machine = await open(database);
 });
 
-function counting(first: bigint, acknowledged = 0n, count = 1): MachineRequest {
+function counting(first: bigint, acknowledged = 0n, count = 1): RequestToExecute {
   const commands = Array.from({ length: count }, () => increment('n'));
   return request({ first, acknowledged, commands });
 }
@@ -62,7 +62,8 @@ test('in a full window, used in any order, a number replaces the one 256 below i
 });
 
 test('a lookup knows executed and void requests, even after a restart, but not new ones', async () => {
-  const lookup = (sent: MachineRequest) => machine.lookup({ ...sent, count: sent.commands.length });
+  const lookup = (sent: RequestToExecute) =>
+    machine.lookup({ ...sent, count: sent.commands.length });
   const sent = counting(11n, 10n, 2);
   expect(await lookup(sent)).toEqual({ type: 'new' });
   const { results } = await applyRequest(machine, sent);

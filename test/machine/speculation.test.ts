@@ -1,7 +1,7 @@
 /** C7: tests entries that are executed speculatively, before their commit. */
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
-import type { MachineEntry, RequestOutcome } from '../../src/machine/machine.ts';
+import type { EntryToExecute, RequestOutcome } from '../../src/machine/machine.ts';
 import { encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { digestOfHistory, type HistoryStep } from './history.ts';
 import {
@@ -18,7 +18,11 @@ import {
 } from './support.ts';
 
 /** An entry that is never applied, with other requests in place of `entry`. */
-function rival(entry: MachineEntry, random: Random, steps: readonly HistoryStep[]): MachineEntry {
+function rival(
+  entry: EntryToExecute,
+  random: Random,
+  steps: readonly HistoryStep[],
+): EntryToExecute {
   const { requests } = random.pick(steps).entry;
   return { ...entry, hash: 'ee'.repeat(32), requests: [...requests].reverse(), forgotten: [] };
 }

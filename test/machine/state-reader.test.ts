@@ -3,7 +3,7 @@ import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import type { DatabaseSnapshot, MachineDatabase } from '../../src/machine/database.ts';
 import { APPLIED_POSITION_KEY } from '../../src/machine/layout.ts';
 import type { RawQueryContext } from '../../src/machine/raw.ts';
-import { StateMissing, CrossThreadStateReader } from '../../src/machine/state-reader.ts';
+import { StateNotAppliedError, CrossThreadStateReader } from '../../src/machine/state-reader.ts';
 import {
   ALICE,
   applyNext,
@@ -105,7 +105,7 @@ test('K6: a state without a position, or with a lower one, is not read', async (
   const reader = new CrossThreadStateReader(state, { id: ALICE, role: 'reader' });
   const ask = (index: number): unknown => reader.ask(ASKED['keys']!, index);
   expect(ask(1)).toEqual(['value 0', 'value 0']);
-  expect(() => ask(2)).toThrow(StateMissing);
+  expect(() => ask(2)).toThrow(StateNotAppliedError);
   await state.del(APPLIED_POSITION_KEY);
-  await expect(ask(0)).rejects.toThrow(StateMissing);
+  await expect(ask(0)).rejects.toThrow(StateNotAppliedError);
 });

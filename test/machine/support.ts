@@ -11,9 +11,9 @@ import type { MachineDatabase } from '../../src/machine/database.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
 import type {
-  ReplicatedMachine,
-  MachineEntry,
-  MachineRequest,
+  ReplicatedStateMachine,
+  EntryToExecute,
+  RequestToExecute,
   RequestOutcome,
 } from '../../src/machine/machine.ts';
 import type { RawMachine } from '../../src/machine/raw.ts';
@@ -39,12 +39,12 @@ export function memoryDatabase(): MemoryDatabase {
 export function open(
   database: MachineDatabase,
   machine: RawMachine = keyValueMachine(),
-): Promise<ReplicatedMachine> {
+): Promise<ReplicatedStateMachine> {
   return openExecutor({ database, digest: sha256, machine });
 }
 
 /** Opens a new state machine with the old one's database, as after a crash. */
-export function reopen(database: MemoryDatabase): Promise<ReplicatedMachine> {
+export function reopen(database: MemoryDatabase): Promise<ReplicatedStateMachine> {
   return open(database);
 }
 
@@ -80,7 +80,7 @@ export interface RequestParts {
 }
 
 /** A request with a digest over the same parts as a real one's. */
-export function request(parts: RequestParts): MachineRequest {
+export function request(parts: RequestParts): RequestToExecute {
   const { first, acknowledged = 0n, client = ALICE, session, role = 'writer' } = parts;
   const commands = parts.raw ?? (parts.commands ?? [put('k', 'v')]).map(encodeCommand);
   const statement = `${client}${session ?? ''} ${first} ${acknowledged} ${commands.map(sha256).join(' ')}`;
@@ -93,16 +93,16 @@ export const timeOf = (index: number): number => 1_000 + index;
 
 export function entryAt(
   index: number,
-  requests: readonly MachineRequest[],
+  requests: readonly RequestToExecute[],
   forgotten: readonly string[] = [],
-): MachineEntry {
+): EntryToExecute {
   const hash = sha256(utf8(`entry ${index}`));
   return { index, hash, timestamp: timeOf(index), requests, forgotten };
 }
 
 export function applyNext(
-  machine: ReplicatedMachine,
-  ...requests: readonly MachineRequest[]
+  machine: ReplicatedStateMachine,
+  ...requests: readonly RequestToExecute[]
 ): Promise<readonly RequestOutcome[]> {
   return machine.apply(entryAt(machine.applied.index + 1, requests));
 }
@@ -122,8 +122,8 @@ export function resultsOf(outcome: RequestOutcome | undefined): readonly KeyValu
 
 /** Applies an entry with one request, and returns its outcome. */
 export async function applyRequest(
-  machine: ReplicatedMachine,
-  sent: MachineRequest,
+  machine: ReplicatedStateMachine,
+  sent: RequestToExecute,
 ): Promise<RequestOutcome> {
   const [outcome] = await applyNext(machine, sent);
   if (outcome === undefined) throw new Error('no outcome');
@@ -131,7 +131,7 @@ export async function applyRequest(
 }
 
 export async function queryMachine(
-  machine: ReplicatedMachine,
+  machine: ReplicatedStateMachine,
   query: SimQuery,
   { id = ALICE, role = 'reader' } = {},
 ): Promise<SimQueryResult> {
@@ -144,7 +144,7 @@ let numbers = 0n;
 
 /** Runs commands in a new entry, each with a new number of the client. */
 export async function runCommands(
-  machine: ReplicatedMachine,
+  machine: ReplicatedStateMachine,
   ...commands: KeyValueCommand[]
 ): Promise<readonly KeyValueResult[]> {
   numbers += 300n;

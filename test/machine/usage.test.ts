@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { SpaceLimit } from '../../src/base/space-limit.ts';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
-import type { ReplicatedMachine } from '../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import {
   entryAt,
   get,
@@ -27,7 +27,7 @@ const remove = (key: string): KeyValueCommand => ({ type: 'delete', key: utf8(ke
 
 let first = 0n;
 async function run(
-  machine: ReplicatedMachine,
+  machine: ReplicatedStateMachine,
   limits: readonly SpaceLimit[],
   ...commands: readonly KeyValueCommand[]
 ): Promise<readonly string[]> {

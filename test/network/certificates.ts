@@ -3,14 +3,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../src/platform/clock.ts';
-import { createRootAuthority } from '../../src/network/certificates/authority.ts';
+import { createRootCa } from '../../src/network/certificates/authority.ts';
 import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../src/network/certificates/x509.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { ReloadingCredentials } from '../../src/network/tls/reloading-credentials.ts';
-import type { Log } from '../../src/replica/ports.ts';
+import type { Logger } from '../../src/replica/ports.ts';
 
-const silent: Log = () => undefined;
+const silent: Logger = () => undefined;
 
 export class TestCertificates implements AsyncDisposable {
   readonly directory: string;
@@ -24,7 +24,7 @@ export class TestCertificates implements AsyncDisposable {
   /** `authority` is trusted, and signs all others. By default it is a new root. */
   static async make(authority?: CertificateAndKey): Promise<TestCertificates> {
     const directory = await mkdtemp(join(tmpdir(), 'tangaroa-certificates-'));
-    const root = authority ?? (await createRootAuthority('test'));
+    const root = authority ?? (await createRootCa('test'));
     await writeFile(join(directory, 'ca.pem'), root.certificate);
     return new TestCertificates(directory, root);
   }
@@ -57,7 +57,7 @@ export class TestCertificates implements AsyncDisposable {
     name: string,
     options: Partial<NodeTlsSettings> & {
       readonly holder?: CertificateAndKey;
-      readonly log?: Log;
+      readonly log?: Logger;
     } = {},
   ): Promise<NodeTlsSettings> {
     const { holder = await this.holder(`node/${name}`), log = silent, ...others } = options;

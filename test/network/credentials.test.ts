@@ -6,7 +6,7 @@ import { Certificate, ExtKeyUsage, Extension } from 'pkijs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { createRootAuthority } from '../../src/network/certificates/authority.ts';
+import { createRootCa } from '../../src/network/certificates/authority.ts';
 import { issueCertificate, generateTlsKeyPair } from '../../src/network/certificates/x509.ts';
 import type {
   CertificateAndKey,
@@ -71,7 +71,7 @@ it('L1: an expired certificate matters only if the path to a trusted one needs i
   const { root } = certificates;
   const { certificate, key } = await sign(root);
   // The key of the root, certified by an older root that has expired.
-  const old = await createRootAuthority('old');
+  const old = await createRootCa('old');
   const publicKey = createPublicKey(root.key).export({ type: 'spki', format: 'pem' }) as string;
   const cross = await sign(old, { type: 'root', subject: 'Root of test', publicKey, days: -1 });
   const { endMs } = await read(certificate, cross.certificate, key);

@@ -16,7 +16,7 @@ import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator } from '../../src/crypto/initiator.ts';
 import type { HandshakeDeps } from '../../src/crypto/handshake.ts';
 import type { HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
-import type { Clock, Log } from '../../src/replica/ports.ts';
+import type { Clock, Logger } from '../../src/replica/ports.ts';
 import type { Address } from '../../src/network/address.ts';
 import { formatAddress } from '../../src/network/address.ts';
 import { systemClock } from '../../src/platform/clock.ts';
@@ -138,7 +138,7 @@ export class NetworkFixture implements AsyncDisposable {
   ): Promise<NetworkTestNode> {
     const id = name as NodeId;
     const log: string[] = [];
-    const write: Log = (level, code, text) => log.push(`${level} ${code}: ${text}`);
+    const write: Logger = (level, code, text) => log.push(`${level} ${code}: ${text}`);
     const links = new NodeLinks(
       { self: id, clusterId: CLUSTER, epochs, listen },
       {

@@ -2,7 +2,7 @@
 import { createPrivateKey } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Log } from '../../src/replica/ports.ts';
+import type { Logger } from '../../src/replica/ports.ts';
 import { readCredentials } from '../../src/network/tls/credentials.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { ReloadingCredentials } from '../../src/network/tls/reloading-credentials.ts';
@@ -10,7 +10,7 @@ import { TestCertificates } from './certificates.ts';
 
 let certificates: TestCertificates;
 let log: string[];
-const write: Log = (level, code, text) => log.push(`${level} ${code}: ${text}`);
+const write: Logger = (level, code, text) => log.push(`${level} ${code}: ${text}`);
 
 beforeEach(async () => {
   certificates = await TestCertificates.make();

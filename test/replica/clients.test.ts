@@ -76,7 +76,7 @@ describe('requests', () => {
     exchanges: { replacesConvicted: true },
     sealing: { sealed: ['acme/'] },
     encryption: { encrypted: true },
-    duties: {
+    privileges: {
       clients: cluster.configuration.clients.map((each) => ({ ...each, role: 'signer' as const })),
     },
     parameters: { parameters: { ...cluster.configuration.parameters, clockDriftMs: 5_001 } },
@@ -92,8 +92,8 @@ describe('requests', () => {
     ['sealing', 'a peer is of an earlier release', [true, true, false], 'stopping'],
     ['encryption', 'all peers know them', [true, true, true], 'invalid-request'],
     ['encryption', 'a peer is of an earlier release', [true, true, false], 'stopping'],
-    ['duties', 'all peers know them', [true, true, true], 'invalid-request'],
-    ['duties', 'a peer is of an earlier release', [true, true, false], 'stopping'],
+    ['privileges', 'all peers know them', [true, true, true], 'invalid-request'],
+    ['privileges', 'a peer is of an earlier release', [true, true, false], 'stopping'],
     ['parameters', 'all peers know them', [true, true, true], 'invalid-request'],
     ['parameters', 'a peer is of an earlier release', [true, true, false], 'stopping'],
   ] as const)('P1, Q4, G10: the first change with %s: %s', async (novelty, _, knowing, code) => {

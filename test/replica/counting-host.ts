@@ -1,7 +1,7 @@
 /** A host that counts signature checks, and messages of peers for it. */
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
-import type { NodeId, AppendSequence } from '../../src/consensus/model/ids.ts';
+import type { NodeId, AppendEntriesSequence } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -50,7 +50,7 @@ export function appendOf(leader: NodeId, entries: readonly Entry[]): PeerMessage
     term: first.term,
     previous: { index: (first.index - 1) as typeof first.index, hash: first.parent },
     head: positionOf(itemAt(entries, -1)),
-    sequence: 1 as AppendSequence,
+    sequence: 1 as AppendEntriesSequence,
   });
   return { kind: 'append-entries', signed, entries, commit: null };
 }

@@ -8,7 +8,7 @@ import { encodeClientMessage } from '../../src/wire/client.ts';
 import {
   EARLY_REPLIES_QUERY,
   decodeEarlyReply,
-  sessionNonce,
+  nonceOfSession,
   encodeReplyModeQuery,
 } from '../../src/wire/early-reply.ts';
 import type { EarlyReply } from '../../src/wire/early-reply.ts';
@@ -26,7 +26,7 @@ function entries(session: string | undefined = SESSION): readonly [Entry, Entry]
 }
 
 async function wanting(rig: HostFixture, query = EARLY_REPLIES_QUERY): Promise<HostFixture> {
-  await sendRead(query, rig, sessionNonce(SESSION));
+  await sendRead(query, rig, nonceOfSession(SESSION));
   rig.links.toClients.length = 0;
   return rig;
 }

@@ -8,7 +8,7 @@ import type { LogStore } from '../../src/replica/ports.ts';
 import { certificateOf, chainOf } from '../fixtures-crypto.ts';
 import { FetchServer } from '../../src/replica/fetch-server.ts';
 import type { FetchServerDeps } from '../../src/replica/fetch-server.ts';
-import { PeerRateLimiter } from '../../src/replica/peer-accounts.ts';
+import { PeerRateLimiter } from '../../src/replica/peer-rate-limiter.ts';
 import { cluster, FakeStore } from './harness.ts';
 
 /** The interval between two answers that are not full. */

@@ -4,7 +4,7 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import type { EntriesBody } from '../../src/consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../../src/consensus/model/message.ts';
 import type { FetchServer } from '../../src/replica/fetch-server.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
 import {
@@ -25,7 +25,11 @@ const MUCH_TIME_MS = 300_000;
 
 /** A server of a log with `count` entries, with a fast store, and the answers that it sent. */
 class Desk {
-  readonly sent: { readonly to: NodeId; readonly body: EntriesBody; readonly atMs: number }[] = [];
+  readonly sent: {
+    readonly to: NodeId;
+    readonly body: FetchedEntriesBody;
+    readonly atMs: number;
+  }[] = [];
   readonly #server: FetchServer;
   readonly #log: readonly Entry[];
   #nowMs = 0;

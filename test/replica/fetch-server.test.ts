@@ -4,8 +4,8 @@ import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
-import type { EntriesMessage } from '../../src/consensus/model/message.ts';
-import { readFetchAnswer } from '../../src/replica/fetch-answer.ts';
+import type { FetchedEntriesMessage } from '../../src/consensus/model/message.ts';
+import { readEntriesForFetch } from '../../src/replica/fetch-answer.ts';
 import {
   entryAtIndex,
   certificateAt,
@@ -19,7 +19,7 @@ import { cluster, fourth, second, settle, third, test } from './harness.ts';
 
 async function answerOf(from: number, newest: number, certified: readonly number[], chunk = 5) {
   const request = { from: from as LogIndex, proof: serveProofOf(certificateAt(newest)) };
-  return (await readFetchAnswer(storeWith(certified, chunk), request, cluster.epochs)).body;
+  return (await readEntriesForFetch(storeWith(certified, chunk), request, cluster.epochs)).body;
 }
 
 describe('F5: answers to fetches', () => {
@@ -47,7 +47,7 @@ describe('F5: answers to fetches', () => {
     store.entries = long;
     const newest = { ...certificateAt(18), headers: [long.at(-1)!.header] };
     const request = { from: 2 as LogIndex, proof: serveProofOf(newest) };
-    const { body: answer } = await readFetchAnswer(store, request, cluster.epochs);
+    const { body: answer } = await readEntriesForFetch(store, request, cluster.epochs);
     expect(answer?.entries).toEqual(entries.slice(1, 4));
     expect(answer?.commit).toEqual(certificateAt(4));
   });
@@ -63,7 +63,7 @@ describe('L2: a node answers fetches one at a time, with pauses', () => {
   const answered = (rig: HostFixture): [NodeId, number][] =>
     rig.links.sent.map(({ to, message }) => [
       to,
-      (message as EntriesMessage).body.entries[0]!.header.index,
+      (message as FetchedEntriesMessage).body.entries[0]!.header.index,
     ]);
 
   test('a later request of a peer replaces its waiting one', async ({ rig }) => {
@@ -131,7 +131,11 @@ describe('L2: a node answers fetches one at a time, with pauses', () => {
       store.readCommitted = async (...bounds) =>
         (await read(...bounds)).map((entry) => ({ ...entry, payload }));
       const proof = { ...serveProofOf(certificateAt(18)), ...(link ? { commit: null } : {}) };
-      const { body } = await readFetchAnswer(store, { from: 3 as LogIndex, proof }, cluster.epochs);
+      const { body } = await readEntriesForFetch(
+        store,
+        { from: 3 as LogIndex, proof },
+        cluster.epochs,
+      );
       return body?.entries.length;
     };
     expect(await countOf(fetchSignaturesMax / 4, false)).toBe(4);

@@ -4,10 +4,10 @@ import { EPOCH_PROBE_COMMAND } from '../../src/client/admin/epoch-probe.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { encodeCommand } from '../../src/key-value/command.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
-import { SNAPSHOT_COMMAND } from '../../src/machine/host-query.ts';
+import { SNAPSHOT_COMMAND } from '../../src/machine/built-in-query.ts';
 import {
   NodeMetrics,
-  recordRefusedResults,
+  countRejectedCommands,
   recordSlowLeader,
   summarizeMetrics,
 } from '../../src/replica/node-metrics.ts';
@@ -17,14 +17,14 @@ const put = Uint8Array.of(2, 1, 1);
 
 test('a node remembers commands that the state machine refused, the newest kind first', () => {
   const measures = new NodeMetrics();
-  recordRefusedResults(
+  countRejectedCommands(
     measures,
     client,
     [put, put],
     [encodeError('no-space'), Uint8Array.of(1)],
     1_000,
   );
-  recordRefusedResults(
+  countRejectedCommands(
     measures,
     client,
     [put, put],
@@ -43,10 +43,10 @@ test('a node remembers commands that the state machine refused, the newest kind 
 test("a node does not count the answers to the client library's own queries as refusals", () => {
   const measures = new NodeMetrics();
   const refused = encodeError('invalid-command');
-  recordRefusedResults(measures, client, [SNAPSHOT_COMMAND], [refused], 1_000);
-  recordRefusedResults(measures, client, [encodeCommand(EPOCH_PROBE_COMMAND)], [refused], 1_000);
+  countRejectedCommands(measures, client, [SNAPSHOT_COMMAND], [refused], 1_000);
+  countRejectedCommands(measures, client, [encodeCommand(EPOCH_PROBE_COMMAND)], [refused], 1_000);
   expect(summarizeMetrics(measures, 2_000).refused).toEqual([]);
-  recordRefusedResults(measures, client, [SNAPSHOT_COMMAND, put], [refused, refused], 1_000);
+  countRejectedCommands(measures, client, [SNAPSHOT_COMMAND, put], [refused, refused], 1_000);
   expect(summarizeMetrics(measures, 2_000).refused).toMatchObject([{ count: 1 }]);
 });
 

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { Verified } from '../../src/consensus/model/verified.ts';
-import { PeerRateLimiter } from '../../src/replica/peer-accounts.ts';
+import { PeerRateLimiter } from '../../src/replica/peer-rate-limiter.ts';
 import { PeerHandler } from '../../src/replica/peer-handler.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import { createReportCounters } from '../../src/replica/node-metrics.ts';

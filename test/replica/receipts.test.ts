@@ -6,7 +6,7 @@ import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
 import type { SessionLookupResult } from '../../src/machine/machine.ts';
-import { encodeReplyModeQuery, sessionNonce } from '../../src/wire/early-reply.ts';
+import { encodeReplyModeQuery, nonceOfSession } from '../../src/wire/early-reply.ts';
 import {
   encodeRequestExecution,
   encodeReceiptQuery,
@@ -111,7 +111,7 @@ describe('R2: a process that wants receipts', () => {
     const rig = await sendRead(
       encodeReplyModeQuery('receipt'),
       new HostFixture(),
-      sessionNonce(SESSION),
+      nonceOfSession(SESSION),
     );
     rig.links.toClients.length = 0;
     adapt?.(rig);

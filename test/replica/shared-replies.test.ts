@@ -10,14 +10,14 @@ import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
 import type { RequestOutcome } from '../../src/machine/machine.ts';
 import type { ClientResponder } from '../../src/replica/client-responder.ts';
 import { ReplyModeRegistry } from '../../src/replica/reply-kinds.ts';
-import { DirectRequestTracker } from '../../src/replica/reply-policy.ts';
+import { DirectRequestTracker } from '../../src/replica/direct-requests.ts';
 import { SharedReplySender } from '../../src/replica/shared-replies.ts';
 import {
   decodeNodeToClientMessage,
   encodeClientMessage,
   encodeNodeToClientMessage,
 } from '../../src/wire/client.ts';
-import { encodeReplyModeQuery, sessionNonce } from '../../src/wire/early-reply.ts';
+import { encodeReplyModeQuery, nonceOfSession } from '../../src/wire/early-reply.ts';
 import type { ReplyMode } from '../../src/wire/early-reply.ts';
 import { batchOf, entryOn, requestOf, termEntryOn } from '../fixtures-crypto.ts';
 import { afterClientFrame, sendRead } from './client-frames.ts';
@@ -34,7 +34,7 @@ const requests = (count: number): readonly ClientRequest[] =>
 const crowded = entryOn(first, batchOf(...requests(limits.crowdedRequests)));
 
 async function wanting(rig: HostFixture, wish: ReplyMode): Promise<HostFixture> {
-  await sendRead(encodeReplyModeQuery(wish), rig, sessionNonce(SESSION));
+  await sendRead(encodeReplyModeQuery(wish), rig, nonceOfSession(SESSION));
   rig.links.toClients.length = 0;
   return rig;
 }

@@ -11,7 +11,7 @@ import type { RecoveredState, StoreRecord } from '../../src/consensus/model/reco
 import { AgreementChecker } from '../../src/tools/simulator/checkers/agreement.ts';
 import { CertificateChecker } from '../../src/tools/simulator/checkers/certificates.ts';
 import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
-import { ConvictionChecker } from '../../src/tools/simulator/checkers/convictions.ts';
+import { FalseConvictionChecker } from '../../src/tools/simulator/checkers/convictions.ts';
 import { SpecificationChecker } from '../../src/tools/simulator/checkers/specification.ts';
 import type { TestCluster } from '../fixtures-crypto.ts';
 import type { TestNode } from '../consensus/tangaroa/node.ts';
@@ -20,7 +20,7 @@ export class ScenarioInvariants {
   readonly agreement = new AgreementChecker();
   readonly #epochs: EpochHistory;
   readonly #certificates: CertificateChecker;
-  readonly #convictions: ConvictionChecker;
+  readonly #convictions: FalseConvictionChecker;
   readonly #specification: SpecificationChecker;
 
   constructor(keys: TestCluster, isHonest: (node: NodeId) => boolean) {
@@ -33,7 +33,7 @@ export class ScenarioInvariants {
       return verifier;
     });
     this.#epochs = epochs;
-    this.#convictions = new ConvictionChecker(isHonest);
+    this.#convictions = new FalseConvictionChecker(isHonest);
     this.#specification = new SpecificationChecker({
       isHonest,
       votersOf: (epoch) => leaderRotation(epochs.configurationOf(epoch)),

@@ -4,7 +4,7 @@ import type { Certificate } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type {
   AppendEntries,
-  EntriesBody,
+  FetchedEntriesBody,
   PeerMessage,
   TermProof,
 } from '../../src/consensus/model/message.ts';
@@ -66,7 +66,7 @@ function describeAppend(
 }
 
 function describeEntries(
-  { entries, headers, commit }: EntriesBody,
+  { entries, headers, commit }: FetchedEntriesBody,
   book: ScenarioRegistry,
 ): string {
   const what = entries.map((entry) => book.label(positionOf(entry))).join(' ');

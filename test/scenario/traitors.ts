@@ -7,7 +7,7 @@ import type { Certificate, CommitCertificate } from '../../src/consensus/model/c
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
-import type { NodeId, AppendSequence, Term } from '../../src/consensus/model/ids.ts';
+import type { NodeId, AppendEntriesSequence, Term } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../src/consensus/model/message.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
 import { NO_POSITION } from '../../src/consensus/model/position.ts';
@@ -319,7 +319,7 @@ function append(
   },
 ): void {
   const { previous, head, ...beside } = said;
-  const sequence = (1_000 + world.history.length) as AppendSequence;
+  const sequence = (1_000 + world.history.length) as AppendEntriesSequence;
   const kind = 'append-entries';
   const statement = { kind, epoch: EPOCH, term, previous, head, sequence } as const;
   send(world, by, to, { kind, signed: world.depsOf(by).sign(statement), ...beside });

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClient } from '../../src/network/client-transport.ts';
-import { readCluster } from '../../src/server/cluster-folder.ts';
+import { readCluster } from '../../src/server/cluster-directory.ts';
 import { startNode } from '../../src/server/node.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import { BackupFixture } from '../backup/backup-fixture.ts';

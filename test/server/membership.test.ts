@@ -5,7 +5,7 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
 import {
-  describeChangeAuthors,
+  describeConfigChangeSigners,
   completeKeyRotation,
   whyNodeRemoved,
 } from '../../src/server/membership.ts';
@@ -47,7 +47,9 @@ test('a removed node names the administrator who removed it, and the epoch', () 
 test('G9: the authors of a replacement by a standby are the voters that reported the dead node as silent', () => {
   const reason = { type: 'dead', silent: [{ statement: { node: 'n2' } }] };
   const entry = { content: { kind: 'configuration', reason } } as unknown as Entry;
-  expect(describeChangeAuthors(entry, follow())).toBe('the voters, who heard nothing from n2');
+  expect(describeConfigChangeSigners(entry, follow())).toBe(
+    'the voters, who heard nothing from n2',
+  );
 });
 
 test('a node counts as a member until an entry is committed in the epoch that does not list it', () => {

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
-import type { EntriesBody, FetchEntriesBody } from '../../src/consensus/model/message.ts';
+import type { FetchedEntriesBody, FetchEntriesBody } from '../../src/consensus/model/message.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { LostEntryFetcher } from '../../src/server/missing-entries.ts';
 import type { LostEntryFetcherDeps } from '../../src/server/missing-entries.ts';
@@ -30,7 +30,7 @@ const wanted = entries.slice(4, 20);
 const [self, ...others] = cluster.nodes as [NodeId, ...NodeId[]];
 
 /** The answer of a peer, or null for none. */
-type Peer = (question: FetchEntriesBody) => Partial<EntriesBody> | null;
+type Peer = (question: FetchEntriesBody) => Partial<FetchedEntriesBody> | null;
 
 const honest =
   (entriesMax: number, headersMax = 1_000): Peer =>
@@ -114,7 +114,11 @@ test('a silent peer costs only its timeout', async () => {
 });
 
 /** The answer of a node whose log lacks an entry, or null for none. */
-async function answerOf(from: number, to: number, isListed = true): Promise<EntriesBody | null> {
+async function answerOf(
+  from: number,
+  to: number,
+  isListed = true,
+): Promise<FetchedEntriesBody | null> {
   const log = memory();
   const { store } = await openWhole(log, LOG_OPTIONS);
   await store.write(entryRecords(entries.slice(1)));

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClassicLevel } from 'classic-level';
 import { DamagedState } from '../../src/machine/raw.ts';
-import { HostFailure } from '../../src/replica/failure.ts';
-import type { HostFailureCode } from '../../src/replica/failure.ts';
+import { ReplicaHostFailure } from '../../src/replica/failure.ts';
+import type { ReplicaHostFailureCode } from '../../src/replica/failure.ts';
 import { toStartupFailure, toRuntimeFailure } from '../../src/server/node-failure.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
 import { NODE_NAMES, BackupFixture } from '../backup/backup-fixture.ts';
@@ -56,8 +56,8 @@ describe('a node', () => {
 });
 
 describe('the error of a stopped node', () => {
-  const failure = (code: HostFailureCode, cause?: unknown): unknown =>
-    toRuntimeFailure('dir', new HostFailure(code, 'words', cause));
+  const failure = (code: ReplicaHostFailureCode, cause?: unknown): unknown =>
+    toRuntimeFailure('dir', new ReplicaHostFailure(code, 'words', cause));
 
   it.each<[string, unknown, object]>([
     [
@@ -87,7 +87,7 @@ describe('the error of a stopped node', () => {
 
   it('a damaged state that cannot be opened can be rebuilt', () => {
     const damage = new DamagedState('position', 'cut short');
-    const error = toStartupFailure('dir', new HostFailure('machine-failed', '', damage));
+    const error = toStartupFailure('dir', new ReplicaHostFailure('machine-failed', '', damage));
     expect(error).toMatchObject({ code: 'data-damaged' });
     expect(String(error)).toContain('rebuilt from the log');
   });

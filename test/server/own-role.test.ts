@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
-import { inheritedNodeRoles } from '../../src/server/old-cluster.ts';
+import { nodeRolesKeptByRestore } from '../../src/server/old-cluster.ts';
 
 test('W1: after a restore, the client of a node has no more rights than before', () => {
   const configuration = {
@@ -10,6 +10,8 @@ test('W1: after a restore, the client of a node has no more rights than before',
       { name: 'n2', role: 'writer' },
     ],
   } as unknown as Configuration;
-  const roleOf = inheritedNodeRoles({ configuration } as Parameters<typeof inheritedNodeRoles>[0]);
+  const roleOf = nodeRolesKeptByRestore({ configuration } as Parameters<
+    typeof nodeRolesKeptByRestore
+  >[0]);
   expect(['n1', 'n2', 'n3', 'n4'].map(roleOf)).toEqual(['writer:acme/', 'writer', null, 'writer']);
 });

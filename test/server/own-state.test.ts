@@ -4,7 +4,10 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { encodeEtcdCommand } from '../../src/etcd/machine/command.ts';
 import { etcdMachine } from '../../src/etcd/machine/machine.ts';
 import { decodeEtcdAnswer, encodeEtcdQuery } from '../../src/etcd/machine/query.ts';
-import { decodeCustomMachineResult, encodeCustomMachineCommand } from '../../src/machine/frame.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineCommand,
+} from '../../src/machine/custom-encoding.ts';
 import { queryLocalMachine } from '../../src/server/node.ts';
 import { put, range, txn } from '../etcd/machine/support.ts';
 import { applyNext, memoryDatabase, open, request } from '../machine/support.ts';

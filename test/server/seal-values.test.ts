@@ -4,7 +4,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed } from '../../src/base/sealed-value.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
-import { encryptValue } from '../../src/crypto/box.ts';
+import { encryptValue } from '../../src/crypto/value-encryption.ts';
 import {
   decodeEtcdQuery,
   etcdAnswerWriter,

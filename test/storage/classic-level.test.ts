@@ -1,4 +1,4 @@
-/** D7: what `guarded-level.ts` assumes about classic-level and its LevelDB. Check these first after an update. */
+/** D7: what `safe-level.ts` assumes about classic-level and its LevelDB. Check these first after an update. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,7 +8,7 @@ import {
   SafeLevelDb,
   LEVELDB_WRITE_BUFFER_BYTES,
   type RawLevelDb,
-} from '../../src/storage/guarded-level.ts';
+} from '../../src/storage/safe-level.ts';
 import { filesOf, openLevel } from './levels.ts';
 import { ALL_KEYS } from './records.ts';
 

@@ -9,13 +9,13 @@ import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
 import {
-  ACCEPTED_RECORD,
+  ACCEPTED_POSITION_RECORD,
   commitCertKey,
   encodeWriteCount,
   entryKey,
   LOG_METADATA_RECORD,
-  PREPARED_RECORD,
-  PROMISE_CHECKSUMS_RECORD,
+  PREPARE_CERTIFICATE_RECORD,
+  VOTER_CHECKSUMS_RECORD,
   TERM_RECORD,
   WRITE_COUNT_RECORD,
 } from '../../src/storage/log-records.ts';
@@ -44,10 +44,10 @@ const PROMISED = 11;
 const records: readonly (readonly [string, Uint8Array])[] = [
   ['the first record', LOG_METADATA_RECORD.key],
   ['the number of writes', WRITE_COUNT_RECORD.key],
-  ['the digests of the promises', PROMISE_CHECKSUMS_RECORD.key],
+  ['the digests of the promises', VOTER_CHECKSUMS_RECORD.key],
   ['the term record', TERM_RECORD.key],
-  ['the accepted position', ACCEPTED_RECORD.key],
-  ['the highest certificate', PREPARED_RECORD.key],
+  ['the accepted position', ACCEPTED_POSITION_RECORD.key],
+  ['the highest certificate', PREPARE_CERTIFICATE_RECORD.key],
   ['commit certificate 4', commitCertKey(4 as LogIndex)],
   ['commit certificate 7', commitCertKey(7 as LogIndex)],
   ...entries
@@ -128,7 +128,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
   });
 
   const promises = records.filter(([, key]) =>
-    [TERM_RECORD.key, ACCEPTED_RECORD.key, PREPARED_RECORD.key].includes(key),
+    [TERM_RECORD.key, ACCEPTED_POSITION_RECORD.key, PREPARE_CERTIFICATE_RECORD.key].includes(key),
   );
   test.each(promises)('D6: damage that rolls %s back to an older one', async (name, key) => {
     const { store } = await open(database);

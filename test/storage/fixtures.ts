@@ -21,7 +21,7 @@ import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import type { LoadedLog } from '../../src/replica/ports.ts';
 import type { Position } from '../../src/consensus/model/position.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
-import type { LevelLogOptions } from '../../src/storage/log-promises.ts';
+import type { LevelLogOptions } from '../../src/storage/voter-state.ts';
 import type { LogDatabase } from '../../src/storage/log-database.ts';
 import { makeGenesis } from '../../src/wire/genesis.ts';
 import {

@@ -2,7 +2,7 @@ import { chmod, chown, readFile, stat, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { diskFullErrorOr } from '../../src/storage/disk-error.ts';
+import { toDiskFullErrorOrElse } from '../../src/storage/disk-error.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../src/storage/key-files.ts';
 import type { KeyFileCode } from '../../src/storage/key-files.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
@@ -151,8 +151,10 @@ describe('key files', () => {
   test('the error names a full disk, whatever was written', () => {
     const full = Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' });
     const other = new Error('other');
-    expect(diskFullErrorOr('x.key', full, other).message).toMatch(/^x\.key: the disk is full/u);
-    expect(diskFullErrorOr('x.key', new Error('EIO'), other)).toBe(other);
+    expect(toDiskFullErrorOrElse('x.key', full, other).message).toMatch(
+      /^x\.key: the disk is full/u,
+    );
+    expect(toDiskFullErrorOrElse('x.key', new Error('EIO'), other)).toBe(other);
   });
 
   test('a name that does not fit into the header is an internal error', () => {

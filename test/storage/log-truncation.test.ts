@@ -4,7 +4,7 @@ import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
-import { readFetchAnswer } from '../../src/replica/fetch-answer.ts';
+import { readEntriesForFetch } from '../../src/replica/fetch-answer.ts';
 import type { DatabaseKeyRange } from '../../src/machine/database.ts';
 import { LOG_COMPACTION_BYTES_MAX, openLevelLog } from '../../src/storage/level-log.ts';
 import {
@@ -166,9 +166,11 @@ test('K4: if the log is truncated while an answer for a peer is read, the peer g
     readCertificate: store.readCertificate.bind(store),
   };
   const question = { from: 2 as LogIndex, proof: serveProofOf(commit) };
-  expect(await readFetchAnswer(reads, question, epochsOf(cluster.configuration))).toMatchObject({
-    body: null,
-  });
+  expect(await readEntriesForFetch(reads, question, epochsOf(cluster.configuration))).toMatchObject(
+    {
+      body: null,
+    },
+  );
 });
 
 test('convention 10: after a failed write, nothing is written, whichever part of the node tries', async () => {

@@ -9,7 +9,7 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../../src/consensus/model/ids.ts';
 import type { AppendEntries } from '../../src/consensus/model/message.ts';
@@ -38,7 +38,7 @@ export const rank = (e: number, t: number, i: number): CertificateRank => ({
   term: term(t),
   index: i as LogIndex,
 });
-export const sequence = (value: number): AppendSequence => value as AppendSequence;
+export const sequence = (value: number): AppendEntriesSequence => value as AppendEntriesSequence;
 export const client: ClientId = 'cc'.repeat(32) as ClientId;
 
 export function signedBy<S extends NodeStatement>(signer: string, statement: S): Signed<S> {

@@ -4,7 +4,7 @@ import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
 import type { ClusterId, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import { hashHeader } from '../../src/consensus/model/header.ts';
-import { raftEntryHash } from '../../src/consensus/raft/naming.ts';
+import { raftEntryHash } from '../../src/consensus/raft/entry-hash.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { deriveClientId } from '../../src/wire/configuration.ts';
 import { checkGenesis, formatGenesis, makeGenesis, parseGenesis } from '../../src/wire/genesis.ts';

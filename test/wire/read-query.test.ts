@@ -5,11 +5,11 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { NODE_OPCODES } from '../../src/base/node-codes.ts';
 import type { EvidenceId } from '../../src/consensus/model/evidence.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
-import { encodeBuiltInQuery } from '../../src/machine/host-query.ts';
-import { encodeAwaitIndexQuery } from '../../src/wire/awaited-query.ts';
+import { encodeBuiltInQuery } from '../../src/machine/built-in-query.ts';
+import { encodeMinIndexQuery } from '../../src/wire/min-index-query.ts';
 import { encodeReplyModeQuery } from '../../src/wire/early-reply.ts';
 import { encodeEvidenceQuery } from '../../src/wire/evidence.ts';
-import { NEXT_KEY_QUERY } from '../../src/wire/next-key.ts';
+import { NEXT_NODE_KEY_QUERY } from '../../src/wire/next-key.ts';
 import { decodeReadQuery, decodeStorageQuery } from '../../src/wire/read-query.ts';
 import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
 import { snapshotQueryCodec } from '../../src/wire/snapshot-query.ts';
@@ -27,12 +27,12 @@ const watch = { since: 3, watched: [watched] };
 const STORAGE = [
   { bytes: encodeReceiptQuery(request), query: { type: 'receipt', request } },
   { bytes: snapshotQueryCodec.encode(snapshot), query: { type: 'snapshot', snapshot } },
-  { bytes: NEXT_KEY_QUERY, query: { type: 'next-key' } },
+  { bytes: NEXT_NODE_KEY_QUERY, query: { type: 'next-key' } },
 ];
 const OTHERS = [
   { bytes: encodeReplyModeQuery('receipt'), query: { type: 'reply-mode', mode: 'receipt' } },
   { bytes: encodeWatchQuery(watch), query: { type: 'watch', watch } },
-  { bytes: encodeAwaitIndexQuery(awaited), query: { type: 'awaited', awaited } },
+  { bytes: encodeMinIndexQuery(awaited), query: { type: 'awaited', awaited } },
   { bytes: Uint8Array.of(NODE_OPCODES.status), query: { type: 'status' } },
   { bytes: encodeEvidenceQuery(id), query: { type: 'evidence', id } },
 ];

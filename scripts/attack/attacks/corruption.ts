@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { AttackDefinition } from '../attack.ts';
 import { DURABLE_STATE_PARTS } from '../lab/attacked-node.ts';
 import type { AttackedNode, DataDirectoryPart } from '../lab/attacked-node.ts';
-import { truncateJournal, flipBit } from '../lab/bits.ts';
+import { truncateJournal, flipBit } from '../lab/file-corruption.ts';
 
 /** Matches the error of a node whose log has lost a durable promise (D1). */
 const LOST_PROMISE = /log is damaged.*leave this node stopped/su;

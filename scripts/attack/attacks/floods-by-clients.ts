@@ -6,7 +6,7 @@ import { limits } from '../../../src/base/limits.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
-import { encodeBuiltInQuery } from '../../../src/machine/host-query.ts';
+import { encodeBuiltInQuery } from '../../../src/machine/built-in-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { parseStatusReport } from '../../../src/wire/report.ts';
 import type { OutsiderAttack, OutsiderContext } from '../attack.ts';

@@ -2,8 +2,8 @@
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
-import type { AttackKind } from '../../../src/tools/simulator/adversary/attack.ts';
-import { forgeCertificateBelowBase } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
+import type { AttackDescriptor } from '../../../src/tools/simulator/adversary/attack.ts';
+import { forgeOldTermCertificate } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
 import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
 import type { AttackDefinition, OutsiderContext } from '../attack.ts';
 import { loadRecordKey } from '../load/write-log.ts';
@@ -14,7 +14,7 @@ import { RogueNode } from '../rogue/node.ts';
 import { sleepUnlessStopped, runningTargetNodes } from '../rogue/pace.ts';
 import type { TargetNode } from '../rogue/pace.ts';
 import { runManInTheMiddle } from './man-in-the-middle.ts';
-import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-names.ts';
+import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-impersonation.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
 
 /**
@@ -64,7 +64,7 @@ const SHOWN_PER_SECOND = 2.5;
  * Responses of that term as a certificate for an entry below the base. A node that accepted it would lock on an older
  * log, or elect a leader with one (N5).
  */
-const showBelowBase: AttackKind['make'] = (me) => {
+const showBelowBase: AttackDescriptor['make'] = (me) => {
   const { coordinator, forge } = me;
   const pace = new RatePacer(SHOWN_PER_SECOND);
   return {
@@ -76,7 +76,7 @@ const showBelowBase: AttackKind['make'] = (me) => {
         me.log(`resigns term ${term}`);
         return me.send('all', forge.resignation(candidate, term, term + 1));
       }
-      const base = forgeCertificateBelowBase(me, term);
+      const base = forgeOldTermCertificate(me, term);
       if (base === null) return;
       const to = me.random.pick(coordinator.honest);
       me.log(

@@ -9,7 +9,7 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { READ_NONCE_BYTES, STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import { makeClientSigner } from '../../../src/crypto/sign.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
-import { encodeBuiltInQuery } from '../../../src/machine/host-query.ts';
+import { encodeBuiltInQuery } from '../../../src/machine/built-in-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';

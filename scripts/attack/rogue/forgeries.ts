@@ -5,7 +5,7 @@ import type {
   ClusterId,
   Epoch,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../../../src/consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../src/consensus/model/message.ts';
@@ -67,7 +67,7 @@ function alteredHeartbeat(
 }
 
 function later({ statement }: Heartbeat): Partial<Heartbeat['statement']> {
-  return { sequence: (statement.sequence + 1_000) as AppendSequence };
+  return { sequence: (statement.sequence + 1_000) as AppendEntriesSequence };
 }
 
 /** A node other than the attacker and the receiver. */

@@ -12,10 +12,10 @@ import { raftReplicaFactory, tangaroaReplicaFactory } from '../../../src/server/
 import type { ReplicaFactory } from '../../../src/server/protocols.ts';
 import { TraitorCoordinator } from '../../../src/tools/simulator/adversary/coordination.ts';
 import { getAttackByName } from '../../../src/tools/simulator/adversary/catalogue.ts';
-import type { AttackScheduler } from '../../../src/tools/simulator/adversary/byzantine-host.ts';
+import type { AttackScheduler } from '../../../src/tools/simulator/adversary/byzantine-node.ts';
 import { Traitor } from '../../../src/tools/simulator/adversary/traitor.ts';
 import { getRaftAttackByName } from '../../../src/tools/simulator/raft/adversary/catalogue.ts';
-import { OverheardRaftTraffic } from '../../../src/tools/simulator/raft/adversary/overheard.ts';
+import { ObservedRaftTraffic } from '../../../src/tools/simulator/raft/adversary/observed-traffic.ts';
 import {
   RaftTraitor,
   tryDecodeRaftMessage,
@@ -180,7 +180,7 @@ function raftMembers(
 ): (member: CompromisedMember) => Member {
   const random = new Random(seed);
   const context = createWireContext(genesis, nativeDigest);
-  const overheard = new OverheardRaftTraffic(genesis.entry);
+  const overheard = new ObservedRaftTraffic(genesis.entry);
   const ids = new Set(captured.map(({ id }) => id));
   return ({ id }) => {
     const traitor = new RaftTraitor(id, switchableAttacks(name, raft, getRaftAttackByName, isOn), {

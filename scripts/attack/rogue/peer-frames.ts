@@ -1,5 +1,5 @@
 /** Messages that only peers may send, signed with any key. */
-import type { LogIndex, AppendSequence, Term } from '../../../src/consensus/model/ids.ts';
+import type { LogIndex, AppendEntriesSequence, Term } from '../../../src/consensus/model/ids.ts';
 import { encodePeerMessage } from '../../../src/wire/peer.ts';
 import { encodeRaftMessage } from '../../../src/wire/raft.ts';
 import { FIRST_EPOCH } from './handshake.ts';
@@ -15,7 +15,7 @@ export function peerOnlyFrames(me: RogueNode): readonly PeerOnlyFrame[] {
   const { genesis, protocol } = me.outside;
   const { head } = me;
   const { entry } = genesis;
-  const [term, epoch, sequence] = [1 as Term, FIRST_EPOCH, 1 as AppendSequence];
+  const [term, epoch, sequence] = [1 as Term, FIRST_EPOCH, 1 as AppendEntriesSequence];
   if (protocol === 'raft') {
     const { term: previousTerm, index: committed } = entry.header;
     const last = { index: committed, term: previousTerm };

@@ -8,22 +8,22 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { toHex } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
-import { issueFromRoot, createRootAuthority } from '../../network/certificates/authority.ts';
+import { issueCertFromRootCa, createRootCa } from '../../network/certificates/authority.ts';
 import type { CertificateSubject } from '../../network/certificates/authority.ts';
 import {
   clientCertificateFile,
   nodeTlsFiles,
   readCertificateAndKey,
-  readRootAuthority,
+  readRootCa,
   renewNodeCertificates,
   writePem,
-  writeRootAuthority,
+  writeRootCa,
 } from '../../network/certificates/files.ts';
 import { validateCertRequest } from '../../network/certificates/requests.ts';
 import type { ValidatedCertRequest } from '../../network/certificates/requests.ts';
 import { generateTlsKeyPair } from '../../network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../network/certificates/x509.ts';
-import { clientKeyPrefixOf, stripTrailingDot } from '../../network/tls/owner.ts';
+import { publicKeyPrefixInCert, stripTrailingDot } from '../../network/tls/owner.ts';
 import { isLoopback, parseUserAddress } from '../../network/user-address.ts';
 import { CliError } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
@@ -35,16 +35,16 @@ import type { JoinRequest } from './join-request.ts';
  *
  * @throws TlsError
  */
-export async function makeCertificates(
+export async function issueMissingTlsCerts(
   directory: string,
   domain: string,
   nodes: readonly { readonly id: string; readonly address: string }[],
   clients: readonly Pick<JoinRequest, 'name' | 'publicKey'>[],
 ): Promise<readonly string[]> {
-  let root = await readRootAuthority(directory);
+  let root = await readRootCa(directory);
   if (root === null) {
-    root = await createRootAuthority(domain);
-    await writeRootAuthority(directory, root);
+    root = await createRootCa(domain);
+    await writeRootCa(directory, root);
   }
   const made: string[] = [];
   for (const { id, address } of nodes) {
@@ -74,7 +74,7 @@ export async function makeCertificates(
 /** W14: whether the certificate in `file` is obsolete, because its client has a new key. */
 async function isForOtherKey(file: string, clientKey: string): Promise<boolean> {
   const { certificate } = await readCertificateAndKey(file);
-  const named = certificate === '' ? null : clientKeyPrefixOf(new X509Certificate(certificate));
+  const named = certificate === '' ? null : publicKeyPrefixInCert(new X509Certificate(certificate));
   return named !== null && !clientKey.startsWith(named);
 }
 
@@ -84,7 +84,7 @@ async function writeCertified(
   root: CertificateAndKey,
 ): Promise<void> {
   const { key, publicKey } = generateTlsKeyPair();
-  await writePem(file, await issueFromRoot({ ...owner, publicKey }, root), key);
+  await writePem(file, await issueCertFromRootCa({ ...owner, publicKey }, root), key);
 }
 
 /**
@@ -117,7 +117,7 @@ export function readJoinCertificateRequest(
  *
  * @throws CliError `input`
  */
-export function refuseImpersonation(
+export function refuseImpersonatingCsr(
   { kind, name, hosts, clientKey }: CertificateSubject,
   { members, clients, epoch }: Configuration,
   file: string,

@@ -5,11 +5,11 @@ import { editConfiguration } from '../../client/admin/edit.ts';
 import { memberOf, memberStatusOf } from '../../consensus/model/configuration.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { Configuration, MemberStatus } from '../../consensus/model/configuration.ts';
-import { configurationIn } from '../../consensus/model/entry.ts';
+import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { replaceOptionsWithFlags } from '../printed-commands.ts';
+import { optionNamesToCliFlags } from '../printed-commands.ts';
 import type { CliSession } from './session.ts';
 
 export interface MemberDetails {
@@ -32,7 +32,7 @@ export function listConfigurations(
   genesis: Genesis,
   epochs: readonly EpochProof[],
 ): ConfigurationList {
-  return [genesis.configuration, ...epochs.map(({ entry }) => configurationIn(entry))];
+  return [genesis.configuration, ...epochs.map(({ entry }) => configurationOfEntry(entry))];
 }
 
 export function knownConfigurations({ client, cluster }: CliSession): ConfigurationList {
@@ -66,6 +66,6 @@ export function memberDetailsOf(
     publicKey: toHex(member.publicKey),
     nextKey: member.nextKey === null ? null : toHex(member.nextKey),
     removable: removed.ok,
-    whyNotRemovable: removed.ok ? null : replaceOptionsWithFlags(removed.reason),
+    whyNotRemovable: removed.ok ? null : optionNamesToCliFlags(removed.reason),
   };
 }

@@ -10,12 +10,12 @@ import {
   signRestoreProposal,
   buildRestoredClusterEntry,
   verifyRestoreSignatures,
-} from '../../backup/founding.ts';
-import type { RestoreSignatures } from '../../backup/founding.ts';
+} from '../../backup/restore-proposal.ts';
+import type { RestoreSignatures } from '../../backup/restore-proposal.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
-import { withoutRemovedLimits } from '../../base/space-limit.ts';
+import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -23,7 +23,7 @@ import { quorumSize } from '../../consensus/model/quorum.ts';
 import { DAY_MS } from '../../network/tls/expiry.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import {
-  inheritedClients,
+  clientsKeptByRestore,
   copyClientSecrets,
   isDirectoryOfCluster,
 } from '../../server/old-cluster.ts';
@@ -39,21 +39,21 @@ import { joinLines } from '../output/text.ts';
 import { withProgramName } from '../printed-commands.ts';
 import { displayPath } from './files.ts';
 import {
-  checkOwnKeysListed,
+  checkGenesisListsOwnKeys,
   describeCluster,
-  hasNodeRunIn,
+  isUsedDataDirectory,
   saveGenesisAndEpochs,
-  openPartyDirectory,
-} from './party-directory.ts';
-import type { PartyDirectory } from './party-directory.ts';
+  openParticipantDirectory,
+} from './participant-directory.ts';
+import type { ParticipantKeyDirectory } from './participant-directory.ts';
 import { shortHex } from './members.ts';
 import {
   genesisDifferences,
   genesisFromRequests,
-  readPartyFiles,
+  readGenesisInputs,
   genesisWarnings,
-} from './parties.ts';
-import type { PartySubmissions } from './parties.ts';
+} from './genesis-inputs.ts';
+import type { GenesisInputs } from './genesis-inputs.ts';
 import { parametersFromFlags } from './plan.ts';
 
 /**
@@ -83,21 +83,21 @@ export async function restoreFromJoinRequests(
   { target, old }: { readonly target: string; readonly old: string },
 ): Promise<void> {
   const { flags, err } = cli;
-  const parties = await readPartyFiles(cli, flags.request ?? []);
+  const parties = await readGenesisInputs(cli, flags.request ?? []);
   const theirs = parties.consents.map(([location, text]) => parseSigned(location, text));
-  const home = await openPartyDirectory(target, displayPath(target, cli.cwd));
+  const home = await openParticipantDirectory(target, displayPath(target, cli.cwd));
   refuseWithoutNode(home);
   await using line = new ProgressLine(err);
   const origin = await source.origin(
     (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
   );
   const genesis = genesisFor(cli, parties, origin);
-  checkOwnKeysListed(home, genesis);
+  checkGenesisListsOwnKeys(home, genesis);
   const start = withProgramName(
     `Start the node: tangaroa start ${shellQuote(home.shown)}\n`,
     cli.program,
   );
-  if (hasNodeRunIn(target)) {
+  if (isUsedDataDirectory(target)) {
     // An earlier run may have completed the directory, if the other parties had already signed.
     if (await isDirectoryOfCluster({ ...source, genesis }, target))
       return err.write(`${home.shown} is complete already. ${start}`);
@@ -151,7 +151,7 @@ export async function restoreFromJoinRequests(
   await err.write(`that is a quorum. ${start}`);
 }
 
-function refuseWithoutNode({ shown, keys }: PartyDirectory): void {
+function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
   if (keys.every(({ kind }) => kind !== 'node'))
     throw new CliError('environment', `there is no key of a node in ${shown}`, {
       code: 'no-key',
@@ -159,11 +159,7 @@ function refuseWithoutNode({ shown, keys }: PartyDirectory): void {
     });
 }
 
-function genesisFor(
-  { flags }: CliContext,
-  parties: PartySubmissions,
-  origin: RestoreInput,
-): Genesis {
+function genesisFor({ flags }: CliContext, parties: GenesisInputs, origin: RestoreInput): Genesis {
   const { configuration, genesis, last } = origin;
   const { protocol, service, name } = genesis.document;
   return genesisFromRequests(flags, parties, {
@@ -172,9 +168,9 @@ function genesisFor(
     name: flags.name ?? name,
     sealed: configuration.sealed,
     administrators: flags.administrators ?? configuration.administrators,
-    limits: flags.limits === undefined ? configuration.limits : withoutRemovedLimits(flags.limits),
+    limits: flags.limits === undefined ? configuration.limits : keptSpaceLimits(flags.limits),
     parameters: parametersFromFlags(flags, configuration.parameters),
-    known: inheritedClients(origin, []),
+    known: clientsKeptByRestore(origin, []),
     // V1: the seed makes the cluster id depend on the source. So if a party repeats the command with another source,
     // its two signatures do not count as equivocation.
     seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,

@@ -15,7 +15,7 @@ import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
  *
  * @throws BackupError `other-cluster`; CliError
  */
-export async function checkSourceCluster(
+export async function checkBackupMatchesCluster(
   { flags: { cluster }, cwd }: CliContext,
   path: string,
   found: Genesis,

@@ -4,15 +4,15 @@ import { assert } from '../../base/assert.ts';
 import { sanitize } from '../../base/text.ts';
 import { buildClusterView } from '../../client/status.ts';
 import type { NodeReport } from '../../client/status.ts';
-import { epochOfCurrentKey, findReplacingStandby } from '../../consensus/model/configuration.ts';
+import { epochOfCurrentKey, findPromotedStandby } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import {
   confirmedCommitIndex,
   nodeHealth,
-  isRepairing,
+  isNodeRepairing,
   lastContactAgoMs,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView, NodeHealth } from '../../monitoring/health/cluster-view.ts';
 import { compareClocks } from '../../replica/clocks.ts';
@@ -66,7 +66,7 @@ export function buildClusterStatus(
       configuration,
       faults,
       keySince: (id) => epochOfCurrentKey(history, id),
-      replacementOf: (id) => findReplacingStandby(history, id),
+      replacementOf: (id) => findPromotedStandby(history, id),
     },
     answers,
   );
@@ -87,7 +87,7 @@ export function buildClusterStatus(
       health: nodeHealth(view, id),
     };
   });
-  const serving = reports.map(([id]) => id).filter((id) => !isRepairing(view, id));
+  const serving = reports.map(([id]) => id).filter((id) => !isNodeRepairing(view, id));
   // Each node read its clock at an unknown moment during the query, so each reading becomes a range. Nodes of earlier
   // versions report no clock, and are skipped.
   const clocks = reports.flatMap(([id, { clockMs }]) =>
@@ -98,7 +98,7 @@ export function buildClusterStatus(
     protocol,
     nodes,
     committed,
-    leader: confirmedLeadership(view).leader,
+    leader: confirmedLeaderAndTerm(view).leader,
     hasQuorum: isQuorum(voters, new Set(serving), faults),
     clocks: compareClocks(new Map(clocks), { voters, allowedMs: parameters.clockDriftMs }),
   };

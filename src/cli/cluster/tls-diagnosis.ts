@@ -17,7 +17,7 @@ import type { CliError } from '../cli-error.ts';
 import type { ClusterFiles } from './files.ts';
 
 export const TLS_MIGRATION_HINT = 'while the cluster moves to TLS, add --plain';
-export const NO_CERTIFICATES_REASON = 'it has no certificates, and answers without TLS';
+export const NODE_WITHOUT_TLS_REASON = 'it has no certificates, and answers without TLS';
 const RATE_LIMITED_REASON =
   'it accepts no connections from this address for now, because too many did not authenticate: see what else runs here, and whether its key or certificate is refused';
 
@@ -42,7 +42,7 @@ async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Prom
 }
 
 async function diagnose(cluster: ClusterFiles): Promise<string> {
-  return (await answersWithoutTls(cluster)) ? NO_CERTIFICATES_REASON : RATE_LIMITED_REASON;
+  return (await answersWithoutTls(cluster)) ? NODE_WITHOUT_TLS_REASON : RATE_LIMITED_REASON;
 }
 
 export async function addTlsDiagnosisToReports(
@@ -78,7 +78,7 @@ export async function addTlsDiagnosisToError(
 ): Promise<CliError> {
   if (!error.message.includes(CLOSED_BEFORE_TLS_MESSAGE)) return error;
   const reason = await diagnose(cluster);
-  const hint = reason === NO_CERTIFICATES_REASON ? TLS_MIGRATION_HINT : error.hint;
+  const hint = reason === NODE_WITHOUT_TLS_REASON ? TLS_MIGRATION_HINT : error.hint;
   return error
     .mapText((text) => text.replaceAll(CLOSED_BEFORE_TLS_MESSAGE, reason))
     .withDetails({ hint });

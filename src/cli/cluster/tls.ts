@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import type { ClientTls } from '../../network/client-transport.ts';
-import { findClientTlsFiles } from '../../network/certificates/answers.ts';
+import { findClientTlsFiles } from '../../network/certificates/install.ts';
 import { readCredentials, TlsError } from '../../network/tls/credentials.ts';
 import type { TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';

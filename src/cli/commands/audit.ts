@@ -13,7 +13,7 @@ import { temporaryFileName } from '../../platform/make-directory.ts';
 import { createNodeStateMachine } from '../../server/hosted-machine.ts';
 import { customStateMachineName } from '../../storage/data-directory.ts';
 import { displayPath } from '../cluster/files.ts';
-import { checkSourceCluster } from '../cluster/source-cluster.ts';
+import { checkBackupMatchesCluster } from '../cluster/source-cluster.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import type { JsonObject } from '../output/encode.ts';
@@ -112,7 +112,7 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
     : await auditBackup(target);
   await line.clear();
   const { genesis } = audited;
-  const warnings = await checkSourceCluster(cli, target, genesis);
+  const warnings = await checkBackupMatchesCluster(cli, target, genesis);
   const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
   const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
   const text = joinLines([...texts, `of the cluster ${formatClusterName(genesis)}`]);

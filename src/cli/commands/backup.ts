@@ -8,7 +8,7 @@ import type { TakeBackupOptions } from '../../backup/take-backup.ts';
 import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
 import { lockDirectory } from '../cluster/directory-lock.ts';
-import { clientHandler } from '../cluster/session.ts';
+import { cliHandlerWithClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
@@ -81,5 +81,5 @@ export function registerCliCommands(program: CliCommand): void {
     .argument('<dir>', 'a new directory, or that of an earlier backup')
     .flags(...clientFlags())
     .addHelpText('after', EXAMPLES)
-    .run(clientHandler('backup', backup, true));
+    .run(cliHandlerWithClient('backup', backup, true));
 }

@@ -5,10 +5,10 @@ import path from 'node:path';
 import { toHex } from '../../base/bytes.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
-import { installCertificate } from '../../network/certificates/answers.ts';
+import { installCertificate } from '../../network/certificates/install.ts';
 import { nodeTlsFiles, renewNodeCertificates } from '../../network/certificates/files.ts';
 import {
-  answerCertRequest,
+  signCertRequest,
   validateCertRequest,
   createCertificateSigningRequest,
 } from '../../network/certificates/requests.ts';
@@ -17,9 +17,9 @@ import { pemBlocks } from '../../network/tls/pem.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import { CliError, withErrorContext } from '../cli-error.ts';
 import {
-  makeCertificates,
+  issueMissingTlsCerts,
   readJoinCertificateRequest,
-  refuseImpersonation,
+  refuseImpersonatingCsr,
 } from '../cluster/certificates.ts';
 import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import { readJoinRequest } from '../cluster/join-request.ts';
@@ -54,7 +54,7 @@ async function create(cli: CliContext): Promise<void> {
     publicKey: toHex(each.publicKey),
   }));
   const domain = cli.flags.trustDomain ?? trustDomainOf(genesis.document.name);
-  const made = await makeCertificates(directory, domain, members, clients);
+  const made = await issueMissingTlsCerts(directory, domain, members, clients);
   const shown = displayPath(directory, cli.cwd);
   const notes =
     made.length === 0
@@ -106,8 +106,8 @@ async function issue(cli: CliContext, file: string): Promise<void> {
         )
       : await validateCertRequest(directory, pemBlocks(bytes)[0]?.pem ?? '', file);
   const { name, hosts } = order.candidate;
-  refuseImpersonation(order.candidate, configuration, file);
-  await cli.out.write(await answerCertRequest(order));
+  refuseImpersonatingCsr(order.candidate, configuration, file);
+  await cli.out.write(await signCertRequest(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
   await cli.err.write(`certified ${name}${where}\n`);
 }

@@ -8,7 +8,7 @@ import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
 import { loadClusterFiles, LOGS_DIRECTORY, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
-import { findExampleWriter } from '../cluster/make.ts';
+import { findClientForExamplePut } from '../cluster/create.ts';
 import { DEFAULT_NODE_PORT } from '../cluster/plan.ts';
 import { withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
@@ -36,7 +36,7 @@ import { faultToleranceWarnings, statusJson, statusNotes, statusTable } from '..
 import { formatTable, rightAlignedColumn } from '../output/table.ts';
 import { messageWithHint } from '../report-error.ts';
 import { waitForAbort } from '../stop.ts';
-import { extendRuntime } from '../runtime.ts';
+import { extendCliRuntime } from '../runtime.ts';
 import { importWithProgress } from './import.ts';
 
 const POLL_MS = 100;
@@ -128,7 +128,7 @@ async function printSuggestions({
   const { clients } = cluster.genesis.document;
   // Commands use the client `writer` by default, so they need no `--key` if it exists.
   const isUsual = clients.some(({ name, role }) => name === 'writer' && role === 'writer');
-  const writer = isUsual ? null : findExampleWriter(cluster.directory, clients);
+  const writer = isUsual ? null : findClientForExamplePut(cluster.directory, clients);
   const at = writer === null ? clusterFlag : `${clusterFlag} --key ${writer.name}`;
   const own = (command: string): string => `${program} ${command}${at}`;
   const ofEtcd = (command: string): string =>
@@ -184,7 +184,7 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
   const key = isListed ? { key: DEV_CLIENT } : {};
   const flags = { ...running.flags, ...key, cluster: cluster.genesisFile };
   const use = source === null ? 'local' : 'ordered';
-  await withClient(extendRuntime(running, { flags }), use, async (session) => {
+  await withClient(extendCliRuntime(running, { flags }), use, async (session) => {
     const isLed = ({ hasQuorum, leader }: ClusterStatus): boolean => hasQuorum && leader !== null;
     const { leader } = await waitFor(running, session, 'the nodes found no leader', isLed);
     await printStarted(running, leader ?? '');
@@ -248,7 +248,7 @@ async function dev(cli: CliContext): Promise<void> {
   cli.onExit(() => supervisor.killAll());
   try {
     const stopped = waitForAbort(stop).then(() => Promise.reject(interruptedError(stop)));
-    const running = extendRuntime(cli, { ...made, shown, supervisor });
+    const running = extendCliRuntime(cli, { ...made, shown, supervisor });
     await Promise.race([run(running, source), stopped]);
     if (supervisor.hasLostNode) throw new CliError('node-died');
   } catch (error) {

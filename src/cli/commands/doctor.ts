@@ -8,14 +8,14 @@ import { nodeTlsFromFlags } from '../cluster/tls.ts';
 import {
   checkCertificate,
   checkNodeFiles,
-  checkSuspension,
+  checkNodeSuspended,
   isNodeRunning,
   readNodeForDiagnosis,
 } from '../doctor/files.ts';
 import type { NodeUnderDiagnosis } from '../doctor/files.ts';
 import { warningFinding } from '../doctor/finding.ts';
 import type { DoctorFinding } from '../doctor/finding.ts';
-import { checkDisk, checkOpenFiles, unwritableDiskFinding } from '../doctor/machine.ts';
+import { checkDisk, checkOpenFiles, unwritableDiskFinding } from '../doctor/system.ts';
 import { checkPeers } from '../doctor/peers.ts';
 import { checkPorts } from '../doctor/ports.ts';
 import { checkSealingKeys } from '../doctor/sealing.ts';
@@ -54,7 +54,7 @@ async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<Docto
   const found = [
     files,
     ...logTime,
-    ...checkSuspension(node),
+    ...checkNodeSuspended(node),
     ...checkSealingKeys(node),
     disk,
     checkOpenFiles(),

@@ -14,7 +14,7 @@ import {
 } from '../cluster/evidence.ts';
 import { loadClusterFiles, writeNewFile } from '../cluster/files.ts';
 import { shortHex } from '../cluster/members.ts';
-import { clientHandler, withClient } from '../cluster/session.ts';
+import { cliHandlerWithClient, withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import type { ExitCodeName } from '../exit-codes.ts';
 import { CLUSTER_FLAG, JSON_FLAG, STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
@@ -235,7 +235,7 @@ export function registerCliCommands(program: CliCommand): void {
     .description('Asks every node. Lists proven evidence first, and claims without proof below it.')
     .flags(...STATUS_QUERY_FLAGS)
     .addHelpText('after', LIST)
-    .run(clientHandler('local', list));
+    .run(cliHandlerWithClient('local', list));
 
   evidence
     .command('show')
@@ -265,7 +265,7 @@ export function registerCliCommands(program: CliCommand): void {
     .option('-o, --output <file>', 'write a file, which must not exist')
     .flags(...STATUS_QUERY_FLAGS)
     .addHelpText('after', EXPORT)
-    .run(clientHandler('local', exportEvidence));
+    .run(cliHandlerWithClient('local', exportEvidence));
 
   evidence
     .command('watch')
@@ -273,5 +273,5 @@ export function registerCliCommands(program: CliCommand): void {
     .description('Asks repeatedly, and prints each piece of evidence once.')
     .flags(durationFlag('--every', 'how often to ask', WATCH_MS), ...STATUS_QUERY_FLAGS)
     .addHelpText('after', WATCH)
-    .run(clientHandler('local', watch));
+    .run(cliHandlerWithClient('local', watch));
 }

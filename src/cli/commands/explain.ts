@@ -8,7 +8,7 @@ import { RESULT_ERRORS } from '../../machine/error-result.ts';
 import { DIAGNOSIS_CODES } from '../../monitoring/health/diagnosis.ts';
 import { LISTEN_ERRORS } from '../../network/address.ts';
 import { TLS_ERRORS } from '../../network/tls/credentials.ts';
-import { HOST_FAILURES } from '../../replica/failure.ts';
+import { REPLICA_HOST_FAILURES } from '../../replica/failure.ts';
 import { DISK_ERRORS } from '../../storage/disk-error.ts';
 import { KEY_FILE_ERRORS } from '../../storage/key-files.ts';
 import { LOG_ERRORS } from '../../storage/log-errors.ts';
@@ -35,7 +35,7 @@ const CODES_BY_SOURCE: Readonly<Record<string, Readonly<Record<string, string>>>
     ...KEY_FILE_ERRORS,
     ...TLS_ERRORS,
     ...LISTEN_ERRORS,
-    ...HOST_FAILURES,
+    ...REPLICA_HOST_FAILURES,
   },
   'what a node logs': LOG_CODES,
   'errors of the replicated machine, the same on all nodes': RESULT_ERRORS,

@@ -1,6 +1,6 @@
 /** `tangaroa init`. */
 import path from 'node:path';
-import { withoutRemovedLimits } from '../../base/space-limit.ts';
+import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
@@ -8,24 +8,24 @@ import { CliError } from '../cli-error.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { GENESIS_FILE, loadGenesis, displayPath } from '../cluster/files.ts';
 import {
-  checkOwnKeysListed,
+  checkGenesisListsOwnKeys,
   describeCluster,
   saveGenesisAndEpochs,
-  openPartyDirectory,
-  unlistedKeys,
-} from '../cluster/party-directory.ts';
+  openParticipantDirectory,
+  keysNotInConfiguration,
+} from '../cluster/participant-directory.ts';
 import {
-  ALL_KEYS_HERE_WARNING,
+  ALL_KEYS_ON_ONE_HOST_WARNING,
   createClusterFiles,
   clusterStartInstructions,
-} from '../cluster/make.ts';
+} from '../cluster/create.ts';
 import {
   genesisDifferences,
   genesisFromRequests,
-  readPartyFiles,
+  readGenesisInputs,
   genesisWarnings,
-} from '../cluster/parties.ts';
-import type { GenesisSettings } from '../cluster/parties.ts';
+} from '../cluster/genesis-inputs.ts';
+import type { GenesisSettings } from '../cluster/genesis-inputs.ts';
 import {
   defaultClients,
   addressWarnings,
@@ -83,7 +83,7 @@ async function init(
   if (flags.trustDomain !== undefined && tls !== true)
     throw new CliError('usage', '--trust-domain names the domain of certificates: add --tls');
   const trustDomain = tls === true ? (flags.trustDomain ?? trustDomainOf(name)) : undefined;
-  const limits = withoutRemovedLimits(flags.limits ?? []);
+  const limits = keptSpaceLimits(flags.limits ?? []);
   const settings = {
     protocol,
     service,
@@ -111,7 +111,7 @@ async function init(
   await printResult(cli, fields, `${clusterId}\n`, [
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
     ...faultToleranceWarnings(protocol, voters.length),
-    ALL_KEYS_HERE_WARNING,
+    ALL_KEYS_ON_ONE_HOST_WARNING,
     ...clusterStartInstructions(target, cwd, document),
   ]);
 }
@@ -123,10 +123,13 @@ async function initFromRequests(
   settings: GenesisSettings,
 ): Promise<void> {
   const { flags, cwd } = cli;
-  const parties = await readPartyFiles(cli, files);
+  const parties = await readGenesisInputs(cli, files);
   const genesis = genesisFromRequests(flags, parties, settings);
-  const home = await openPartyDirectory(path.resolve(cwd, directory), displayPath(directory, cwd));
-  checkOwnKeysListed(home, genesis);
+  const home = await openParticipantDirectory(
+    path.resolve(cwd, directory),
+    displayPath(directory, cwd),
+  );
+  checkGenesisListsOwnKeys(home, genesis);
   if (flags.compare !== undefined) {
     const other = await loadGenesis(path.resolve(cwd, flags.compare), flags.compare);
     const found = genesisDifferences(genesis, other).join('; ') || 'it was not made from requests';
@@ -139,7 +142,7 @@ async function initFromRequests(
   const hasNode = home.keys.some(({ kind }) => kind === 'node');
   // An existing genesis is replaced only if the new cluster lists a key of this directory, as when a party repeats
   // `init`.
-  const isForeign = unlistedKeys(home, genesis.configuration).length === home.keys.length;
+  const isForeign = keysNotInConfiguration(home, genesis.configuration).length === home.keys.length;
   const former = await loadGenesis(path.join(home.directory, GENESIS_FILE), '').catch(
     () => genesis,
   );

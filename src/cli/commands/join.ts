@@ -3,7 +3,7 @@ import { Option } from 'commander';
 import path from 'node:path';
 import { formatClusterName } from '../../backup/proven-snapshot.ts';
 import { shellQuote } from '../../base/text.ts';
-import { configurationIn } from '../../consensus/model/entry.ts';
+import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
@@ -18,11 +18,11 @@ import { clientKeyFile } from '../../storage/key-files.ts';
 import { displayPath } from '../cluster/files.ts';
 import {
   describeCluster,
-  hasNodeRunIn,
+  isUsedDataDirectory,
   saveGenesisAndEpochs,
-  openPartyDirectory,
-  unlistedKeys,
-} from '../cluster/party-directory.ts';
+  openParticipantDirectory,
+  keysNotInConfiguration,
+} from '../cluster/participant-directory.ts';
 import {
   readOrCreateKey,
   formatKeyCreationTime,
@@ -74,7 +74,7 @@ async function joinNode(cli: CliContext<JoinFlags>, directory: string): Promise<
       hint: 'a client needs --client NAME',
     });
   const address = normalizeNodeAddress(flags.address);
-  if (hasNodeRunIn(target))
+  if (isUsedDataDirectory(target))
     throw new CliError('environment', `a node has already run in ${shown}`, {
       code: 'directory-exists',
       hint: 'name a new directory: a key that has signed messages must stay with its log',
@@ -130,7 +130,7 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
       hint: 'a member gets it from tangaroa change show',
     });
   const target = parseAddressArgument(address);
-  const home = await openPartyDirectory(
+  const home = await openParticipantDirectory(
     path.resolve(runtime.cwd, directory),
     displayPath(directory, runtime.cwd),
   );
@@ -148,7 +148,10 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
   const { genesis, epochs } = files;
   const former = await saveGenesisAndEpochs(home, genesis, epochs);
   await runtime.out.write(describeCluster(home, genesis, epochs, runtime.out.style).text);
-  const unlisted = unlistedKeys(home, configurationIn((epochs.at(-1) ?? genesis).entry));
+  const unlisted = keysNotInConfiguration(
+    home,
+    configurationOfEntry((epochs.at(-1) ?? genesis).entry),
+  );
   const notes = [
     ...(former === null
       ? []

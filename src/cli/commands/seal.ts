@@ -7,7 +7,7 @@ import { keyPrefixWarning } from '../../base/prefix.ts';
 import { isValidPrefix, KEY_PREFIX_SYNTAX } from '../../base/space-limit.ts';
 import { groupDigits, shellQuote } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { NO_ANSWER_YET_REASON } from '../../client/connection/link.ts';
+import { STILL_CONNECTING_REASON } from '../../client/connection/link.ts';
 import { bytesAsJsonField } from '../../client/readable.ts';
 import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
 import type {
@@ -149,11 +149,12 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
   const query = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
-      if (client.missing.every(({ reason }) => reason !== NO_ANSWER_YET_REASON)) return null;
+      if (client.missing.every(({ reason }) => reason !== STILL_CONNECTING_REASON)) return null;
       await sleep(50, undefined, { signal: call.signal });
     }
     const { sealed } = await client.configuration(call);
-    const { sampleSealingKeyIds } = await import('../../server/seal-values.ts');
+    const { findSealingKeyIdsInUse: sampleSealingKeyIds } =
+      await import('../../server/seal-values.ts');
     const keyIds = await sampleSealingKeyIds(optionsOf(session, prefix), client).catch(
       (error: unknown) => {
         // Ignores the error, because this client may lack the right to read under the prefix.

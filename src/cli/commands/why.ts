@@ -7,7 +7,7 @@ import {
   confirmedCommitIndex,
   describeBrokenLinks,
   describeNodeFaults,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   highestConfirmedValue,
   describeStateDifferences,
 } from '../../monitoring/health/cluster-view.ts';
@@ -23,7 +23,7 @@ import {
 import { spaceUsageByPrefix, describeSpaceUsed } from '../../monitoring/health/space.ts';
 import { diagnoseStall } from '../../monitoring/health/stalled.ts';
 import { CliError } from '../cli-error.ts';
-import { clientHandler } from '../cluster/session.ts';
+import { cliHandlerWithClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';
 import { STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
@@ -63,7 +63,7 @@ function diagnose(
 ): readonly [ClusterDiagnosis | null, string] {
   switch (symptom) {
     case 'stalled': {
-      const { term, leader } = confirmedLeadership(view);
+      const { term, leader } = confirmedLeaderAndTerm(view);
       const ids = view.configuration.members.map(({ id }) => id);
       const differences = describeStateDifferences(view);
       const unserved = [...view.reports].flatMap(([id, report]) => {
@@ -144,5 +144,5 @@ export function registerCliCommands(program: CliCommand): void {
       ...STATUS_QUERY_FLAGS,
     )
     .addHelpText('after', EXAMPLES)
-    .run(clientHandler('local', why));
+    .run(cliHandlerWithClient('local', why));
 }

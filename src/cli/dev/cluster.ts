@@ -12,7 +12,7 @@ import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import { CliError } from '../cli-error.ts';
 import { GENESIS_FILE, loadClusterFiles, displayPath } from '../cluster/files.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
-import { createClusterFiles } from '../cluster/make.ts';
+import { createClusterFiles } from '../cluster/create.ts';
 import {
   DEFAULT_NODE_PORT,
   defaultClients,

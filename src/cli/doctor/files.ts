@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { systemClock } from '../../platform/clock.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
-import { readOwnClientOptions, whyClientUncertified } from '../../server/cluster-folder.ts';
-import { predictStartup, type StartupPrediction } from '../../server/examine-files.ts';
+import { readOwnClientOptions, whyClientLacksTlsCert } from '../../server/cluster-directory.ts';
+import { dryRunStartup, type StartupDryRunResult } from '../../server/startup-dry-run.ts';
 import { GENESIS_FILE_NAME, readKeysAndGenesis } from '../../storage/data-directory.ts';
 import type { NodeKeysAndGenesis } from '../../storage/data-directory.ts';
 import { checkDirectoryUnlocked } from '../../storage/databases.ts';
@@ -46,14 +46,14 @@ const REBUILD =
 export async function checkNodeFiles(
   node: NodeUnderDiagnosis,
 ): Promise<readonly [DoctorFinding, ...DoctorFinding[]]> {
-  const prediction = await predictStartup(node.directory, node);
+  const prediction = await dryRunStartup(node.directory, node);
   const timeMs = 'timeMs' in prediction ? prediction.timeMs : 0;
   return [await judgeFiles(node, prediction), ...checkLogClockSkew(node, node.self, timeMs)];
 }
 
 async function judgeFiles(
   { directory, self, known, epochsDamage }: NodeUnderDiagnosis,
-  prediction: StartupPrediction,
+  prediction: StartupDryRunResult,
 ): Promise<DoctorFinding> {
   const wouldStart = prediction.type !== 'refuses' && prediction.type !== 'repairs';
   if (wouldStart && (await isStateFromEarlierRelease(directory)))
@@ -87,7 +87,7 @@ async function judgeFiles(
 }
 
 /** G10: warns if the node was suspended because of evidence against it. */
-export function checkSuspension({ self, known }: NodeUnderDiagnosis): readonly DoctorFinding[] {
+export function checkNodeSuspended({ self, known }: NodeUnderDiagnosis): readonly DoctorFinding[] {
   if (!known.configuration.suspended.includes(self)) return [];
   const by = known.replacementOf(self) ?? 'a standby';
   const text = `${self} contradicted itself, and ${by} votes in its place`;
@@ -135,7 +135,7 @@ export async function checkCertificate(
     return {
       finding,
       tls,
-      refusal: whyClientUncertified(path, self, client, options),
+      refusal: whyClientLacksTlsCert(path, self, client, options),
       client:
         endMs === null
           ? null

@@ -19,7 +19,7 @@ import type { NodeProbeResult } from '../../network/probe.ts';
 import { LinkServer } from '../../network/server.ts';
 import type { NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
 import { peerDialOptions } from '../../network/tls/demultiplexer.ts';
-import { isTrustFailure } from '../../network/certificate-preflight.ts';
+import { isTlsTrustFailure } from '../../network/certificate-preflight.ts';
 import { findClaimedCertOwner } from '../../network/tls/owner.ts';
 import { secureRandomBytes, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { compareClocks, describeClockSkew } from '../../replica/clocks.ts';
@@ -162,7 +162,7 @@ function judgePeer(
 ): DoctorFinding {
   const check = `peer ${id}`;
   const where = `${id} at ${address}`;
-  if (isTrustFailure({ answer, reason }))
+  if (isTlsTrustFailure({ answer, reason }))
     return faultFinding(check, `${where} gets no link to this node: ${reason}`, TRUST);
   if (answer === null) {
     const closed = reason.startsWith('its certificate')

@@ -8,9 +8,9 @@ import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
   formatHealth,
   formatLastContact,
-  formatJoinedEpoch,
+  formatMemberJoinEpoch,
   formatMemberKey,
-  formatRemovableCell,
+  formatIsMemberRemovable,
 } from './status.ts';
 import type { TextStyler } from './style.ts';
 import { leftAlignedColumn, rightAlignedColumn, formatItemTable } from './table.ts';
@@ -23,12 +23,12 @@ const MEMBERS: readonly ColumnWithFormatter<NodeStatusRow & Pick<ClusterStatus, 
     leftAlignedColumn('role'),
     ({ id, leader, member }, style) => (id === leader ? style('bold', 'leader') : member.standing),
   ],
-  [rightAlignedColumn('joined', 1), formatJoinedEpoch],
+  [rightAlignedColumn('joined', 1), formatMemberJoinEpoch],
   [leftAlignedColumn('key', 3), formatMemberKey],
   [rightAlignedColumn('lag', 4), ({ report, lag }) => (report === null ? '-' : groupDigits(lag))],
   [rightAlignedColumn('last heard', 0), formatLastContact],
   [leftAlignedColumn('health'), formatHealth],
-  [leftAlignedColumn('removable', 5), formatRemovableCell],
+  [leftAlignedColumn('removable', 5), formatIsMemberRemovable],
 ];
 
 export function membersTable(

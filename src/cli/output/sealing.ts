@@ -6,10 +6,10 @@ import { describeMissingSealingKey } from '../../client/sealing/seal-error.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
-import { sortSealingKeys, sealingKeyAt } from '../../wire/sealing-file.ts';
+import { sortSealingKeys, sealingKeyAtTime } from '../../wire/sealing-file.ts';
 import type { ClusterFiles } from '../cluster/files.ts';
 
-export interface SealedPrefix {
+export interface PrefixSealingStatus {
   readonly prefix: string;
   /** The id of the local sealing key that is currently in effect; null if there is none. */
   readonly key: string | null;
@@ -18,7 +18,7 @@ export interface SealedPrefix {
 }
 
 interface SealingStatus {
-  readonly prefixes: readonly SealedPrefix[];
+  readonly prefixes: readonly PrefixSealingStatus[];
   /** Why the local sealing keys cannot be read; null if they can. */
   readonly problem: string | null;
 }
@@ -30,14 +30,20 @@ export function readSealingStatus(
   { directory }: Pick<ClusterFiles, 'directory'>,
   { sealed }: Pick<Configuration, 'sealed'>,
 ): SealingStatus {
-  const required = (prefix: string): SealedPrefix => ({ prefix, key: null, isRequired: true });
+  const required = (prefix: string): PrefixSealingStatus => ({
+    prefix,
+    key: null,
+    isRequired: true,
+  });
   try {
     const all = readSealingKeyFiles(directory);
-    const files = [...new Set(all.map(({ prefix }) => prefix))].map((prefix): SealedPrefix => {
-      const keys = sortSealingKeys(all.filter((file) => file.prefix === prefix));
-      const key = sealingKeyAt(keys, Date.now())?.id ?? null;
-      return { prefix, key, isRequired: sealed.some((each) => prefix.startsWith(each)) };
-    });
+    const files = [...new Set(all.map(({ prefix }) => prefix))].map(
+      (prefix): PrefixSealingStatus => {
+        const keys = sortSealingKeys(all.filter((file) => file.prefix === prefix));
+        const key = sealingKeyAtTime(keys, Date.now())?.id ?? null;
+        return { prefix, key, isRequired: sealed.some((each) => prefix.startsWith(each)) };
+      },
+    );
     const missing = sealed.filter((prefix) => files.every((file) => file.prefix !== prefix));
     const prefixes = [...files, ...missing.map(required)];
     return { prefixes: prefixes.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1)), problem: null };
@@ -47,7 +53,7 @@ export function readSealingStatus(
   }
 }
 
-function named({ prefix }: SealedPrefix): string {
+function named({ prefix }: PrefixSealingStatus): string {
   return prefix === '' ? 'all keys' : prefix;
 }
 

@@ -1,6 +1,6 @@
 /** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
 import { formatAge, groupDigits } from '../../base/text.ts';
-import { hasLiveLink, isClaimConfirmed } from '../../monitoring/health/cluster-view.ts';
+import { hasLiveLink, isConfirmedByEnoughNodes } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import type { JsonObject } from './encode.ts';
 
@@ -51,14 +51,14 @@ function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspi
 }
 
 /** Like `termRequestsIn`, but only the requests that the voter itself or f+1 nodes report. */
-export function confirmedNewTermRequests(cluster: ClusterStatus): readonly UnprovenSuspicion[] {
+export function confirmedLeaderSuspicions(cluster: ClusterStatus): readonly UnprovenSuspicion[] {
   const confirmed = cluster.nodes.map((line): NodeStatusRow => {
     const { id, report } = line;
     if (report === null) return line;
     const suspicions = report.core.suspicions.filter(
       ({ voter, wanted }) =>
         voter === id ||
-        isClaimConfirmed(cluster, voter, ({ core }) =>
+        isConfirmedByEnoughNodes(cluster, voter, ({ core }) =>
           core.suspicions.some((other) => other.voter === voter && other.wanted >= wanted),
         ),
     );

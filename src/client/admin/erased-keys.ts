@@ -23,7 +23,7 @@ function ownerIn(
  * configurations, the newest last. With `wasNext`, a member's next key from a cancelled change counts as erased, too.
  * That holds for a node that was about to join, but an existing member keeps such a key.
  */
-export function explainErasedKey(
+export function whyKeyWasErased(
   key: PublicKey,
   history: readonly Configuration[],
   wasNext = true,
@@ -40,7 +40,7 @@ export function explainErasedKey(
 }
 
 /** Names the node or client that a change would list with an erased key; null if there is none. */
-export function findErasedKey(
+export function findErasedKeyOwner(
   { members, clients }: Configuration,
   history: readonly Configuration[],
   wasNext: boolean,
@@ -50,7 +50,7 @@ export function findErasedKey(
     ...clients.map(({ name, publicKey }) => [name, publicKey] as const),
   ];
   for (const [name, key] of listed) {
-    const reason = explainErasedKey(key, history, wasNext);
+    const reason = whyKeyWasErased(key, history, wasNext);
     if (reason !== null) return `${name} cannot be listed: ${reason}`;
   }
   return null;

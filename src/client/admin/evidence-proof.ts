@@ -36,14 +36,14 @@ export interface ProvenEvidence extends EvidenceIdFields {
  * Why a verification failed. `unreadable`: the text is not evidence or a receipt. `other-cluster`: it belongs to
  * another cluster than the genesis, so it was not checked. `not-proven`: it is invalid.
  */
-export interface ProofFailure {
+export interface InvalidProofResult {
   readonly ok: false;
   readonly fault: 'unreadable' | 'other-cluster' | 'not-proven';
   readonly reason: string;
 }
 
 export type EvidenceVerdict =
-  { readonly ok: true; readonly evidence: ProvenEvidence } | ProofFailure;
+  { readonly ok: true; readonly evidence: ProvenEvidence } | InvalidProofResult;
 
 export type EvidenceDeps = TrustDeps;
 
@@ -96,9 +96,9 @@ export class EvidenceChecker {
 
   body(body: EvidenceBody): EvidenceVerdict {
     checkArguments('EvidenceChecker.body', arguments);
-    if (!this.signs) return proofFailure('nodes of a Raft cluster sign nothing');
+    if (!this.signs) return invalidProofResult('nodes of a Raft cluster sign nothing');
     const fault = checkEvidence(body, this.#signatures);
-    if (fault !== null) return proofFailure(reasonOf(fault));
+    if (fault !== null) return invalidProofResult(reasonOf(fault));
     const subject = evidenceIdFieldsOf(body);
     const { clusterId } = this.#genesis;
     const hashOf = (statement: ConflictingStatement): Hash =>
@@ -116,12 +116,12 @@ export class EvidenceChecker {
   }
 }
 
-export function proofFailure(reason: string): ProofFailure {
+export function invalidProofResult(reason: string): InvalidProofResult {
   return { ok: false, fault: 'not-proven', reason };
 }
 
 /** Returns null if `of` is the cluster of this genesis, otherwise the failure. */
-export function checkClusterId(of: ClusterId, { clusterId }: Genesis): ProofFailure | null {
+export function checkClusterId(of: ClusterId, { clusterId }: Genesis): InvalidProofResult | null {
   if (of === clusterId) return null;
   const reason = `it is of cluster ${of.slice(0, 16)}…, but the genesis document describes cluster ${clusterId.slice(0, 16)}…`;
   return { ok: false, fault: 'other-cluster', reason };
@@ -145,6 +145,6 @@ export function verifyEvidence(
 ): EvidenceVerdict {
   checkArguments('verifyEvidence', arguments);
   const known = verifyEpochs(genesis, epochs, deps);
-  if (typeof known === 'string') return proofFailure(known);
+  if (typeof known === 'string') return invalidProofResult(known);
   return new EvidenceChecker(genesis, deps, () => known).line(line);
 }

@@ -4,7 +4,7 @@ import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import {
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   highestConfirmedValue,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
@@ -65,7 +65,7 @@ function linkFault(
  * The entry that promotes the joining nodes has the leader's timestamp, so their clocks must agree with the leader's.
  */
 function clockFault({ clockMs }: StatusReport, view: ClusterView): string | null {
-  const { leader } = confirmedLeadership(view);
+  const { leader } = confirmedLeaderAndTerm(view);
   const leaderMs = leader === null ? 0 : (view.reports.get(leader)?.clockMs ?? 0);
   // A node of an earlier version does not report its time.
   if (clockMs === 0 || leaderMs === 0) return null;

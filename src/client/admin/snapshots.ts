@@ -1,12 +1,16 @@
 /** B1, B2: asks the nodes to take a snapshot, and downloads it in chunks. For the roles `admin` and `backup`. */
-import { roleHasDuty } from '../../base/role.ts';
+import { roleHasPrivilege } from '../../base/role.ts';
 import type { Hash, LogIndex, NodeId } from '../../consensus/model/ids.ts';
-import { SNAPSHOT_COMMAND } from '../../machine/host-query.ts';
+import { SNAPSHOT_COMMAND } from '../../machine/built-in-query.ts';
 import { snapshotInfoCodec, snapshotQueryCodec } from '../../wire/snapshot-query.ts';
 import type { SnapshotInfo, SnapshotQuery } from '../../wire/snapshot-query.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
 import type { ClientEngine } from '../engine.ts';
-import { clientError, incompatibleVersionError, commandNotExecutedError } from '../explain.ts';
+import {
+  clientError,
+  incompatibleVersionError,
+  commandNotExecutedError,
+} from '../error-messages.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
@@ -23,7 +27,7 @@ export class SnapshotClient {
   /** Returns the log index at which the nodes take the snapshot. */
   async order(options?: CallOptions): Promise<LogIndex> {
     const { role } = this.#engine.identity.client;
-    if (!roleHasDuty(role, 'backup'))
+    if (!roleHasPrivilege(role, 'backup'))
       throw clientError(
         'forbidden',
         `only the roles admin and backup may order a snapshot, and not a ${role}`,

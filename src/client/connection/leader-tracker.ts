@@ -7,9 +7,9 @@
  */
 import { compareEpochTerm } from '../../consensus/model/ids.ts';
 import type { NodeId, Term } from '../../consensus/model/ids.ts';
-import { quorumValue } from '../../consensus/model/quorum.ts';
-import { confirmedLeadership } from '../../monitoring/health/cluster-view.ts';
-import type { Leadership } from '../../monitoring/health/cluster-view.ts';
+import { highestValueOfQuorum } from '../../consensus/model/quorum.ts';
+import { confirmedLeaderAndTerm } from '../../monitoring/health/cluster-view.ts';
+import type { LeaderAndTerm } from '../../monitoring/health/cluster-view.ts';
 import { parseStatusReport } from '../../wire/report.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { TangaroaError } from '../errors.ts';
@@ -40,7 +40,7 @@ export class LeaderTracker {
   readonly #polled = new Set<NodeId>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   readonly #supportByNode = new Map<NodeId, SessionSupport>();
-  #distrusted: { readonly led: Leadership; readonly untilMs: number } | null = null;
+  #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   #askedMs = -Infinity;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
   #isLate = false;
@@ -61,7 +61,7 @@ export class LeaderTracker {
   /** C11: the time within which a quorum can answer; Infinity until one has. */
   get quorumRoundTripMs(): number {
     const { voters } = this.#deps.identity.configuration;
-    return -quorumValue(voters, (id) => -(this.#minRoundTripsMs.get(id) ?? Infinity));
+    return -highestValueOfQuorum(voters, (id) => -(this.#minRoundTripsMs.get(id) ?? Infinity));
   }
 
   /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
@@ -179,7 +179,7 @@ export class LeaderTracker {
     return this.#deps.identity.isQuorum(new Set([node, ...linked])) ? 'no' : 'not-yet';
   }
 
-  #isDistrusted(led: Leadership): boolean {
+  #isDistrusted(led: LeaderAndTerm): boolean {
     const distrusted = this.#distrusted;
     return (
       distrusted !== null &&
@@ -188,7 +188,7 @@ export class LeaderTracker {
     );
   }
 
-  #presumedLeader(): Leadership | null {
+  #presumedLeader(): LeaderAndTerm | null {
     const { identity, links } = this.#deps;
     const { configuration, faults, keySince, replacementOf } = identity;
     const reports = [...this.#reports].filter(
@@ -197,6 +197,6 @@ export class LeaderTracker {
     );
     if (!identity.isBlockingSet(reports.map(([node]) => node))) return null;
     const view = { reports: new Map(reports), unanswered: new Map() };
-    return confirmedLeadership({ configuration, faults, keySince, replacementOf, ...view });
+    return confirmedLeaderAndTerm({ configuration, faults, keySince, replacementOf, ...view });
   }
 }

@@ -29,7 +29,7 @@ const LARGE_FRAME_DEAD_MS = 60_000;
 const LARGE_BYTES = 65_536;
 
 /** The reason that is reported for a node while the first attempt to connect to it is still running. */
-export const NO_ANSWER_YET_REASON = 'no answer yet';
+export const STILL_CONNECTING_REASON = 'no answer yet';
 const ENCRYPTED = 'links are encrypted from now on';
 
 type State =
@@ -101,7 +101,7 @@ export class ClientLink {
 
   /** Why the node does not serve this client, in words; null if the node does. */
   get whyMissing(): string | null {
-    if (!this.isUp) return this.#fault?.reason ?? NO_ANSWER_YET_REASON;
+    if (!this.isUp) return this.#fault?.reason ?? STILL_CONNECTING_REASON;
     const silentMs = this.#pending === null ? 0 : this.#nowMs() - this.#pending.sinceMs;
     return silentMs >= SILENT_MS ? `silent for ${Math.round(silentMs / 100) / 10} s` : null;
   }

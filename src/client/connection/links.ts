@@ -5,7 +5,7 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 import { describeMissing } from '../errors.ts';
 import type { ErrorOutcome, MissingNode, TangaroaError } from '../errors.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { resultsDivergedError, clientError } from '../explain.ts';
+import { resultsDivergedError, clientError } from '../error-messages.ts';
 import { ClientLink } from './link.ts';
 import type { ClientLinkDeps } from './link.ts';
 

@@ -13,7 +13,7 @@ import {
   clientError,
   queueFullError,
   permanentRefusalError,
-} from '../explain.ts';
+} from '../error-messages.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
@@ -28,7 +28,7 @@ const RESEND = { minMs: 400, maxMs: 3_000 } as const;
  * Queries that go to several nodes together. Once the reachable nodes have answered, the client stops waiting for the
  * others, because operators often ask while a node is down.
  */
-export interface LocalReadGroup {
+export interface MultiNodeQuery {
   readonly waiting: Set<PendingRead>;
   hasAnswer: boolean;
 }
@@ -36,7 +36,7 @@ export interface LocalReadGroup {
 export interface LocalReadOptions {
   /** Whether this is an internal query of the client, which bypasses the limits on waiting and in-flight queries. */
   readonly isOwn?: boolean;
-  readonly round?: LocalReadGroup | null;
+  readonly round?: MultiNodeQuery | null;
 }
 
 interface PendingRead {
@@ -49,7 +49,7 @@ interface PendingRead {
   /** The node at which the query is in flight. */
   asked: ClientLink | null;
   readonly refusedBy: Set<NodeId>;
-  readonly round: LocalReadGroup | null;
+  readonly round: MultiNodeQuery | null;
   /** The value of `target.ended` when the query began. A higher value shows that a connection has failed since. */
   readonly linksEnded: number;
   attempts: number;
@@ -246,7 +246,7 @@ function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   return new TangaroaError(code, message, { outcome, retryable, missing });
 }
 
-function isOver({ waiting, hasAnswer }: LocalReadGroup): boolean {
+function isOver({ waiting, hasAnswer }: MultiNodeQuery): boolean {
   const isDisconnected = ({ target, linksEnded }: PendingRead): boolean =>
     target !== null && !target.isUp && target.ended > linksEnded;
   return hasAnswer && [...waiting].every(isDisconnected);

@@ -5,8 +5,8 @@
 import { backoffMs } from '../../base/backoff.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
-import { encodeBuiltInQuery } from '../../machine/host-query.ts';
-import { encodeAwaitIndexQuery } from '../../wire/awaited-query.ts';
+import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
+import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
 import type { CommandType } from '../answers.ts';
 import type { ClientIdentity } from '../identity.ts';
 import type { QuorumReadAnswers } from '../ports.ts';
@@ -83,7 +83,7 @@ export class QuorumPollRound {
     const { nonce, polls } = this.options;
     const query = encodeBuiltInQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
     const { since } = this;
-    const frame = identity.read(nonce, waits ? encodeAwaitIndexQuery({ since, query }) : query);
+    const frame = identity.read(nonce, waits ? encodeMinIndexQuery({ since, query }) : query);
     this.#frames.set(waits, frame);
     return frame;
   }

@@ -7,8 +7,11 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { encodeCustomMachineCommand, type CustomMachineResult } from '../../machine/frame.ts';
-import { decodeBuiltInQueryResult } from '../../machine/host-query.ts';
+import {
+  encodeCustomMachineCommand,
+  type CustomMachineResult,
+} from '../../machine/custom-encoding.ts';
+import { decodeBuiltInQueryResult } from '../../machine/built-in-query.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
 import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';

@@ -2,7 +2,7 @@
 import { quoteValue } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { toAnswerOrReject, decodeAnyCommandResult, singleNodeProvenance } from '../answers.ts';
-import type { AnswerByCommand, CommandType } from '../answers.ts';
+import type { AnswerByCommandType, CommandType } from '../answers.ts';
 import type { ReadOptions } from '../api.ts';
 import type { ClientEngine } from '../engine.ts';
 import { notSentError } from '../errors.ts';
@@ -20,7 +20,7 @@ export class ReadRouter {
     type: K,
     query: Uint8Array,
     options: ReadOptions | undefined,
-  ): Promise<AnswerByCommand[K]> {
+  ): Promise<AnswerByCommandType[K]> {
     const isLocal = options?.consistency === 'local';
     if (options?.receipt === true) {
       if (!isLocal) return this.#engine.pipeline.send(type, query, options);
@@ -45,7 +45,7 @@ export class ReadRouter {
     type: K,
     query: Uint8Array,
     options: ReadOptions | undefined,
-  ): Promise<AnswerByCommand[K]> {
+  ): Promise<AnswerByCommandType[K]> {
     const { pipeline, quorumReads } = this.#engine;
     const isAborted = (): boolean => options?.signal?.aborted === true;
     const isWorthIt =

@@ -5,10 +5,10 @@
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
 import {
-  blockingSetValue,
+  highestValueOfBlockingSet,
   faultsTolerated,
   isQuorum,
-  quorumValue,
+  highestValueOfQuorum,
 } from '../../consensus/model/quorum.ts';
 import type { ClientIdentity } from '../identity.ts';
 import type { ClientLink } from '../connection/link.ts';
@@ -54,7 +54,7 @@ export class PollAnswerCollector {
    * claiming a high index.
    */
   get bound(): number {
-    return -quorumValue(this.#voters, (voter) => -this.#preparedBy(voter, Infinity));
+    return -highestValueOfQuorum(this.#voters, (voter) => -this.#preparedBy(voter, Infinity));
   }
 
   /**
@@ -64,7 +64,7 @@ export class PollAnswerCollector {
   get awaited(): number {
     return Math.min(
       this.bound,
-      blockingSetValue(this.#voters, (voter) => this.#preparedBy(voter, 0)),
+      highestValueOfBlockingSet(this.#voters, (voter) => this.#preparedBy(voter, 0)),
     );
   }
 

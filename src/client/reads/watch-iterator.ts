@@ -10,7 +10,7 @@ import { encodeReadAnswer } from '../answers.ts';
 import type { Bytes, GetAnswer, ScanPage } from '../api.ts';
 import { toBytes, toScanCommand } from '../commands.ts';
 import { withCallerStack, TangaroaError } from '../errors.ts';
-import { clientError } from '../explain.ts';
+import { clientError } from '../error-messages.ts';
 import type { AbortSignalLike } from '../ports.ts';
 import type { Sealer } from '../sealing/sealer.ts';
 import type { WatchSubscriber } from './watches.ts';

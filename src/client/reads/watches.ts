@@ -9,7 +9,7 @@ import type { ReadReply } from '../../consensus/model/message.ts';
 import { decodeWatchNotification, encodeWatchQuery } from '../../wire/watch-query.ts';
 import type { WatchedRead } from '../../wire/watch-query.ts';
 import type { TangaroaError } from '../errors.ts';
-import { clientClosedError, clientError } from '../explain.ts';
+import { clientClosedError, clientError } from '../error-messages.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { AbortSignalLike } from '../ports.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';

@@ -3,12 +3,12 @@ import { toHex } from '../../base/bytes.ts';
 import type * as Machine from '../../key-value/command.ts';
 import { evaluateCompare, type ValueWithRevision } from '../../key-value/transaction.ts';
 import type { Value } from '../../key-value/value.ts';
-import { revisionIndex, revisionOrder, type AnswerByCommand } from '../answers.ts';
+import { revisionIndex, revisionOrder, type AnswerByCommandType } from '../answers.ts';
 import type { GetAnswer, Provenance, ReceiptOptions } from '../api.ts';
 import type { DeadlineTracker, CancelReason } from '../deadlines.ts';
 import { notSentError, TangaroaError } from '../errors.ts';
-import { clientError } from '../explain.ts';
-import { withToJsonMethod, withThrowingTextAndJson } from '../readable.ts';
+import { clientError } from '../error-messages.ts';
+import { withToJsonMethod, withUnreadableValue } from '../readable.ts';
 import { rethrowSealErrors } from '../refusals.ts';
 import { unsealAnswer, unsealValue } from './unseal.ts';
 import { MissingSealingKeyError } from './seal-error.ts';
@@ -20,7 +20,7 @@ export interface SealingLayerDeps {
   readonly order: <C extends Machine.KeyValueCommand>(
     command: C,
     options?: ReceiptOptions,
-  ) => Promise<AnswerByCommand[C['type']]>;
+  ) => Promise<AnswerByCommandType[C['type']]>;
   /** A linearizable read of the stored value. */
   readonly get: (key: Uint8Array, options?: ReceiptOptions) => Promise<GetAnswer>;
 }
@@ -80,26 +80,26 @@ export class SealingLayer {
    */
   open<C extends Machine.GetCommand | Machine.ScanCommand>(
     query: C,
-    answer: AnswerByCommand[C['type']],
-  ): AnswerByCommand[C['type']] {
+    answer: AnswerByCommandType[C['type']],
+  ): AnswerByCommandType[C['type']] {
     const { sealer } = this.#deps;
     try {
       return sealer === null ? answer : unsealAnswer(sealer, query, answer);
     } catch (error) {
       if (!(error instanceof TangaroaError && error.cause instanceof MissingSealingKeyError))
         throw error;
-      return withThrowingTextAndJson(
+      return withUnreadableValue(
         { ...(answer as GetAnswer) },
         error,
-      ) as AnswerByCommand[C['type']];
+      ) as AnswerByCommandType[C['type']];
     }
   }
 
   /** @throws TangaroaError `sealed` if the only value in the answer cannot be unsealed */
   async read<C extends Machine.GetCommand | Machine.ScanCommand>(
     query: C,
-    answer: Promise<AnswerByCommand[C['type']]>,
-  ): Promise<AnswerByCommand[C['type']]> {
+    answer: Promise<AnswerByCommandType[C['type']]>,
+  ): Promise<AnswerByCommandType[C['type']]> {
     const { sealer } = this.#deps;
     if (sealer === null) return answer;
     return mapAnswer(answer, (one) => unsealAnswer(sealer, query, one));
@@ -108,7 +108,7 @@ export class SealingLayer {
   async order<C extends Machine.KeyValueOperation>(
     operation: C,
     options?: ReceiptOptions,
-  ): Promise<AnswerByCommand[C['type']]> {
+  ): Promise<AnswerByCommandType[C['type']]> {
     const { sealer, order } = this.#deps;
     return order(sealer === null ? operation : sealOperation(sealer, operation), options);
   }
@@ -120,7 +120,7 @@ export class SealingLayer {
   async transaction(
     asked: Machine.TransactionCommand,
     options?: ReceiptOptions,
-  ): Promise<AnswerByCommand['transaction']> {
+  ): Promise<AnswerByCommandType['transaction']> {
     const { sealer, order } = this.#deps;
     if (sealer === null) return order(asked, options);
     const given = {
@@ -134,7 +134,7 @@ export class SealingLayer {
     if (sealedCompare === undefined)
       return mapAnswer(order(given, options), (answer) => unsealAnswer(sealer, given, answer));
     const remaining = this.#deps.deadlines.within(options);
-    const attempt = async (): Promise<AnswerByCommand['transaction'] | null> => {
+    const attempt = async (): Promise<AnswerByCommandType['transaction'] | null> => {
       const { succeeded, guards } = await this.#evaluate(sealer, asked.compares, remaining());
       const then = succeeded ? given.then : given.else;
       const guarded = { ...given, compares: guards, then, else: [] };
@@ -144,7 +144,7 @@ export class SealingLayer {
           : null,
       );
     };
-    const repeat = async (): Promise<AnswerByCommand['transaction']> => {
+    const repeat = async (): Promise<AnswerByCommandType['transaction']> => {
       while (remaining().timeoutMs > 1) {
         const done = await attempt();
         if (done !== null) return done;

@@ -5,10 +5,10 @@
 import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/bytes.ts';
 import { formatSealed, SEAL_NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
 import { sanitize } from '../../base/text.ts';
-import { decryptValue, encryptValue } from '../../crypto/box.ts';
+import { decryptValue, encryptValue } from '../../crypto/value-encryption.ts';
 import {
   sortSealingKeys,
-  sealingKeyAt,
+  sealingKeyAtTime,
   type SealingKey,
   type SealingKeyFile,
 } from '../../wire/sealing-file.ts';
@@ -167,7 +167,7 @@ export class Sealer {
 
   /** The sealing key with which new values of `key` are sealed. */
   keyFor(key: Uint8Array): SealingKey | undefined {
-    return sealingKeyAt(this.#ringOf(key)?.keys ?? [], this.#deps.wallMs());
+    return sealingKeyAtTime(this.#ringOf(key)?.keys ?? [], this.#deps.wallMs());
   }
 
   /**

@@ -1,11 +1,11 @@
 /** Unseals (decrypts) the values in answers. */
 import type { KeyValueCommand, KeyValueOperation } from '../../key-value/command.ts';
 import type { Value } from '../../key-value/value.ts';
-import type { AnswerByCommand } from '../answers.ts';
+import type { AnswerByCommandType } from '../answers.ts';
 import type { Readable, ReadableOperation } from '../api.ts';
 import { TangaroaError } from '../errors.ts';
-import { clientError } from '../explain.ts';
-import { withToJsonMethod, withTextAndJsonMethods, withThrowingTextAndJson } from '../readable.ts';
+import { clientError } from '../error-messages.ts';
+import { withToJsonMethod, withTextAndJsonMethods, withUnreadableValue } from '../readable.ts';
 import { SealError } from './seal-error.ts';
 import type { Sealer } from './sealer.ts';
 
@@ -32,7 +32,7 @@ export function unsealItem<T extends { readonly value: Value }>(
   try {
     return withTextAndJsonMethods({ ...item, value: unsealValue(sealer, key, item.value) });
   } catch (error) {
-    return withThrowingTextAndJson({ ...item }, error as TangaroaError);
+    return withUnreadableValue({ ...item }, error as TangaroaError);
   }
 }
 
@@ -40,8 +40,8 @@ export function unsealItem<T extends { readonly value: Value }>(
 export function unsealAnswer<C extends KeyValueCommand>(
   sealer: Sealer,
   command: C,
-  answer: AnswerByCommand[C['type']],
-): AnswerByCommand[C['type']] {
+  answer: AnswerByCommandType[C['type']],
+): AnswerByCommandType[C['type']] {
   if (command.type === 'get' && 'value' in answer) {
     const { value } = answer;
     if (typeof value !== 'object' || value === null) return answer;
@@ -72,8 +72,8 @@ function unsealPut<O extends KeyValueCommand>(sealer: Sealer, command: O): O {
 export function unsealReceipt<C extends KeyValueCommand>(
   sealer: Sealer,
   command: C,
-  answer: AnswerByCommand[C['type']],
-): { readonly command: KeyValueCommand; readonly answer: AnswerByCommand[C['type']] } {
+  answer: AnswerByCommandType[C['type']],
+): { readonly command: KeyValueCommand; readonly answer: AnswerByCommandType[C['type']] } {
   const isTransaction = command.type === 'transaction';
   const opened = isTransaction
     ? {

@@ -27,7 +27,7 @@ export interface BroadcastPolicyDeps {
   readonly random: Random;
 }
 
-export class BroadcastPolicy {
+export class RequestBroadcastPolicy {
   readonly #deps: BroadcastPolicyDeps;
   #untilMs = -Infinity;
   #fastestMs = Infinity;

@@ -13,7 +13,7 @@ import type { QueuedCommand } from './queue.ts';
 import { RoundTripEstimator } from './round-trip.ts';
 import type { RequestSequenceNumbers } from './session.ts';
 import type { NormalizedReply, ReplyTally } from './tally.ts';
-import { BroadcastPolicy } from './broadcast-policy.ts';
+import { RequestBroadcastPolicy } from './broadcast-policy.ts';
 
 /** A request: several commands under one signature (C2). Its bytes stay the same whenever it is sent (M3). */
 export interface InFlightRequest extends SignedRequest {
@@ -41,7 +41,7 @@ export class InFlightRequests {
   readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
   readonly #roundTrip = new RoundTripEstimator();
-  readonly #broadcasts: BroadcastPolicy;
+  readonly #broadcasts: RequestBroadcastPolicy;
   /** The requests in flight, in the order of their sequence numbers. */
   readonly requests: Set<InFlightRequest> = new Set();
   #answeredMs = -Infinity;
@@ -49,7 +49,7 @@ export class InFlightRequests {
   constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
     this.#deps = deps;
     this.#leader = leader;
-    this.#broadcasts = new BroadcastPolicy({
+    this.#broadcasts = new RequestBroadcastPolicy({
       parameters: () => deps.identity.configuration.parameters,
       quorumRoundTripMs: () => leader.quorumRoundTripMs,
       random: deps.random,

@@ -32,7 +32,7 @@ import {
   decodeAnyCommandResult,
   singleNodeProvenance,
 } from '../answers.ts';
-import type { AnswerByCommand, CommandType, DecodedReply } from '../answers.ts';
+import type { AnswerByCommandType, CommandType, DecodedReply } from '../answers.ts';
 import type { ReceiptOptions } from '../api.ts';
 import type { ClientOptions } from '../ports.ts';
 import { checkCommand } from '../commands.ts';
@@ -44,7 +44,7 @@ import {
   sessionEvictedError,
   incompatibleVersionError,
   permanentRefusalError,
-} from '../explain.ts';
+} from '../error-messages.ts';
 import { InFlightRequests } from './in-flight.ts';
 import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
@@ -155,7 +155,7 @@ export class RequestPipeline {
     type: K,
     bytes: Uint8Array,
     options?: ReceiptOptions,
-  ): Promise<AnswerByCommand[K]> {
+  ): Promise<AnswerByCommandType[K]> {
     return new Promise((answer, reject) => {
       if (this.#isClosed) throw clientClosedError('not-applied');
       const wantsReceipt = options?.receipt === true;

@@ -4,7 +4,7 @@ import { decodeCommand } from '../../key-value/command.ts';
 import type { CommandType, DecodedReply } from '../answers.ts';
 import type { ClientOptions } from '../ports.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
-import { queueFullError } from '../explain.ts';
+import { queueFullError } from '../error-messages.ts';
 import type { WaitingCaller } from '../deadlines.ts';
 import { requireSealedValues } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';

@@ -11,19 +11,19 @@ import { quorumSize } from '../../consensus/model/quorum.ts';
 import { READ_NONCE_BYTES } from '../../consensus/model/signing.ts';
 import { encodeResults } from '../../wire/client.ts';
 import { decodeRequestExecution, encodeReceiptQuery } from '../../wire/receipt.ts';
-import type { RequestExecution } from '../../wire/receipt.ts';
+import type { RequestExecutionRecord } from '../../wire/receipt.ts';
 import { formatReceipt } from '../../wire/receipt-file.ts';
 import { isReadCommand, resultToAnswer, decodeAnyCommandResult } from '../answers.ts';
 import type { DecodedReply } from '../answers.ts';
 import { describeMissing } from '../errors.ts';
 import type { TangaroaError } from '../errors.ts';
-import { clientClosedError, clientError, noReceiptError } from '../explain.ts';
-import type { MissingReceiptDetail } from '../explain.ts';
+import { clientClosedError, clientError, noReceiptError } from '../error-messages.ts';
+import type { MissingReceiptDetail } from '../error-messages.ts';
 import type { InFlightRequest } from './in-flight.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
-import type { ReportedRequestResult } from './tally.ts';
+import type { RepliedRequestResult } from './tally.ts';
 import type { QueuedCommand } from './queue.ts';
 import { isSignedByVoter } from '../reads/voter-answers.ts';
 
@@ -164,7 +164,7 @@ export class ReceiptCollector {
     if (isProven) this.#finish(pending, execution.value, new Map(same));
   }
 
-  #agrees({ header, results }: RequestExecution, { agreed }: PendingReceipt): boolean {
+  #agrees({ header, results }: RequestExecutionRecord, { agreed }: PendingReceipt): boolean {
     const { index, resultsDigest } = agreed.signed.statement;
     return header.index === index && this.#deps.digest(encodeResults(results)) === resultsDigest;
   }
@@ -186,7 +186,7 @@ export class ReceiptCollector {
 
   #finish(
     pending: PendingReceipt,
-    execution: RequestExecution,
+    execution: RequestExecutionRecord,
     answers: ReadonlyMap<NodeId, ReadReply>,
   ): void {
     const { request, command, reply } = pending;
@@ -288,7 +288,7 @@ export function isReceiptQueryAnswer(
 }
 
 /** R1: decodes a voter's answer to a receipt query. Returns null if the answer is malformed or has no result. */
-export function decodeReceiptAnswer({ result }: ReadReply): ReportedRequestResult | null {
+export function decodeReceiptAnswer({ result }: ReadReply): RepliedRequestResult | null {
   const execution = decodeRequestExecution(result);
   if (!execution.ok || execution.value === null) return null;
   const { header, results } = execution.value;

@@ -9,7 +9,7 @@ import {
   encodeReplyModeQuery,
   EARLY_REPLIES_QUERY,
   decodeEarlyReply,
-  sessionNonce,
+  nonceOfSession,
   type EarlyReply,
   type ReplyMode,
 } from '../../wire/early-reply.ts';
@@ -177,7 +177,7 @@ export class ReplyModeSelector {
     if (this.#session === undefined) return;
     const mode = this.#modeFor(link);
     const known = this.#earlierReleaseLinks.has(link) ? (FALLBACK_MODES[mode] ?? mode) : mode;
-    link.send(this.#deps.identity.read(sessionNonce(this.#session), encodeReplyModeQuery(known)));
+    link.send(this.#deps.identity.read(nonceOfSession(this.#session), encodeReplyModeQuery(known)));
   }
 
   #modeFor(link: ClientLink): ReplyMode {
@@ -194,7 +194,7 @@ export class ReplyModeSelector {
    */
   readEarly(link: ClientLink, { signed, result }: ReadReply): EarlyReply | null {
     const { nonce, queryDigest } = signed.statement;
-    if (this.#session === undefined || nonce !== sessionNonce(this.#session)) return null;
+    if (this.#session === undefined || nonce !== nonceOfSession(this.#session)) return null;
     if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markEarlierRelease(link);
     if (queryDigest !== this.#earlyQuery) return null;
     // Decoding fails for the node's answer to the query that turned early replies on, which is empty or an error.

@@ -23,7 +23,7 @@ export interface NormalizedReply extends ClientReply {
 }
 
 /** The result of a request in an early reply (C7), a shared reply (C10), or the answer to a receipt query (R1). */
-export interface ReportedRequestResult {
+export interface RepliedRequestResult {
   readonly term?: Term;
   readonly index: LogIndex;
   readonly results: readonly Uint8Array[];
@@ -32,7 +32,7 @@ export interface ReportedRequestResult {
 /** Converts a reported result to the form of an ordinary reply, so that `countReply` can compare it with others. */
 export function toNormalizedReply(
   request: Pick<ClientRequest, 'statement' | 'digest'>,
-  { term, index, results }: ReportedRequestResult,
+  { term, index, results }: RepliedRequestResult,
   answer: ReadReply | SharedReply,
   digest: HashFunction,
 ): NormalizedReply {

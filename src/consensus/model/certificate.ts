@@ -31,7 +31,7 @@ export function certifiedHeader(certificate: Certificate): EntryHeader {
   return certificate.headers[0] as EntryHeader;
 }
 
-export function rankOf(certificate: Certificate): CertificateRank {
+export function certificateRankOf(certificate: Certificate): CertificateRank {
   const { epoch, term, index } = certifiedHeader(certificate);
   return { epoch, term, index };
 }
@@ -67,7 +67,11 @@ export interface ElectionBase {
 }
 
 export function electionBaseOf(certificate: Certificate): ElectionBase {
-  return { rank: rankOf(certificate), position: certifiedPosition(certificate), certificate };
+  return {
+    rank: certificateRankOf(certificate),
+    position: certifiedPosition(certificate),
+    certificate,
+  };
 }
 
 /**

@@ -22,7 +22,7 @@
  */
 import type { EpochProof } from './certificate.ts';
 import type { ClusterId, Epoch, NodeId, Signature } from './ids.ts';
-import type { LinkRole } from './statement.ts';
+import type { LinkRemoteKind } from './statement.ts';
 
 /** Version of the frames and messages on a link. A node speaks one version. */
 export const PROTOCOL_VERSION = 1;
@@ -36,7 +36,7 @@ export interface HelloFrame {
   readonly kind: 'hello';
   readonly version: number;
   readonly clusterId: ClusterId;
-  readonly role: LinkRole;
+  readonly role: LinkRemoteKind;
   /** A node id or a client id. It is only a claim until the Answer proves it. */
   readonly id: string;
   /** `LINK_NONCE_BYTES`, hexadecimal. */
@@ -64,7 +64,7 @@ export interface WelcomeFrame {
 }
 
 /** The Turn frame, by which an initiator in a later epoch asks the acceptor to authenticate first. */
-export interface SignFirstFrame {
+export interface AuthenticateFirstFrame {
   readonly kind: 'turn';
 }
 
@@ -109,6 +109,6 @@ export type HandshakeFrame =
   | ChallengeFrame
   | HandshakeAnswerFrame
   | WelcomeFrame
-  | SignFirstFrame
+  | AuthenticateFirstFrame
   | EpochProofFrame
   | RejectFrame;

@@ -16,7 +16,7 @@ export type LogIndex = Brand<number, 'LogIndex'>;
 /** 32 bytes in lower-case hexadecimal. */
 export type Hash = Brand<string, 'Hash'>;
 /** Increases with each AppendEntries of a term (M2). */
-export type AppendSequence = Brand<number, 'Sequence'>;
+export type AppendEntriesSequence = Brand<number, 'Sequence'>;
 /** A 64-byte Ed25519 signature. */
 export type Signature = Uint8Array;
 /** A 32-byte Ed25519 public key. */

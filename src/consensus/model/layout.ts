@@ -1,7 +1,7 @@
 /** Codecs for ids, numbers and positions, from which the layouts of messages, records and hashes are built. */
 import {
   brandedCodec,
-  withCheck,
+  withDecodeCheck,
   copyOnRead,
   hex,
   fixedBytes,
@@ -37,13 +37,15 @@ export const publicKeyCodec: Codec<PublicKey> = copyOnRead(fixedBytes(ED25519_KE
 export const signatureCodec: Codec<Signature> = copyOnRead(fixedBytes(SIGNATURE_BYTES));
 
 export const nodeIdCodec: Codec<NodeId> = brandedCodec(
-  withCheck(text(limits.identifierBytesMax), (id) => (isNodeId(id) ? null : 'not a node id')),
+  withDecodeCheck(text(limits.identifierBytesMax), (id) => (isNodeId(id) ? null : 'not a node id')),
 );
 
 export const epochCodec: Codec<Epoch> = brandedCodec(u53);
 export const indexCodec: Codec<LogIndex> = brandedCodec(u53);
 export const termCodec: Codec<Term> = brandedCodec(
-  withCheck(u53, (value) => (value > limits.termMax ? `term ${value} is beyond all terms` : null)),
+  withDecodeCheck(u53, (value) =>
+    value > limits.termMax ? `term ${value} is beyond all terms` : null,
+  ),
 );
 
 /** Written by hand for speed: every message has several positions. */

@@ -31,8 +31,8 @@ interface Message<K extends NodeStatement['kind']> {
 export type AppendEntriesResponse = Message<'append-entries-response'>;
 export type Vote = Message<'vote'>;
 export type TransferLeadership = Message<'transfer-leadership'>;
-export type ReadyMessage = Message<'ready'>;
-export type SilenceReport = Message<'silent'>;
+export type ReadyToVoteMessage = Message<'ready'>;
+export type SilentVoterReport = Message<'silent'>;
 
 export interface AppendEntries extends Message<'append-entries'> {
   /** From previous.index + 1 to head.index; empty for a heartbeat. */
@@ -72,7 +72,7 @@ export interface FetchEntriesBody {
  * position is the requested head, the head that `leader` names, or the position that `commit` certifies. A node never
  * keeps unproven entries (N2).
  */
-export interface EntriesBody {
+export interface FetchedEntriesBody {
   readonly entries: readonly Entry[];
   /**
    * The headers after the last entry, up to the proven position; empty if the last entry is itself the proven position.
@@ -109,7 +109,7 @@ interface BodyMessage<Kind extends BodyDigestStatement['kind'], Content> {
   readonly body: Content;
 }
 export type FetchEntries = BodyMessage<'fetch-entries', FetchEntriesBody>;
-export type EntriesMessage = BodyMessage<'entries', EntriesBody>;
+export type FetchedEntriesMessage = BodyMessage<'entries', FetchedEntriesBody>;
 export type ForwardMessage = BodyMessage<'forward', ForwardedRequestsBody>;
 export type ForwardChangeMessage = BodyMessage<'forward-change', ConfigurationChange>;
 export type TermProofMessage = BodyMessage<'proof', TermProofBody>;
@@ -125,10 +125,10 @@ export type PeerMessage =
   | Vote
   | VoteRefusal
   | TransferLeadership
-  | ReadyMessage
-  | SilenceReport
+  | ReadyToVoteMessage
+  | SilentVoterReport
   | FetchEntries
-  | EntriesMessage
+  | FetchedEntriesMessage
   | ForwardMessage
   | ForwardChangeMessage
   | TermProofMessage
@@ -139,7 +139,7 @@ type Unsigned<M> = M extends unknown ? Omit<M, 'signed'> : never;
 /** The bodies that a node signs by their digest. */
 export type PeerMessageBody = Unsigned<
   | FetchEntries
-  | EntriesMessage
+  | FetchedEntriesMessage
   | ForwardMessage
   | ForwardChangeMessage
   | TermProofMessage

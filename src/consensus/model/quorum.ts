@@ -10,7 +10,7 @@ export function faultsTolerated(voters: number): number {
 }
 
 /** f for plain Raft, where nodes crash but never lie. A quorum is then a majority. */
-export function noByzantineFaults(): number {
+export function crashOnlyFaultModel(): number {
   return 0;
 }
 
@@ -60,7 +60,7 @@ function kthHighest(voters: readonly NodeId[], k: number, valueOf: (id: NodeId) 
 }
 
 /** The highest value that a quorum has reached: the q-th highest. */
-export function quorumValue(
+export function highestValueOfQuorum(
   voters: readonly NodeId[],
   valueOf: (id: NodeId) => number,
   faults: FaultModel = faultsTolerated,
@@ -69,7 +69,7 @@ export function quorumValue(
 }
 
 /** The highest value that a blocking set has reached: the (f+1)-th highest. */
-export function blockingSetValue(
+export function highestValueOfBlockingSet(
   voters: readonly NodeId[],
   valueOf: (id: NodeId) => number,
   faults: FaultModel = faultsTolerated,

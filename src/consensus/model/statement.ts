@@ -8,7 +8,7 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Signature,
   Term,
 } from './ids.ts';
@@ -18,7 +18,7 @@ import type { Position, CertificateRank } from './position.ts';
 export const SUSPECT_REASONS = ['silent', 'stalled', 'rogue', 'resigned', 'joined'] as const;
 export type SuspectReason = (typeof SUSPECT_REASONS)[number];
 
-export type LinkRole = 'peer' | 'client';
+export type LinkRemoteKind = 'peer' | 'client';
 
 export type LinkSide = 'initiator' | 'acceptor';
 
@@ -31,13 +31,13 @@ export interface StatementFieldTypes {
   readonly hash: Hash;
   readonly index: LogIndex;
   readonly linkNonce: string;
-  readonly linkRole: LinkRole;
+  readonly linkRole: LinkRemoteKind;
   readonly linkSide: LinkSide;
   readonly nodeId: NodeId;
   readonly position: Position;
   readonly rank: CertificateRank;
   readonly readNonce: string;
-  readonly sequence: AppendSequence;
+  readonly sequence: AppendEntriesSequence;
   readonly suspectReason: SuspectReason;
   readonly term: Term;
   readonly text: string;
@@ -266,8 +266,8 @@ export type RequestVoteStatement = Listed<'request-vote'>;
 export type VoteStatement = Listed<'vote'>;
 export type VoteRefusalStatement = Listed<'vote-refusal'>;
 export type TransferLeadershipStatement = Listed<'transfer-leadership'>;
-export type ReadyStatement = Listed<'ready'>;
-export type SilenceStatement = Listed<'silent'>;
+export type ReadyToVoteStatement = Listed<'ready'>;
+export type SilentVoterStatement = Listed<'silent'>;
 export type CheckpointStatement = Listed<'checkpoint'>;
 export type ReplyStatement = Listed<'client-reply'>;
 export type ReadReplyStatement = Listed<'read-reply'>;

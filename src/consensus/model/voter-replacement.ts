@@ -4,7 +4,7 @@ import { whyNodeNotReady } from './change.ts';
 import type { Configuration } from './configuration.ts';
 import type { Epoch, NodeId } from './ids.ts';
 import { faultsTolerated, isQuorum } from './quorum.ts';
-import type { Signed, SilenceStatement } from './statement.ts';
+import type { Signed, SilentVoterStatement } from './statement.ts';
 
 /** The voter that is being replaced; undefined if the change calls a voter dead but contains no Silent statement. */
 export function replacedVoterOf(change: VoterReplacement): NodeId | undefined {
@@ -61,11 +61,11 @@ export function voterReplacementProblem(
 function whyNotDead(
   { voters, deadAfterMs, epoch, parameters }: Configuration,
   node: NodeId,
-  silent: readonly Signed<SilenceStatement>[],
+  silent: readonly Signed<SilentVoterStatement>[],
   timestamp: number,
 ): string | null {
   if (deadAfterMs === null) return 'this cluster does not replace dead voters';
-  const isRelevant = ({ statement }: Signed<SilenceStatement>): boolean =>
+  const isRelevant = ({ statement }: Signed<SilentVoterStatement>): boolean =>
     statement.node === node &&
     statement.epoch === epoch &&
     Math.abs(statement.timeMs - timestamp) <= parameters.clockDriftMs;

@@ -7,7 +7,7 @@ import { limits } from '../../base/limits.ts';
 import { entryIdOf } from './log.ts';
 import type { RaftLog, RaftEntryId } from './log.ts';
 import type { IndexAndTerm, RaftAppendEntries } from './message.ts';
-import { emitReport, emitSend } from '../effects.ts';
+import { emitLogEffect, emitSendEffect } from '../effects.ts';
 import { haltOnFork } from './state.ts';
 import type { RaftState } from './state.ts';
 import { appendDurably, enterTerm, becomeFollower, recordLeader } from './term.ts';
@@ -81,7 +81,12 @@ function termAt(entryId: RaftEntryId | null): number {
 
 function refuse(s: RaftState, to: NodeId, hint: IndexAndTerm | null): void {
   const { term } = s;
-  emitSend(s, to, { kind: 'append-entries-response', term, matched: null, hint }, s.termTicket);
+  emitSendEffect(
+    s,
+    to,
+    { kind: 'append-entries-response', term, matched: null, hint },
+    s.termTicket,
+  );
 }
 
 /**
@@ -102,7 +107,7 @@ function appendNew(s: RaftState, entries: readonly Entry[]): boolean {
   const dropped = index <= s.log.last.index ? s.log.truncate((index - 1) as LogIndex) : [];
   if (dropped.length > 0) {
     const text = `dropped ${dropped.length} entries from ${index} on, which another leader's replace`;
-    emitReport(s, 'info', 'truncated', text, { index, entries: dropped.length, term: s.term });
+    emitLogEffect(s, 'info', 'truncated', text, { index, entries: dropped.length, term: s.term });
   }
   appendDurably(s, dropped, entries.slice(fresh));
   return true;

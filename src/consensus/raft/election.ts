@@ -1,10 +1,10 @@
 /** Elections (section 5.2), with a pre-vote (dissertation 9.6). No node votes while it has a live leader (4.2.3). */
-import { isQuorum, noByzantineFaults } from '../model/quorum.ts';
+import { isQuorum, crashOnlyFaultModel } from '../model/quorum.ts';
 import type { NodeId, Term } from '../model/ids.ts';
-import { becomeLeader } from './lead.ts';
+import { becomeLeader } from './leader.ts';
 import type { IndexAndTerm, RaftRequestVote, RaftTransferLeadership, RaftVote } from './message.ts';
 import type { CandidacyState, RaftState } from './state.ts';
-import { emitReport, emitSend } from '../effects.ts';
+import { emitLogEffect, emitSendEffect } from '../effects.ts';
 import { enterTerm, recordLeader, castVote } from './term.ts';
 import { resetElectionTimer } from './state.ts';
 
@@ -15,7 +15,10 @@ export function checkElectionTimeout(s: RaftState): void {
   s.leader = null;
   // Logs no warning in a new cluster, where the timeout does not mean that a leader has failed.
   const level = s.commitIndex <= 1 ? 'info' : 'warn';
-  emitReport(s, level, 'suspect', `asks for term ${wanted}: silent`, { wanted, reason: 'silent' });
+  emitLogEffect(s, level, 'suspect', `asks for term ${wanted}: silent`, {
+    wanted,
+    reason: 'silent',
+  });
   requestVotes(s, { isPreVote: true, isTransfer: false }, wanted);
 }
 
@@ -39,7 +42,7 @@ function requestVotes(
     last: { index, term: lastTerm },
   };
   s.role = { type: 'candidate', request, granted: new Set() };
-  emitSend(s, 'all', request, s.termTicket);
+  emitSendEffect(s, 'all', request, s.termTicket);
 }
 
 /** Proceeds once a majority has granted the pre-vote or the vote. The candidate's own vote must be durable first. */
@@ -48,7 +51,7 @@ export function countVotes(s: RaftState): void {
   if (role.type !== 'candidate') return;
   if (!role.request.isPreVote && s.termTicket > s.durable) return;
   const voters = new Set([s.self, ...role.granted]);
-  if (!isQuorum(s.configuration.voters, voters, noByzantineFaults)) return;
+  if (!isQuorum(s.configuration.voters, voters, crashOnlyFaultModel)) return;
   if (role.request.isPreVote) startElection(s, false);
   else becomeLeader(s);
 }
@@ -81,7 +84,7 @@ function hasLiveLeader(s: RaftState): boolean {
 }
 
 function answer(s: RaftState, to: NodeId, fields: Omit<RaftVote, 'kind'>): void {
-  emitSend(s, to, { kind: 'vote', ...fields }, s.termTicket);
+  emitSendEffect(s, to, { kind: 'vote', ...fields }, s.termTicket);
 }
 
 export function onVote(s: RaftState, from: NodeId, message: RaftVote): void {
@@ -108,7 +111,7 @@ export function onTransferLeadership(
   if (s.role.type === 'leader') return;
   recordLeader(s, from);
   const wanted = (s.term + 1) as Term;
-  emitReport(s, 'info', 'suspect', `asks for term ${wanted}: resigned`, {
+  emitLogEffect(s, 'info', 'suspect', `asks for term ${wanted}: resigned`, {
     wanted,
     reason: 'resigned',
   });

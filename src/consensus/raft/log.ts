@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
-import type { WriteTicket } from '../core.ts';
+import type { DiskWriteTicket } from '../core.ts';
 import type { RecoveredState } from '../model/record.ts';
 import type { Entry, HashedHeader } from '../model/entry.ts';
 import { positionOf } from '../model/entry.ts';
@@ -23,7 +23,7 @@ interface Slot extends HashedHeader {
   /** Null if the entry is on disk only. */
   entry: Entry | null;
   /** The write that stores the entry. */
-  readonly ticket: WriteTicket;
+  readonly ticket: DiskWriteTicket;
 }
 
 export function entryIdOf({ header, hash }: HashedHeader): RaftEntryId {
@@ -130,7 +130,7 @@ export class RaftLog {
     return entries;
   }
 
-  append(entries: readonly Entry[], ticket: WriteTicket): void {
+  append(entries: readonly Entry[], ticket: DiskWriteTicket): void {
     for (const entry of entries) {
       const { header, hash } = entry;
       assert(header.index === this.last.index + 1, 'a log has no gaps');
@@ -148,7 +148,7 @@ export class RaftLog {
   }
 
   /** All writes up to `ticket` are durable. */
-  stored(ticket: WriteTicket): void {
+  stored(ticket: DiskWriteTicket): void {
     let index: number = this.#durable;
     while ((this.#slot(index + 1)?.ticket ?? Infinity) <= ticket) index++;
     this.#durable = index as LogIndex;

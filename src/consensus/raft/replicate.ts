@@ -7,7 +7,7 @@ import { entryIdOf } from './log.ts';
 import type { IndexAndTerm, RaftAppendEntries, RaftAppendEntriesResponse } from './message.ts';
 import type { FollowerProgress } from './progress.ts';
 import type { LeadershipState, RaftState } from './state.ts';
-import { emitSend } from '../effects.ts';
+import { emitSendEffect } from '../effects.ts';
 
 /** Followers that get the same message, and the entry that precedes the message's entries. */
 interface Group {
@@ -71,8 +71,8 @@ function sendAppend(
     entries,
     committed: s.commitIndex,
   };
-  if (peers.length === s.peers.length) emitSend(s, 'all', message, s.termTicket);
-  else for (const peer of peers) emitSend(s, peer, message, s.termTicket);
+  if (peers.length === s.peers.length) emitSendEffect(s, 'all', message, s.termTicket);
+  else for (const peer of peers) emitSendEffect(s, peer, message, s.termTicket);
   for (const peer of peers) {
     const progress = role.followers.get(peer) as FollowerProgress;
     progress.sentAtMs = s.now.monotonicMs;

@@ -2,12 +2,12 @@
 import { measureEntries } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
-import { noByzantineFaults, quorumValue } from '../model/quorum.ts';
+import { crashOnlyFaultModel, highestValueOfQuorum } from '../model/quorum.ts';
 import type { RaftEntryId } from './log.ts';
 import type { RaftAppendEntriesResponse } from './message.ts';
 import { updateFollowerProgress } from './replicate.ts';
 import type { RaftState } from './state.ts';
-import { emitSend } from '../effects.ts';
+import { emitSendEffect } from '../effects.ts';
 import { enterTerm } from './term.ts';
 
 /** The last entry that is known to be in the leader's log and is durable on this node. */
@@ -26,7 +26,12 @@ export function sendResponseIfDue(s: RaftState): void {
   const to = s.responses === 'all' ? 'all' : s.leader;
   if (to === null || to === s.self) return;
   const { term } = s;
-  emitSend(s, to, { kind: 'append-entries-response', term, matched, hint: null }, s.termTicket);
+  emitSendEffect(
+    s,
+    to,
+    { kind: 'append-entries-response', term, matched, hint: null },
+    s.termTicket,
+  );
 }
 
 export function onAppendResponse(
@@ -74,7 +79,7 @@ function majorityIndex({ log, matched, configuration }: RaftState, verified: Log
     const own = log.idAt(position.index);
     return own === null || own.hash === position.hash ? position.index : 0;
   };
-  return quorumValue(configuration.voters, indexOf, noByzantineFaults) as LogIndex;
+  return highestValueOfQuorum(configuration.voters, indexOf, crashOnlyFaultModel) as LogIndex;
 }
 
 /** "If commitIndex > lastApplied: apply", in order, as far as the log is durable on this node. */

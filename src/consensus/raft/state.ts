@@ -1,7 +1,7 @@
 /** The state of a node in plain Raft. */
 import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
-import type { CoreDeps, CurrentTime } from '../core.ts';
+import type { CoreDeps, ClockReadings } from '../core.ts';
 import type { RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
 import { CoreState, haltCore } from '../effects.ts';
@@ -87,7 +87,7 @@ export class RaftState extends CoreState<RaftMessage> {
   /** The first index of each load in progress. */
   readonly loads: Map<NodeId, LogIndex> = new Map();
 
-  constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: CurrentTime) {
+  constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: ClockReadings) {
     const { vote, genesis, committed } = recovered;
     super(options, recovered, now, vote?.term ?? genesis.header.term);
     this.responses = options.responses ?? 'leader';

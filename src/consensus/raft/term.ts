@@ -11,7 +11,7 @@ import type { Position } from '../model/position.ts';
 import { forwardAllRequestsAgain } from '../requests.ts';
 import type { RaftState } from './state.ts';
 import { resetElectionTimer } from './state.ts';
-import { emitReport, emitStore } from '../effects.ts';
+import { emitLogEffect, emitStoreEffect } from '../effects.ts';
 
 export function enterTerm(s: RaftState, term: Term, votedFor: NodeId | null): void {
   assert(term > s.term, 'terms only grow');
@@ -23,14 +23,14 @@ export function enterTerm(s: RaftState, term: Term, votedFor: NodeId | null): vo
   s.owesResponse = false;
   s.matched.clear();
   becomeFollower(s);
-  s.termTicket = emitStore(s, [voteRecord(s)]);
-  emitReport(s, 'info', 'entered-term', `entered term ${term}`, { term });
+  s.termTicket = emitStoreEffect(s, [voteRecord(s)]);
+  emitLogEffect(s, 'info', 'entered-term', `entered term ${term}`, { term });
 }
 
 export function castVote(s: RaftState, candidate: NodeId): void {
   assert(s.votedFor === null, 'one vote a term');
   s.votedFor = candidate;
-  s.termTicket = emitStore(s, [voteRecord(s)]);
+  s.termTicket = emitStoreEffect(s, [voteRecord(s)]);
 }
 
 /**
@@ -60,7 +60,7 @@ export function appendDurably(
   const records: StoreRecord[] = dropped.map((position) => ({ type: 'drop', position }));
   for (const entry of entries) records.push({ type: 'entry', entry });
   if (isCommitWorthRecording(s)) records.push(voteRecord(s));
-  s.log.append(entries, emitStore(s, records));
+  s.log.append(entries, emitStoreEffect(s, records));
 }
 
 function voteRecord(s: RaftState): StoreRecord {

@@ -7,10 +7,10 @@ import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model
 import type { Position } from '../model/position.ts';
 import { NO_POSITION, samePosition } from '../model/position.ts';
 import type { Verified } from '../model/verified.ts';
-import { storeEntries, uncertifiedIndexLimit, recordStoredLeaderHead } from './accept.ts';
+import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
 import { isAwaitingRollbackCheck } from './rollback.ts';
 import type { TangaroaState } from './state.ts';
-import { durablePosition, recordPeerAction } from './state.ts';
+import { durablePosition, chargePeerRateLimit } from './state.ts';
 import { designatedLeader, resendLastResponse, signResponse } from './term.ts';
 
 /**
@@ -34,7 +34,7 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
   recordLeaderStatement(s, signed);
   if (!s.leader.proven) return;
   storeEntries(s, entries, uncertifiedIndexLimit(s));
-  recordStoredLeaderHead(s, signed);
+  recordLeaderHeadIfStored(s, signed);
 }
 
 /**
@@ -61,7 +61,7 @@ export function onAppendResponse(
   s: TangaroaState,
   { signed }: Verified<AppendEntriesResponse>,
 ): void {
-  if (isResponseTooFarAhead(s, signed.statement)) recordPeerAction(s, 'hint', signed.signer);
+  if (isResponseTooFarAhead(s, signed.statement)) chargePeerRateLimit(s, 'hint', signed.signer);
   if (showsLeaderProgress(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
   s.tally.record(signed, s.chain);
 }

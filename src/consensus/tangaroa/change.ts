@@ -1,16 +1,16 @@
 /** G3, G7: how nodes receive, forward and propose configuration changes. */
 import type { NodeProgress } from '../core.ts';
 import type { ConfigurationChange } from '../model/change.ts';
-import { configurationAfterJoint, whyNextVotersNotReady } from '../model/change.ts';
+import { leaveJointConfiguration, whyNextVotersNotReady } from '../model/change.ts';
 import type { EntryContent } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import type { NodeId } from '../model/ids.ts';
 import { compareBySigner } from '../model/certificate.ts';
-import type { ForwardChangeMessage, ReadyMessage } from '../model/message.ts';
+import type { ForwardChangeMessage, ReadyToVoteMessage } from '../model/message.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Verified } from '../model/verified.ts';
-import { emitSend } from '../effects.ts';
-import { isRecentlyReceived, statementTimestamp } from './state.ts';
+import { emitSendEffect } from '../effects.ts';
+import { isStatementFresh, statementTimestamp } from './state.ts';
 import type { TangaroaState } from './state.ts';
 import { findVoterReplacement } from './standby.ts';
 import { designatedLeader } from './term.ts';
@@ -43,14 +43,14 @@ export function forwardChange(s: TangaroaState): void {
   const isNew = forwardedAtMs < s.leader.provenAtMs;
   if (!isNew && s.now.monotonicMs - forwardedAtMs < retryMs) return;
   s.pendingChange.forwardedAtMs = s.now.monotonicMs;
-  emitSend(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
+  emitSendEffect(s, leader, s.deps.signBody({ kind: 'forward-change', body: change }));
 }
 
 /**
  * The content of the configuration entry that a leader may propose after `tip` to end the epoch; null if no change is
  * justified.
  */
-export function nextConfigurationContent(
+export function nextConfigurationEntryContent(
   s: TangaroaState,
   tip: EntryHeader,
 ): Extract<EntryContent, { kind: 'configuration' }> | null {
@@ -62,13 +62,13 @@ export function nextConfigurationContent(
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
   if (s.configuration.target === null) return findVoterReplacement(s, at);
   const ready = [...s.readies.values()]
-    .filter((each) => isRecentlyReceived(s, each))
+    .filter((each) => isStatementFresh(s, each))
     .map(({ signed }) => signed)
     .sort(compareBySigner);
   if (whyNextVotersNotReady(s.configuration, ready, at) !== null) return null;
   return {
     kind,
-    configuration: configurationAfterJoint(s.configuration, s.self),
+    configuration: leaveJointConfiguration(s.configuration, s.self),
     reason: { type: 'ready', ready },
   };
 }
@@ -82,7 +82,7 @@ function mustSendReady({ self, isVoter, configuration }: TangaroaState): boolean
  * G7: sends a Ready, which reports this node's commit index, and also serves as a request for later entries. Called
  * once per heartbeat interval.
  */
-export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
+export function sendReadyToVote(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
   if (!mustSendReady(s)) return;
   const { target, voters } = s.configuration;
   const linked = (target ?? voters).filter((id) => id === s.self || isRecentlyActive(s, id));
@@ -94,7 +94,7 @@ export function sendReady(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
     timeMs: statementTimestamp(s),
   });
   s.readies.set(s.self, { signed, receivedAtMs: s.now.monotonicMs });
-  emitSend(s, to, { kind: 'ready', signed });
+  emitSendEffect(s, to, { kind: 'ready', signed });
 }
 
 export function learnerProgress({
@@ -127,6 +127,6 @@ export function isRelevantReadyMessage(s: TangaroaState, signer: NodeId): boolea
   return s.now.monotonicMs - receivedAtMs >= heartbeatIntervalMs / 2;
 }
 
-export function onReady(s: TangaroaState, { signed }: Verified<ReadyMessage>): void {
+export function onReadyToVote(s: TangaroaState, { signed }: Verified<ReadyToVoteMessage>): void {
   s.readies.set(signed.signer, { signed, receivedAtMs: s.now.monotonicMs });
 }

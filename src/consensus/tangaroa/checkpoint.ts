@@ -1,5 +1,5 @@
 /** K3: how a leader proposes checkpoint entries, and how voters check that it does so in time. */
-import type { DueCheckpoint } from '../core.ts';
+import type { PendingCheckpointEntry } from '../core.ts';
 import type { EntryContent, Entry } from '../model/entry.ts';
 import { checkpointOf } from '../model/entry.ts';
 import type { LeadershipState, TangaroaState } from './state.ts';
@@ -8,7 +8,7 @@ import type { LeadershipState, TangaroaState } from './state.ts';
  * Records the checkpoint entry that the host reports as due. The timer for suspecting the leader (S1) keeps running if
  * a newer snapshot replaces the due one.
  */
-export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): void {
+export function onCheckpointDue(s: TangaroaState, due: PendingCheckpointEntry | null): void {
   const snapshot = due && checkpointOf(due.checkpoints);
   // Ignores a report for another epoch, or for a snapshot whose entry is committed already. Both can happen: the host
   // learns of a new epoch earlier than the core, and of a commit later.
@@ -21,7 +21,7 @@ export function onCheckpointDue(s: TangaroaState, due: DueCheckpoint | null): vo
 }
 
 /** Returns each due checkpoint entry only once in a term. */
-export function takeDueCheckpoint(
+export function takePendingCheckpoint(
   { dueCheckpoint }: TangaroaState,
   role: LeadershipState,
 ): Extract<EntryContent, { kind: 'checkpoint' }> | null {

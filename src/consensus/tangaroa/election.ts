@@ -11,10 +11,10 @@ import { compareRank } from '../model/position.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Signed, VoteStatement } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
-import { recordHigherBase } from './commit.ts';
-import { becomeLeader } from './lead.ts';
+import { storeCertificateIfHigher } from './commit.ts';
+import { becomeLeader } from './leader.ts';
 import type { TangaroaState } from './state.ts';
-import { emitReport, emitSend } from '../effects.ts';
+import { emitLogEffect, emitSendEffect } from '../effects.ts';
 import { electionBaseKey } from './term.ts';
 
 /**
@@ -30,7 +30,7 @@ export function campaign(s: TangaroaState): boolean {
   // A commit may have proven a higher base since this candidate last asked.
   const base = s.best.rank.term < s.term ? highestHeld(s, [s.best], offered) : offered;
   role.base = base;
-  recordHigherBase(s, base);
+  storeCertificateIfHigher(s, base);
   const names = { epoch: s.epoch, term: s.term, baseRank: base.rank, base: base.position };
   role.votes.set(electionBaseKey(names), new Map());
   role.request = {
@@ -40,7 +40,7 @@ export function campaign(s: TangaroaState): boolean {
     suspicion: role.request?.suspicion ?? suspicionOf(s),
   };
   // E6: the term and the base are durable before anything is sent in the term.
-  emitSend(s, 'all', role.request, s.ticket);
+  emitSendEffect(s, 'all', role.request, s.ticket);
   countVote(s, s.deps.sign({ kind: 'vote', ...names }));
   return true;
 }
@@ -96,7 +96,7 @@ function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
   const kind = 'vote';
   const answer = s.votes.get(key) ?? { kind, signed: s.deps.sign({ ...signed.statement, kind }) };
   s.votes.set(key, answer);
-  emitSend(s, to, answer, s.termTicket);
+  emitSendEffect(s, to, answer, s.termTicket);
 }
 
 /**
@@ -114,7 +114,7 @@ function refuse(s: TangaroaState, to: NodeId): void {
     signed: s.deps.sign({ kind, epoch, term, baseRank, base }),
     certificate,
   };
-  emitSend(s, to, s.refusal, s.termTicket);
+  emitSendEffect(s, to, s.refusal, s.termTicket);
 }
 
 /** E3: a vote counts only for the base that it names. */
@@ -135,7 +135,7 @@ function countVotes(s: TangaroaState): boolean {
     const { base } = (bundle.votes[0] as Signed<VoteStatement>).statement;
     if (!s.chain.holds(base)) continue;
     const detail = { term: s.term, base: base.index };
-    emitReport(s, 'info', 'elected', `elected leader of term ${s.term}`, detail);
+    emitLogEffect(s, 'info', 'elected', `elected leader of term ${s.term}`, detail);
     becomeLeader(s, base, bundle);
     return true;
   }

@@ -9,7 +9,7 @@ import type { EntryHeader } from '../model/header.ts';
 import { hashHeader } from '../model/header.ts';
 import { positionsInStatement } from '../model/evidence.ts';
 import type { HashFunction, Hash, LogIndex } from '../model/ids.ts';
-import type { EntriesBody } from '../model/message.ts';
+import type { FetchedEntriesBody } from '../model/message.ts';
 import type { EvidenceBody, ConflictingStatement } from '../model/equivocation.ts';
 import type { Position } from '../model/position.ts';
 
@@ -27,19 +27,19 @@ interface HashClaim {
 }
 
 /** The hashes that one statement, or all recorded statements of a signer, claim by index. The newest come last. */
-export type ClaimedHashes = Map<LogIndex, HashClaim>;
+export type SignedHashesByIndex = Map<LogIndex, HashClaim>;
 
 /** Two statements of one signer with different hashes at one index. */
-export type Contradiction = Pick<EvidenceBody, 'index' | 'first' | 'second'>;
+export type ConflictingStatementPair = Pick<EvidenceBody, 'index' | 'first' | 'second'>;
 
 /**
  * The hashes to which a statement commits its signer: the two positions that it names, and any `entries` that came with
  * it and lead to its head. A Response commits its signer only to the positions that it names (V3).
  */
-export function claimedHashesOf(
+export function signedHashesOf(
   signed: SignedLogStatement,
   entries: readonly HashedHeader[] = [],
-): ClaimedHashes {
+): SignedHashesByIndex {
   const [first, second] = positionsInStatement({ signed, headers: [] }) as [Position, Position];
   // Ignores the entries unless they lead to the statement's head and agree with its second position.
   const from = first.index - entries.length + 1;
@@ -48,7 +48,7 @@ export function claimedHashesOf(
       index === from + i && (index !== second.index || hash === second.hash),
   );
   const carried = isChain && entries.at(-1)?.hash === first.hash ? entries : [];
-  const claims: ClaimedHashes = new Map();
+  const claims: SignedHashesByIndex = new Map();
   // Index 0 means no entry. If a statement names two hashes at one index, the first counts, as in evidence.
   for (const { index, hash } of [first, second]) {
     const isCarried = index <= first.index && index > first.index - carried.length;
@@ -64,7 +64,7 @@ export function claimedHashesOf(
 
 /** The entries and headers in an answer to a fetch, as one list of headers with their hashes. */
 export function hashedHeadersIn(
-  { entries, headers }: EntriesBody,
+  { entries, headers }: FetchedEntriesBody,
   digest: HashFunction,
 ): readonly HashedHeader[] {
   const hashOf = (header: EntryHeader, i: number): Hash =>
@@ -74,13 +74,16 @@ export function hashedHeadersIn(
 
 export class EquivocationDetector {
   /** By signer and kind of statement: AppendEntries and Responses do not contradict each other. */
-  readonly #claims = new Map<string, ClaimedHashes>();
+  readonly #claims = new Map<string, SignedHashesByIndex>();
 
   /**
    * Finds the first index for which the signer has claimed another hash before, and returns both statements; null if
    * there is none.
    */
-  contradiction(signed: SignedLogStatement, claims: ClaimedHashes): Contradiction | null {
+  contradiction(
+    signed: SignedLogStatement,
+    claims: SignedHashesByIndex,
+  ): ConflictingStatementPair | null {
     const known = this.#claims.get(keyOf(signed));
     if (known === undefined) return null;
     for (const [index, { hash }] of claims) {
@@ -94,9 +97,9 @@ export class EquivocationDetector {
    * Records the claims of a statement. The caller must have verified the statement, and checked that it contradicts no
    * earlier one.
    */
-  remember(signed: SignedLogStatement, claims: ClaimedHashes): void {
+  remember(signed: SignedLogStatement, claims: SignedHashesByIndex): void {
     const key = keyOf(signed);
-    const known: ClaimedHashes = this.#claims.get(key) ?? new Map();
+    const known: SignedHashesByIndex = this.#claims.get(key) ?? new Map();
     this.#claims.set(key, known);
     for (const [index, { hash, named, header }] of claims) {
       const claim = known.get(index);
@@ -124,7 +127,7 @@ function keyOf({ signer, statement }: SignedLogStatement): string {
  * headers up to that entry. Those headers are still in `claims`, because they were recorded later and eviction removes
  * the oldest first.
  */
-export function proveHashClaim(claims: ClaimedHashes, index: LogIndex): ConflictingStatement {
+export function proveHashClaim(claims: SignedHashesByIndex, index: LogIndex): ConflictingStatement {
   const headers: EntryHeader[] = [];
   for (let at: number = index; ; at++) {
     const claim = claims.get(at as LogIndex);

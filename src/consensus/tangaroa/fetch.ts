@@ -3,27 +3,27 @@
  * entry to a proven position, so a node never holds unproven entries.
  */
 import { limits } from '../../base/limits.ts';
-import { emitSend } from '../effects.ts';
+import { emitSendEffect } from '../effects.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { CommitCertificate } from '../model/certificate.ts';
 import { positionOf } from '../model/entry.ts';
 import type { Entry } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
-import type { EntriesMessage, EntriesBody } from '../model/message.ts';
+import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import {
   storeEntries,
   uncertifiedIndexLimit,
-  recordStoredLeaderHead,
+  recordLeaderHeadIfStored,
   parentPosition,
 } from './accept.ts';
 import { recordLeaderStatement } from './append.ts';
 import { addPendingCommit, haltOnFork } from './commit.ts';
 import { knownCommitIndex, newestPosition } from './state.ts';
-import type { FetchStart, TangaroaState } from './state.ts';
+import type { EntryFetchStart, TangaroaState } from './state.ts';
 import { accuseIfLeader } from './suspicion.ts';
 import { designatedLeader } from './term.ts';
 import { hashedHeadersIn } from './equivocation.ts';
@@ -125,7 +125,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
   f.count++;
   f.asked.set(peer, keyOf(fetchTarget, peer));
   const body = { from: firstMissing(s, fetchTarget, nextStart(s, peer)), head: fetchTarget.head };
-  emitSend(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+  emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
 /**
@@ -151,7 +151,7 @@ function keyOf({ proof, peer }: FetchTarget, asked: NodeId): string {
   return `${proof} ${peer ?? ''} ${asked}`;
 }
 
-function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): FetchStart {
+function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId): EntryFetchStart {
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
@@ -159,7 +159,7 @@ function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId)
  * Records where the next fetch from this peer starts. `next` is a position if the peer's answer was useful, which also
  * resets the timeout's backoff.
  */
-function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: FetchStart): void {
+function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: EntryFetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
   fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
 }
@@ -198,7 +198,7 @@ function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
  * The first index to fetch: after the peer's last answer, or after the node's own chain. If neither leads to the needed
  * position, the fetch starts after the commit index.
  */
-function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart): LogIndex {
+function firstMissing(s: TangaroaState, { head }: FetchTarget, start: EntryFetchStart): LogIndex {
   const isOnTheWay = (position: Position): boolean =>
     position.index < head.index && s.chain.holds(position);
   // Skips committed entries that this node has received and is still writing to its disk.
@@ -216,7 +216,7 @@ function firstMissing(s: TangaroaState, { head }: FetchTarget, start: FetchStart
  */
 export function isRelevantFetchAnswer(
   s: TangaroaState,
-  { signed, body }: EntriesMessage,
+  { signed, body }: FetchedEntriesMessage,
   from: NodeId,
 ): boolean {
   const { asked, open } = s.fetching;
@@ -224,7 +224,7 @@ export function isRelevantFetchAnswer(
   return open?.peer === from || hasNewData(s, body);
 }
 
-function hasNewData(s: TangaroaState, body: EntriesBody): boolean {
+function hasNewData(s: TangaroaState, body: FetchedEntriesBody): boolean {
   const known = s.leader.statement?.statement.head.index ?? 0;
   if ((leaderOf(s, body)?.statement.head.index ?? 0) > known) return true;
   const { entries, commit } = body;
@@ -239,7 +239,7 @@ function hasNewData(s: TangaroaState, body: EntriesBody): boolean {
 export function onFetchedEntries(
   s: TangaroaState,
   from: NodeId,
-  { body }: Verified<EntriesMessage>,
+  { body }: Verified<FetchedEntriesMessage>,
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
@@ -260,7 +260,7 @@ export function onFetchedEntries(
     return checkExtendsCommitted(s, usable, proofs);
   }
   setNextStart(s, from, positionOf(last));
-  if (leader !== null) recordStoredLeaderHead(s, leader);
+  if (leader !== null) recordLeaderHeadIfStored(s, leader);
   // E7: the entries commit only by the certificate to which the answer's headers lead, and not by any other
   // certificate.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
@@ -283,7 +283,7 @@ export function onFetchedEntries(
 /** The leader's statement in an answer, if it is of this term. */
 function leaderOf(
   s: TangaroaState,
-  { leader }: EntriesBody,
+  { leader }: FetchedEntriesBody,
 ): Signed<AppendEntriesStatement> | null {
   if (leader === null || leader.signer !== designatedLeader(s, s.term)) return null;
   return leader.statement.epoch === s.epoch && leader.statement.term === s.term ? leader : null;
@@ -291,7 +291,7 @@ function leaderOf(
 
 type ProvenTarget = Omit<FetchTarget, 'peer'>;
 
-function proofsOf(s: TangaroaState, body: EntriesBody): readonly ProvenTarget[] {
+function proofsOf(s: TangaroaState, body: FetchedEntriesBody): readonly ProvenTarget[] {
   const { commit } = body;
   const hashes = new Set(hashedHeadersIn(body, s.deps.digest).map(({ hash }) => hash));
   const proofs: ProvenTarget[] = fetchTargets(s).filter(({ proof }) => proof !== 'none');

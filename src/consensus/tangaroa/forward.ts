@@ -1,8 +1,8 @@
 /** S4: forwards clients' requests to the leader. */
 import type { ClientRequest } from '../model/request.ts';
-import type { ForwardBatchLimits } from '../pool/lanes.ts';
+import type { ForwardBatchLimits } from '../pool/queues.ts';
 import type { TangaroaState } from './state.ts';
-import { emitSend } from '../effects.ts';
+import { emitSendEffect } from '../effects.ts';
 import { designatedLeader } from './term.ts';
 
 /** L2: retries go in small batches, because the leader may have the requests already, and decoding costs time. */
@@ -19,7 +19,8 @@ export function forwardPendingRequests(s: TangaroaState): void {
   const fresh = s.pool.nextForward(s.leader.provenAtMs - 1, s.now.monotonicMs);
   const requests = fresh.length > 0 ? fresh : overdue(s);
   s.forwarding = requests.length > 0;
-  if (s.forwarding) emitSend(s, leader, s.deps.signBody({ kind: 'forward', body: { requests } }));
+  if (s.forwarding)
+    emitSendEffect(s, leader, s.deps.signBody({ kind: 'forward', body: { requests } }));
 }
 
 /**

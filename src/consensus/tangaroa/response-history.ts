@@ -5,7 +5,7 @@
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse } from '../model/message.ts';
 import type { RecoveredState } from '../model/record.ts';
-import { rankOf } from '../model/certificate.ts';
+import { certificateRankOf } from '../model/certificate.ts';
 import type { ResponseStatement } from '../model/statement.ts';
 
 /** How many terms a node remembers. Peers never send back Responses of much older terms. */
@@ -35,7 +35,11 @@ export class ResponseHistory {
     if (accepted !== null)
       raiseNamedIndex(this.named, accepted.term, accepted.position.index, accepted.silentUpTo);
     if (prepared !== null)
-      raiseNamedIndex(this.named, rankOf(prepared).term, rankOf(prepared).index);
+      raiseNamedIndex(
+        this.named,
+        certificateRankOf(prepared).term,
+        certificateRankOf(prepared).index,
+      );
   }
 
   /** Records a Response that this node is about to sign. */

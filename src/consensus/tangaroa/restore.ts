@@ -1,5 +1,5 @@
 /** The state of a node when it starts: new, or restored from its store (D1, E6, V3). */
-import type { CoreDeps, CurrentTime } from '../core.ts';
+import type { CoreDeps, ClockReadings } from '../core.ts';
 import type { AcceptedPositionRecord, RecoveredState } from '../model/record.ts';
 import type { CoreOptions } from '../effects.ts';
 import { CoreState } from '../effects.ts';
@@ -9,7 +9,7 @@ import { leaderRotation } from '../model/configuration.ts';
 import { positionOf } from '../model/entry.ts';
 import type { LogIndex, Term } from '../model/ids.ts';
 import { acceptCertifiedPosition } from './accept.ts';
-import { EntryTree } from './chain.ts';
+import { EntryTree } from './entry-tree.ts';
 import { createResponseHistory } from './rollback.ts';
 import type { TangaroaState } from './state.ts';
 import { EpochState, TermState } from './state.ts';
@@ -19,7 +19,7 @@ export function createTangaroaState(
   options: CoreOptions,
   deps: CoreDeps,
   recovered: RecoveredState,
-  now: CurrentTime,
+  now: ClockReadings,
 ): TangaroaState {
   const { configuration } = options;
   const { commit } = recovered;

@@ -3,8 +3,8 @@
  * every other voter, and sends it back if that voter later names a lower position. A voter that receives its own
  * Response, and does not remember signing it, knows that it has lost data.
  */
-import type { Effect, CurrentTime } from '../core.ts';
-import { haltCore, emitSend } from '../effects.ts';
+import type { Effect, ClockReadings } from '../core.ts';
+import { haltCore, emitSendEffect } from '../effects.ts';
 import type { CoreOptions } from '../effects.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage } from '../model/message.ts';
@@ -14,14 +14,14 @@ import type { RecoveredState } from '../model/record.ts';
 import type { Verified } from '../model/verified.ts';
 import { ResponseHistory, isLaterResponse } from './response-history.ts';
 import type { TangaroaState } from './state.ts';
-import { isWithinPeerRateLimit, recordPeerAction } from './state.ts';
+import { isWithinPeerRateLimit, chargePeerRateLimit } from './state.ts';
 import { signResponse } from './term.ts';
 
 /** Returns null if rollback detection is off. */
 export function createResponseHistory(
   { noticesCopies = false, configuration, votes = true, self }: CoreOptions,
   recovered: RecoveredState,
-  { wallMs }: CurrentTime,
+  { wallMs }: ClockReadings,
 ): ResponseHistory | null {
   if (!noticesCopies) return null;
   const { voters, parameters } = configuration;
@@ -70,14 +70,14 @@ export function checkVoterForRollback(
   const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known)) {
     s.history.highestBySigner.set(signer, message);
-    recordPeerAction(s, 'keep', signer);
+    chargePeerRateLimit(s, 'keep', signer);
   } else if (
     signer === from &&
     isLaterResponse(known, message) &&
     isWithinPeerRateLimit(s, 'remind', from)
   ) {
-    recordPeerAction(s, 'remind', from);
-    emitSend(s, from, known);
+    chargePeerRateLimit(s, 'remind', from);
+    emitSendEffect(s, from, known);
   }
 }
 

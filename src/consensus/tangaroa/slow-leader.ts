@@ -4,10 +4,10 @@
  * time in which voters prepare and execute an entry.
  */
 import { limits } from '../../base/limits.ts';
-import { emitReport } from '../effects.ts';
+import { emitLogEffect } from '../effects.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
 import type { Hash, NodeId } from '../model/ids.ts';
-import { blockingSetValue, isBlockingSet, quorumValue } from '../model/quorum.ts';
+import { highestValueOfBlockingSet, isBlockingSet, highestValueOfQuorum } from '../model/quorum.ts';
 import type { SlowLeaderCause, SlowLeaderReport } from '../model/slowness.ts';
 import { describeSlowLeader, SLOW_LEADER_CAUSES } from '../model/slowness.ts';
 import type { TangaroaState } from './state.ts';
@@ -37,7 +37,7 @@ const RECOVERY_TIMEOUTS = 50;
 export function quorumRoundTripMs({ self, activity, configuration }: TangaroaState): number {
   const roundTripMs = (id: NodeId): number =>
     id === self ? 0 : (activity.get(id)?.roundTripMs ?? Infinity);
-  return -quorumValue(configuration.voters, (id) => -roundTripMs(id));
+  return -highestValueOfQuorum(configuration.voters, (id) => -roundTripMs(id));
 }
 
 /**
@@ -132,7 +132,10 @@ function longestWait(
  */
 function isLagging({ tally, chain, configuration }: TangaroaState): boolean {
   const prepared = new Map(tally.progress().map(({ node, prepared: index }) => [node, index]));
-  return blockingSetValue(configuration.voters, (id) => prepared.get(id) ?? 0) > chain.head.index;
+  return (
+    highestValueOfBlockingSet(configuration.voters, (id) => prepared.get(id) ?? 0) >
+    chain.head.index
+  );
 }
 
 /** The longest time for which a request of this voter's clients has waited to be put into an entry. */
@@ -171,7 +174,7 @@ function isBusy({ timing: { sinceDebt }, now, configuration }: TangaroaState): b
 function noteSlowness(s: TangaroaState, slowness: SlowLeaderReport): void {
   s.timing.slowness = slowness;
   const text = `leader ${slowness.leader} is slow: ${describeSlowLeader(slowness)}`;
-  emitReport(s, 'warn', 'slow-leader', text, { ...slowness });
+  emitLogEffect(s, 'warn', 'slow-leader', text, { ...slowness });
 }
 
 /** Halves a doubled latency limit once the leader has stayed within the lower limit for long enough. */
@@ -193,7 +196,7 @@ function recover(s: TangaroaState, passedMs: number, isLateByHalf: boolean): voi
  * are equally slow. A node that did not find the leader slow itself, such as that leader, also doubles its limit if f+1
  * voters reported `stalled`. Otherwise each such node would start another election.
  */
-export function endLeaderTiming(s: TangaroaState): void {
+export function finishSlowLeaderCheck(s: TangaroaState): void {
   const { slowness } = s.timing;
   const stalled = [...s.suspects].flatMap(([voter, { signed }]) =>
     signed.statement.wanted > s.term && signed.statement.reason === 'stalled' ? [voter] : [],

@@ -5,11 +5,11 @@ import { compareBySigner } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { SuspectMessage, TransferLeadership } from '../model/message.ts';
-import { blockingSetValue } from '../model/quorum.ts';
+import { highestValueOfBlockingSet } from '../model/quorum.ts';
 import type { SuspectReason } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import type { TangaroaState } from './state.ts';
-import { emitReport, emitSend } from '../effects.ts';
+import { emitLogEffect, emitSendEffect } from '../effects.ts';
 import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
 import { knownCommitIndex, timeoutWithBackoff, oldestPendingSinceMs } from './state.ts';
 import { designatedLeader, applyTermProof, sendTermProof } from './term.ts';
@@ -33,12 +33,12 @@ export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectRea
   s.suspects.set(s.self, message);
   s.suspectsChanged = true;
   // The certificate in the message must be durable before the message is sent.
-  emitSend(s, 'all', message, s.ticket);
+  emitSendEffect(s, 'all', message, s.ticket);
   // Logs no warning in a new cluster. Its nodes start one after the other, so the first leader is often not running
   // yet.
   const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
   const level = reason === 'resigned' || isNew ? 'info' : 'warn';
-  emitReport(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
+  emitLogEffect(s, level, 'suspect', `asks for term ${wanted}: ${reason}`, { wanted, reason });
 }
 
 export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
@@ -52,7 +52,7 @@ export function termRequestedBy(s: TangaroaState, voter: NodeId): Term {
 export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string): void {
   if (culprit !== designatedLeader(s, s.term)) return;
   const text = `${culprit} broke the protocol under its own signature: ${reason}`;
-  emitReport(s, 'error', 'rogue', text, { culprit, term: s.term });
+  emitLogEffect(s, 'error', 'rogue', text, { culprit, term: s.term });
   suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
@@ -74,7 +74,7 @@ export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<Susp
 export function enterRequestedTerm(s: TangaroaState): boolean {
   if (!s.suspectsChanged) return false;
   s.suspectsChanged = false;
-  const wanted = blockingSetValue(s.configuration.voters, (id) => termRequestedBy(s, id));
+  const wanted = highestValueOfBlockingSet(s.configuration.voters, (id) => termRequestedBy(s, id));
   suspectLeader(s, wanted as Term, 'joined');
   const suspects = [...s.suspects.values()].map(({ signed }) => signed).sort(compareBySigner);
   const before = s.term;
@@ -111,7 +111,7 @@ export function resignTerm(s: TangaroaState): void {
   if (wanted > limits.termMax) return;
   const statement = { kind: 'transfer-leadership', epoch: s.epoch, term: s.term, wanted } as const;
   s.transfer = { kind: 'transfer-leadership', signed: s.deps.sign(statement) };
-  emitSend(s, 'all', s.transfer, s.termTicket);
+  emitSendEffect(s, 'all', s.transfer, s.termTicket);
   suspectLeader(s, wanted, 'resigned');
 }
 

@@ -3,19 +3,19 @@ import { limits } from '../../base/limits.ts';
 import { assert } from '../../base/assert.ts';
 import type { Certificate } from '../model/certificate.ts';
 import type { Entry, VoteBundle } from '../model/entry.ts';
-import { rankOf } from '../model/certificate.ts';
+import { certificateRankOf } from '../model/certificate.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/message.ts';
-import { faultsTolerated, quorumValue } from '../model/quorum.ts';
+import { faultsTolerated, highestValueOfQuorum } from '../model/quorum.ts';
 import type { Position, CertificateRank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import type { TangaroaState } from './state.ts';
-import { emitReport, emitSend, emitStore } from '../effects.ts';
-import { endLeaderTiming } from './slow-leader.ts';
+import { emitLogEffect, emitSendEffect, emitStoreEffect } from '../effects.ts';
+import { finishSlowLeaderCheck } from './slow-leader.ts';
 import {
   dropUnneededEntries,
   isWithinPeerRateLimit,
-  recordPeerAction,
+  chargePeerRateLimit,
   TermState,
   oldestPendingSinceMs,
 } from './state.ts';
@@ -80,12 +80,12 @@ export function provenTerm(s: TangaroaState, proof: TermProof): Term {
     const wanted = new Map<NodeId, Term>();
     for (const { signer, statement } of proof.certificate.suspects)
       if (statement.epoch === s.epoch) wanted.set(signer, statement.wanted);
-    return quorumValue(s.configuration.voters, (id) => wanted.get(id) ?? 0) as Term;
+    return highestValueOfQuorum(s.configuration.voters, (id) => wanted.get(id) ?? 0) as Term;
   }
   // A bundle may have no votes here, because the relevance check (M6) calls this function before the message is
   // verified.
   const [vote] = proof.type === 'bundle' ? proof.bundle.votes : [];
-  const proven = proof.type === 'bundle' ? vote?.statement : rankOf(proof.certificate);
+  const proven = proof.type === 'bundle' ? vote?.statement : certificateRankOf(proof.certificate);
   return proven?.epoch === s.epoch ? proven.term : (0 as Term);
 }
 
@@ -131,14 +131,14 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   if (!hasServed(s)) s.backoff = Math.min(s.backoff + 1, limits.backoffMax);
   s.acceptsOldEntries =
     s.backoff > Math.min(faultsTolerated(s.order.length), limits.backoffMax - 1);
-  endLeaderTiming(s);
+  finishSlowLeaderCheck(s);
   s.term = term;
   s.proof = proof;
   s.lock = s.best;
   Object.assign(s, new TermState(s));
   dropUnneededEntries(s);
   s.chain.follow(s.chain.committed);
-  openTerm(s);
+  persistNewTerm(s);
   // S4: a former leader forgets the requests that other voters forwarded to it.
   if (s.role.type === 'follower') {
     s.pool.dropForeign();
@@ -146,11 +146,11 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   }
   const candidate = designatedLeader(s, term);
   const detail = { term, candidate, proof: proof.type };
-  emitReport(s, 'info', 'entered-term', `entered term ${term} (${proof.type})`, detail);
+  emitLogEffect(s, 'info', 'entered-term', `entered term ${term} (${proof.type})`, detail);
 }
 
 /** Stores the new term. If this node is the term's designated leader, it becomes a candidate. */
-export function openTerm(s: TangaroaState): void {
+export function persistNewTerm(s: TangaroaState): void {
   if (s.isVoter && designatedLeader(s, s.term) === s.self)
     s.role = {
       type: 'candidate',
@@ -160,13 +160,13 @@ export function openTerm(s: TangaroaState): void {
       refusals: new Map(),
     };
   const { epoch, term, proof, lock } = s;
-  s.termTicket = emitStore(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
+  s.termTicket = emitStoreEffect(s, [{ type: 'term', record: { epoch, term, proof, lock } }]);
 }
 
 /** M3: the highest term in which this node knows that an entry was committed. */
 export function committedTerm(s: TangaroaState): Term {
   const certificate = s.committable.at(-1)?.certificate ?? s.newestCommit;
-  return certificate === null ? (0 as Term) : rankOf(certificate).term;
+  return certificate === null ? (0 as Term) : certificateRankOf(certificate).term;
 }
 
 /**
@@ -208,15 +208,15 @@ export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: StatementWi
 /** M5: sends a peer the proof of this node's term, at most once per heartbeat interval. */
 export function sendTermProof(s: TangaroaState, peer: NodeId): void {
   if (peer === s.self || !isWithinPeerRateLimit(s, 'prove', peer)) return;
-  recordPeerAction(s, 'prove', peer);
+  chargePeerRateLimit(s, 'prove', peer);
   const body = { term: s.proof, commit: s.newestCommit };
-  emitSend(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
+  emitSendEffect(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
 }
 
 /** M3: sends the newest Response again, unchanged, if there is one. */
 export function resendLastResponse(s: TangaroaState, to: NodeId | 'all'): void {
   const { response } = s.acceptance;
-  if (response !== null) emitSend(s, to, response, s.termTicket);
+  if (response !== null) emitSendEffect(s, to, response, s.termTicket);
 }
 
 export function signResponse(

@@ -1,6 +1,6 @@
 /** The services Cluster, Maintenance, Auth and Health, as far as they apply to this server (W15). */
 import {
-  throwIfServerEnded,
+  throwIfServerEndedStream,
   type EtcdCaller,
   type CallStream,
   type EtcdServices,
@@ -93,7 +93,7 @@ export function createAdminServices(deps: AdministrationDeps): EtcdServices {
             if (status !== reported) await send({ status });
             reported = status;
           }
-        throwIfServerEnded(exchange);
+        throwIfServerEndedStream(exchange);
       },
     },
   };

@@ -1,5 +1,5 @@
 /** The types through which the etcd services receive calls, whether over gRPC or as JSON (W15). */
-import { EtcdError, ViewLostError } from './errors.ts';
+import { EtcdError, RevisionViewLostError } from './errors.ts';
 import type { RpcMethod } from './messages/schema.ts';
 import type { Endpoint } from './ports.ts';
 import type { StreamMessage } from './chunked-message.ts';
@@ -22,7 +22,7 @@ export interface EtcdCaller {
 
 /** A bidirectional stream of messages. The server ends it by resolving the handler's promise. */
 export interface CallStream<Request, Response> extends Pick<EtcdCaller, 'role'> {
-  /** Aborts when the caller disconnects or the server stops. `throwIfServerEnded` distinguishes the two. */
+  /** Aborts when the caller disconnects or the server stops. `throwIfServerEndedStream` distinguishes the two. */
   readonly signal: AbortSignal;
   readonly requests: AsyncIterable<Request>;
   /**
@@ -32,7 +32,9 @@ export interface CallStream<Request, Response> extends Pick<EtcdCaller, 'role'> 
 }
 
 /** W20: handlers call this after the stream's signal has aborted. @throws EtcdError if the server ended the stream */
-export function throwIfServerEnded({ signal }: Pick<CallStream<never, never>, 'signal'>): void {
+export function throwIfServerEndedStream({
+  signal,
+}: Pick<CallStream<never, never>, 'signal'>): void {
   if (signal.reason instanceof EtcdError) throw signal.reason;
 }
 
@@ -50,18 +52,18 @@ export type EtcdServices = Readonly<Record<string, object>>;
 const TRIES_MAX = 3;
 
 /**
- * W11: runs `answer` again after a `ViewLostError`, unless the call may have written. `answer` must not throw that
+ * W11: runs `answer` again after a `RevisionViewLostError`, unless the call may have written. `answer` must not throw that
  * error once it has sent a part of the response.
  */
-export function retryOnLostView(
+export function retryOnLostRevisionView(
   caller: Pick<EtcdCaller, 'writes'>,
   answer: () => Promise<void>,
   tries = 1,
 ): Promise<void> {
   return answer().catch((error: unknown) => {
     const hasWritten = (caller.writes ?? 0) > 0;
-    if (!(error instanceof ViewLostError) || hasWritten || tries === TRIES_MAX) throw error;
-    return retryOnLostView(caller, answer, tries + 1);
+    if (!(error instanceof RevisionViewLostError) || hasWritten || tries === TRIES_MAX) throw error;
+    return retryOnLostRevisionView(caller, answer, tries + 1);
   });
 }
 

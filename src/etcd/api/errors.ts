@@ -65,7 +65,7 @@ export class EtcdError extends Error {
  * The `RevisionView` from which a call reads has become unusable. The call starts again with a new view, unless a part
  * of its response was sent.
  */
-export class ViewLostError extends EtcdError {
+export class RevisionViewLostError extends EtcdError {
   constructor({ status, message }: EtcdError) {
     super(status, message);
   }
@@ -96,7 +96,7 @@ const RETRIED_BY_ETCD: readonly string[] = ['CANCELLED', 'DEADLINE_EXCEEDED'];
  * W18: the error to send for a failed call. Client libraries automatically retry after errors which mean that nothing
  * was executed. So a call that may have written gets etcd's error for an unknown outcome instead.
  */
-export function retrySafeError(
+export function toErrorSafeFromRetry(
   error: EtcdError,
   { writes = 0 }: { readonly writes?: number },
 ): EtcdError {

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { etcdError, type EtcdError } from './errors.ts';
 import { GrpcDispatcher } from './grpc/calls.ts';
-import { mayUseLeaseId } from './lease/rights.ts';
+import { mayUseLeaseId } from './lease/permission.ts';
 import { ActiveCalls } from './active-calls.ts';
 import { loadRpcMethods } from './messages/schema.ts';
 import { AccessControl, type CertificateRoleLookup } from './net/access.ts';

@@ -35,7 +35,7 @@ export interface EtcdBackend {
    * Answers from a state that contains everything that was committed before this call. Without this function, the
    * server first asks the cluster how far the log is committed (W11).
    *
-   * @throws Rejected, ReadBudgetExhausted, TangaroaError
+   * @throws Rejected, ReadBudgetError, TangaroaError
    */
   newest?(query: EtcdDataQuery): Promise<EtcdAnswer>;
   /** Called when the cluster has executed a command of this server, at this log index and revision. */
@@ -44,7 +44,7 @@ export interface EtcdBackend {
    * Queries the state machine, which has applied at least the entry at index `applied`. Returns a promise only if the
    * query has to wait.
    *
-   * @throws Rejected, ReadBudgetExhausted, TangaroaError
+   * @throws Rejected, ReadBudgetError, TangaroaError
    */
   ask(query: EtcdDataQuery): EtcdAnswer | Promise<EtcdAnswer>;
   readonly progress: BackendProgress;

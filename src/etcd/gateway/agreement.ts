@@ -7,15 +7,15 @@ import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import type { VoterQueryResult } from '../../client/reads/polls.ts';
 import { findAgreeingAnswers } from '../../client/reads/voter-answers.ts';
 import {
-  stripRevisionState,
+  stripRevisionCounters,
   type EtcdAnswer,
   type RangeQuery,
-  type RevisionState,
+  type RevisionCounters,
 } from '../machine/query.ts';
 import {
   endOfRevision,
   isEarlierWrite,
-  revisionRequiredFor,
+  minRevisionForWriteId,
   type WriteId,
 } from '../machine/write.ts';
 import {
@@ -26,7 +26,7 @@ import {
   type SingleNodeAnswer,
 } from './claims.ts';
 
-export interface ProvenRevisionState extends RevisionState {
+export interface ProvenRevisionCounters extends RevisionCounters {
   /**
    * A log index that at least one honest node has applied. Nodes that have applied it usually have reached this
    * revision, too.
@@ -41,9 +41,9 @@ export interface ProvenRevisionState extends RevisionState {
 export function agreedRevision(
   results: readonly VoterQueryResult[],
   faults: number,
-): ProvenRevisionState | null {
+): ProvenRevisionCounters | null {
   const claims = decodeVoterAnswers(results);
-  const reached = (of: keyof RevisionState | 'applied'): number =>
+  const reached = (of: keyof RevisionCounters | 'applied'): number =>
     highestProvenValue(
       claims.map((claim) => claim[of]),
       faults,
@@ -56,21 +56,22 @@ export function agreedRevision(
 }
 
 /** Like `agreedRevision`, but also ensures that faulty nodes cannot make `compacted` or `swept` too low. */
-export function agreedRevisionState(
+export function agreedRevisionCounters(
   results: readonly VoterQueryResult[],
   faults: number,
-): ProvenRevisionState | null {
+): ProvenRevisionCounters | null {
   const state = agreedRevision(results, faults);
   if (state === null) return null;
   const claims = decodeVoterAnswers(results);
-  const isRecent = (of: keyof RevisionState): boolean => countUpTo(state[of], claims, of) > faults;
+  const isRecent = (of: keyof RevisionCounters): boolean =>
+    countUpTo(state[of], claims, of) > faults;
   return isRecent('compacted') && isRecent('swept') ? state : null;
 }
 
 function countUpTo(
   most: number,
-  claims: readonly RevisionState[],
-  of: keyof RevisionState,
+  claims: readonly RevisionCounters[],
+  of: keyof RevisionCounters,
 ): number {
   return claims.filter((claim) => claim[of] <= most).length;
 }
@@ -79,7 +80,7 @@ function countUpTo(
  * The answer that f+1 nodes gave in the same state. Data without a history, such as leases, can only be proven this
  * way.
  */
-export function agreedCurrentAnswer(
+export function agreedSameStateAnswer(
   results: readonly VoterQueryResult[],
   faults: number,
 ): EtcdAnswer | null {
@@ -93,7 +94,7 @@ export function agreedCurrentAnswer(
  * The writes with these ids, as f+1 nodes report them. A write never changes, so the answer of any node that has
  * reached its revision counts.
  */
-export function agreedWrites(
+export function agreedWritesById(
   ids: readonly WriteId[],
   results: readonly VoterQueryResult[],
   faults: number,
@@ -106,7 +107,7 @@ export function agreedWrites(
 function hasSameContent(a: SingleNodeAnswer, b: SingleNodeAnswer): boolean {
   return (
     a.bytes[0] === b.bytes[0] &&
-    equalBytes(stripRevisionState(a.bytes), stripRevisionState(b.bytes))
+    equalBytes(stripRevisionCounters(a.bytes), stripRevisionCounters(b.bytes))
   );
 }
 
@@ -146,7 +147,7 @@ export function agreedRange(
   faults: number,
 ): EtcdAnswerOfType<'range'> | 'apart' | null {
   const claims = decodeVoterAnswers(results).filter(
-    ({ revision }) => revision >= revisionRequiredFor(at),
+    ({ revision }) => revision >= minRevisionForWriteId(at),
   );
   const same = findAgreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
   if (same?.type === 'range') return same;

@@ -8,7 +8,7 @@ import { sleepOnClock, type ServerClock } from '../api/state/clock.ts';
 import { Rejected } from '../../machine/api.ts';
 import { agreedHistory, type AgreedHistory } from './agreement.ts';
 import { QuorumStateReader } from './cluster-state.ts';
-import { RecentHistory } from './recent-history.ts';
+import { RecentHistoryCache } from './recent-history.ts';
 
 /**
  * The minimum interval between long polls for the next entry. Without it, constant writes would make the gateway poll
@@ -29,7 +29,7 @@ export class GatewayBackend implements EtcdBackend {
   readonly #state: QuorumStateReader;
   readonly #listeners = new Set<(progress: BackendProgress) => void>();
   /** The cached recent writes while the gateway follows the history; otherwise null. */
-  #recent: RecentHistory | null = null;
+  #recent: RecentHistoryCache | null = null;
   /** The last log entry whose writes `#recent` contains. */
   #followed = 0;
   /** The epoch in which the nodes returned the writes in `#recent`. */
@@ -140,7 +140,7 @@ export class GatewayBackend implements EtcdBackend {
     if (this.#recent === null || this.#epoch !== epoch) {
       await this.#state.ask({ type: 'state' }, this.applied);
       this.#epoch = epoch;
-      this.#recent = new RecentHistory(this.#state.known);
+      this.#recent = new RecentHistoryCache(this.#state.known);
       this.#followed = 0;
     }
     const from = this.#recent.next;

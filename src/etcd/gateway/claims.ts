@@ -5,10 +5,10 @@ import type { VoterQueryResult } from '../../client/reads/polls.ts';
 import { findAgreeingAnswers } from '../../client/reads/voter-answers.ts';
 import {
   decodeEtcdAnswer,
-  decodeRevisionState,
+  decodeRevisionCounters,
   etcdAnswerWriter,
   type EtcdAnswer,
-  type RevisionState,
+  type RevisionCounters,
 } from '../machine/query.ts';
 
 export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
@@ -16,7 +16,7 @@ export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
   { readonly type: T }
 >;
 
-export class SingleNodeAnswer implements RevisionState {
+export class SingleNodeAnswer implements RevisionCounters {
   readonly applied: number;
   readonly bytes: Uint8Array;
   readonly revision: number;
@@ -24,7 +24,11 @@ export class SingleNodeAnswer implements RevisionState {
   readonly swept: number;
   #answer: EtcdAnswer | null | undefined;
 
-  constructor(applied: number, bytes: Uint8Array, { revision, compacted, swept }: RevisionState) {
+  constructor(
+    applied: number,
+    bytes: Uint8Array,
+    { revision, compacted, swept }: RevisionCounters,
+  ) {
     this.applied = applied;
     this.bytes = bytes;
     this.revision = revision;
@@ -46,7 +50,7 @@ export function decodeVoterAnswers(
   results: readonly VoterQueryResult[],
 ): readonly SingleNodeAnswer[] {
   return results.flatMap(({ applied, result }) => {
-    const state = result.type === 'answer' ? decodeRevisionState(result.bytes) : null;
+    const state = result.type === 'answer' ? decodeRevisionCounters(result.bytes) : null;
     if (result.type !== 'answer' || state?.ok !== true) return [];
     return [new SingleNodeAnswer(applied, result.bytes, state.value)];
   });

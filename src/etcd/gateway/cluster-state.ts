@@ -1,7 +1,7 @@
 /** W19: answers queries about the cluster's state with what f+1 nodes report for one revision. */
 import type { TangaroaClient } from '../../client/client.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { clientError } from '../../client/explain.ts';
+import { clientError } from '../../client/error-messages.ts';
 import type { QuorumPoll } from '../../client/reads/polls.ts';
 import {
   decodeEtcdAnswer,
@@ -9,12 +9,12 @@ import {
   type EtcdAnswer,
   type EtcdDataQuery,
   type RangeQuery,
-  type RevisionState,
+  type RevisionCounters,
 } from '../machine/query.ts';
 import {
   endOfRevision,
   isEarlierWrite,
-  revisionRequiredFor,
+  minRevisionForWriteId,
   type WriteId,
 } from '../machine/write.ts';
 import { Rejected } from '../../machine/api.ts';
@@ -22,12 +22,12 @@ import {
   historyPageEnd,
   agreedHistory,
   agreedKeyValue,
-  agreedCurrentAnswer,
+  agreedSameStateAnswer,
   agreedRange,
   agreedRevision,
-  agreedRevisionState,
-  agreedWrites,
-  type ProvenRevisionState,
+  agreedRevisionCounters,
+  agreedWritesById,
+  type ProvenRevisionCounters,
 } from './agreement.ts';
 import { agreedRefusal, type EtcdAnswerOfType } from './claims.ts';
 
@@ -48,18 +48,23 @@ export interface QuorumStateReaderDeps {
 
 export class QuorumStateReader {
   readonly #deps: QuorumStateReaderDeps;
-  #known: ProvenRevisionState = { revision: 0, compacted: 0, swept: 0, index: 0 };
+  #known: ProvenRevisionCounters = { revision: 0, compacted: 0, swept: 0, index: 0 };
 
   constructor(deps: QuorumStateReaderDeps) {
     this.#deps = deps;
   }
 
   /** The newest state that this gateway has learned of. No later answer is older. */
-  get known(): ProvenRevisionState {
+  get known(): ProvenRevisionCounters {
     return this.#known;
   }
 
-  learn({ revision = 0, compacted = 0, swept = 0, index = 0 }: Partial<ProvenRevisionState>): void {
+  learn({
+    revision = 0,
+    compacted = 0,
+    swept = 0,
+    index = 0,
+  }: Partial<ProvenRevisionCounters>): void {
     const known = this.#known;
     this.#known = {
       revision: Math.max(known.revision, revision),
@@ -86,24 +91,24 @@ export class QuorumStateReader {
         return this.#history(query);
       case 'writes': {
         const found = await this.poll(query, since, (...results) =>
-          agreedWrites(query.ids, ...results),
+          agreedWritesById(query.ids, ...results),
         );
         return found === null ? this.#ordered(query) : { ...found, ...stateOf(this.#known) };
       }
       case 'state': {
-        const found = await this.poll(query, since, this.#notOlder(agreedRevisionState));
+        const found = await this.poll(query, since, this.#notOlder(agreedRevisionCounters));
         return found === null ? this.#ordered(query) : { type: 'state', ...stateOf(found) };
       }
       default:
         return (
-          (await this.poll(query, since, this.#notOlder(agreedCurrentAnswer))) ??
+          (await this.poll(query, since, this.#notOlder(agreedSameStateAnswer))) ??
           this.#ordered(query)
         );
     }
   }
 
   /** Wraps `judge` so that it accepts no revision older than the known one. This keeps reads monotonic. */
-  #notOlder<T extends RevisionState>(judge: Judge<T>): Judge<T> {
+  #notOlder<T extends RevisionCounters>(judge: Judge<T>): Judge<T> {
     const { revision } = this.#known;
     return (results, faults) => {
       const found = judge(results, faults);
@@ -123,7 +128,7 @@ export class QuorumStateReader {
     isLongPoll: boolean = false,
   ): Promise<T | null> {
     const isNamed = query.type === 'range' && query.at !== null;
-    const isKnown = !isNamed || revisionRequiredFor(query.at) <= this.#known.revision;
+    const isKnown = !isNamed || minRevisionForWriteId(query.at) <= this.#known.revision;
     const found = await this.#deps.polls.ask({
       query: encodeEtcdQuery(query),
       since,
@@ -172,7 +177,7 @@ export class QuorumStateReader {
   async #at(query: PinnedQuery, since: number | null): Promise<EtcdAnswerOfType<'range'>> {
     // For a revision that this gateway does not know yet, it asks for the newest state, because the cluster may have
     // reached that revision.
-    const from = revisionRequiredFor(query.at) > this.#known.revision ? null : since;
+    const from = minRevisionForWriteId(query.at) > this.#known.revision ? null : since;
     const found = await this.poll(query, from, (...results) => agreedRange(query, ...results));
     if (found === 'apart') return this.#counted(query);
     return found ?? ((await this.#ordered(query)) as EtcdAnswerOfType<'range'>);
@@ -232,7 +237,7 @@ export class QuorumStateReader {
   }
 }
 
-function stateOf({ revision, compacted, swept }: RevisionState): RevisionState {
+function stateOf({ revision, compacted, swept }: RevisionCounters): RevisionCounters {
   return { revision, compacted, swept };
 }
 
@@ -240,7 +245,7 @@ function stateOf({ revision, compacted, swept }: RevisionState): RevisionState {
  * If the nodes disagree on a key that changes constantly, this falls back to an agreed revision, at which the key can
  * then be read.
  */
-const agreedKeyOrState: Judge<EtcdAnswer | ProvenRevisionState> = (results, faults) =>
+const agreedKeyOrState: Judge<EtcdAnswer | ProvenRevisionCounters> = (results, faults) =>
   agreedKeyValue(results, faults) ?? agreedRevision(results, faults);
 
 function isCompacted(error: unknown): boolean {

@@ -8,7 +8,7 @@ import type { EtcdNodeStatus, BackendProgress } from '../api/ports.ts';
 import type { ServerClock } from '../api/state/clock.ts';
 import {
   confirmedCommitIndex,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   observedQuorumSize,
   highestConfirmedValue,
 } from '../../monitoring/health/cluster-view.ts';
@@ -51,7 +51,7 @@ export class ClusterStatusCache {
     const known = { keySince: () => 0 as Epoch, replacementOf: () => null };
     const membership = { configuration, faults: faultsTolerated, ...known };
     const view = buildClusterView(membership, answers);
-    const { leader, term } = confirmedLeadership(view);
+    const { leader, term } = confirmedLeaderAndTerm(view);
     this.#term = Math.max(this.#term, term);
     const isLed =
       configuration.voters.filter((id) => view.reports.has(id)).length >= observedQuorumSize(view);

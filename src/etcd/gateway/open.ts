@@ -1,7 +1,7 @@
 /** Opens a gateway (W19), which offers the API of etcd on a computer that runs no node. */
 import { formatList, quoteValue } from '../../base/text.ts';
 import { TangaroaClient } from '../../client/client.ts';
-import { clientError } from '../../client/explain.ts';
+import { clientError } from '../../client/error-messages.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import type { ClusterMember, Endpoint } from '../api/ports.ts';
 import { openEtcdServer } from '../api/open.ts';
@@ -14,12 +14,12 @@ import {
 } from '../../network/client-transport.ts';
 import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
 import { RELEASE_BANNER } from '../../platform/release.ts';
-import type { Log } from '../../replica/ports.ts';
+import type { Logger } from '../../replica/ports.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import { createClientTlsReloader } from '../../network/tls/renewal.ts';
 import { ClusterStatusCache } from './cluster-status.ts';
 import { GatewayBackend } from './backend.ts';
-import { isServedByQuorum, quorumChangeLogger } from './quorum.ts';
+import { isQuorumReachable, quorumChangeLogger } from './quorum.ts';
 
 const EPOCH_CHECK_MS = 250;
 /** How often the gateway reads the term and the certificates again. */
@@ -35,7 +35,7 @@ export interface GatewayOptions extends Omit<NodeClientOptions, 'tls'> {
 }
 
 export interface GatewayDeps {
-  readonly log: Log;
+  readonly log: Logger;
   /** Called when the client has learned a newer configuration. */
   readonly onConfiguration: (client: Pick<TangaroaClient, 'epochs'>) => Promise<void>;
 }
@@ -158,12 +158,12 @@ export async function openGateway(
     addresses: server.addresses,
     removed,
     get isServed() {
-      return isServedByQuorum(client);
+      return isQuorumReachable(client);
     },
     close: async () => {
       for (const timer of timers) clearInterval(timer);
       // Without a quorum, calls in progress cannot succeed, so the server does not wait for them.
-      await server.finish(isServedByQuorum(client) ? undefined : 0);
+      await server.finish(isQuorumReachable(client) ? undefined : 0);
       await server.close();
       await close();
     },

@@ -3,14 +3,14 @@ import type { TangaroaClient } from '../../client/client.ts';
 import { describeMissing, TangaroaError } from '../../client/errors.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import { encodeEtcdQuery } from '../machine/query.ts';
-import type { Log } from '../../replica/ports.ts';
+import type { Logger } from '../../replica/ports.ts';
 
 const NOTHING = encodeEtcdQuery({ type: 'nothing' });
 const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;
 
-export function isServedByQuorum({
+export function isQuorumReachable({
   known: { voters },
   missing,
 }: Pick<Client, 'known' | 'missing'>): boolean {
@@ -27,10 +27,10 @@ async function isWrongCluster(client: Client): Promise<boolean> {
 }
 
 /** Returns a function that checks whether a quorum serves the gateway, and logs only when that has changed. */
-export function quorumChangeLogger(client: Client, log: Log): () => Promise<void> {
+export function quorumChangeLogger(client: Client, log: Logger): () => Promise<void> {
   let logged = 'served';
   return async () => {
-    const state = isServedByQuorum(client)
+    const state = isQuorumReachable(client)
       ? 'served'
       : (await isWrongCluster(client))
         ? 'elsewhere'

@@ -2,7 +2,7 @@
  * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
  * further queries.
  */
-import type { EtcdAnswer, RevisionState } from '../machine/query.ts';
+import type { EtcdAnswer, RevisionCounters } from '../machine/query.ts';
 import { endOfRevision, isEarlierWrite, type KeyWrite, type WriteId } from '../machine/write.ts';
 
 type History = Extract<EtcdAnswer, { readonly type: 'history' }>;
@@ -15,14 +15,14 @@ function bytesOf({ key, value }: KeyWrite): number {
   return WRITE_BYTES + key.length + (value?.length ?? 0);
 }
 
-export class RecentHistory {
+export class RecentHistoryCache {
   /** The id of the first cached write. All later writes up to `#state.revision` are cached, too. */
   #from: WriteId;
-  #state: RevisionState;
+  #state: RevisionCounters;
   #writes: KeyWrite[] = [];
   #bytes = 0;
 
-  constructor(state: RevisionState) {
+  constructor(state: RevisionCounters) {
     this.#from = endOfRevision(state.revision);
     this.#state = state;
   }

@@ -2,7 +2,7 @@
 import { decode, DecodeError, type DecodeResult } from '../../base/binary.ts';
 import {
   bytes,
-  withCheck,
+  withDecodeCheck,
   constant,
   encode,
   i64,
@@ -35,7 +35,7 @@ export interface LeaseGrantCommand {
 }
 
 /** All commands except `piece` and `assemble`, which carry a transaction that is too large for one request. */
-export type SingleRequestCommand =
+export type UnsplitEtcdCommand =
   | EtcdTransaction
   /** Deletes as many of the keys as one command may (W5). */
   | { readonly type: 'delete-some'; readonly keys: KeySelector }
@@ -51,7 +51,7 @@ export type SingleRequestCommand =
   | { readonly type: 'sweep'; readonly from: number };
 
 export type EtcdCommand =
-  | SingleRequestCommand
+  | UnsplitEtcdCommand
   /**
    * Stores one piece of the transaction with the id `of`, which is too large for a request. A client can send only one
    * such transaction at a time.
@@ -83,10 +83,10 @@ export const TRANSACTION_PIECES_MAX = 2;
 export const TRANSACTION_PIECE_BYTES_MAX = 1_048_576;
 export const LEASE_TTL_MAX = 9_000_000_000;
 
-const lease: Codec<bigint> = withCheck(i64, (id) =>
+const lease: Codec<bigint> = withDecodeCheck(i64, (id) =>
   id === NO_LEASE ? 'a lease without id' : null,
 );
-const ttl: Codec<number> = withCheck(u53, (seconds) =>
+const ttl: Codec<number> = withDecodeCheck(u53, (seconds) =>
   seconds < 1 || seconds > LEASE_TTL_MAX ? `a TTL of ${seconds} s` : null,
 );
 
@@ -128,13 +128,15 @@ const COMMANDS: UnionCodecs<EtcdCommand, 'type', EtcdFormatVersion> = {
   sweep: struct({ type: constant('sweep'), from: u53 }),
   piece: sinceFormatVersion2({
     of: i64,
-    place: withCheck(u8, (place) => (place < TRANSACTION_PIECES_MAX ? null : 'too many pieces')),
+    place: withDecodeCheck(u8, (place) =>
+      place < TRANSACTION_PIECES_MAX ? null : 'too many pieces',
+    ),
     bytes: bytes(TRANSACTION_PIECE_BYTES_MAX),
     type: constant('piece'),
   }),
   assemble: sinceFormatVersion2({
     of: i64,
-    pieces: withCheck(u8, (count) =>
+    pieces: withDecodeCheck(u8, (count) =>
       count > 0 && count <= TRANSACTION_PIECES_MAX ? null : `${count} pieces`,
     ),
     type: constant('assemble'),

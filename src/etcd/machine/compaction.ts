@@ -4,28 +4,28 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import type { RawStore } from '../../machine/raw.ts';
-import { updateSparseWriteIndex } from './past.ts';
+import { updateSparseWriteIndex } from './past-versions.ts';
 import {
   parseHistoryRecordKey,
   newestWriteRecordKey,
   decodeEtcdRecord,
   encodeEtcdRecord,
-  REVISION_STATE_RECORD,
-  REVISION_STATE_KEY,
+  REVISION_COUNTERS_RECORD,
+  REVISION_COUNTERS_KEY,
   recordRangeFrom,
   HISTORY_RECORD,
   historyRecordKey,
 } from './records.ts';
 import { findNewestWrite } from './stored-writes.ts';
-import type { RevisionState } from './query.ts';
+import type { RevisionCounters } from './query.ts';
 import type { KeyWrite, WriteId } from './write.ts';
 
-export function compactHistory(revision: number, state: RevisionState, store: RawStore): void {
+export function compactHistory(revision: number, state: RevisionCounters, store: RawStore): void {
   if (revision > state.revision) throw new Rejected('future-revision', String(state.revision));
   if (revision <= state.compacted) throw new Rejected('compacted', String(state.compacted));
   store.put(
-    REVISION_STATE_KEY,
-    encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, compacted: revision }),
+    REVISION_COUNTERS_KEY,
+    encodeEtcdRecord(REVISION_COUNTERS_RECORD, { ...state, compacted: revision }),
   );
 }
 
@@ -40,7 +40,7 @@ const SWEEP_BYTES_MAX = 4_194_304;
  */
 export async function sweepCompactedWrites(
   from: number,
-  state: RevisionState,
+  state: RevisionCounters,
   store: RawStore,
 ): Promise<boolean> {
   const { compacted, swept } = state;
@@ -61,8 +61,8 @@ export async function sweepCompactedWrites(
     sweepOne({ ...decodeEtcdRecord(at, HISTORY_RECORD, record), revision, place }, state, store);
   }
   store.put(
-    REVISION_STATE_KEY,
-    encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, swept: isMore ? reached : compacted }),
+    REVISION_COUNTERS_KEY,
+    encodeEtcdRecord(REVISION_COUNTERS_RECORD, { ...state, swept: isMore ? reached : compacted }),
   );
   return isMore;
 }
@@ -72,7 +72,7 @@ export async function sweepCompactedWrites(
  * deleted too, unless it is in the compacted revision, where a watch may still begin. A later sweep deletes such a
  * tombstone.
  */
-function sweepOne(write: KeyWrite, { compacted, swept }: RevisionState, store: RawStore): void {
+function sweepOne(write: KeyWrite, { compacted, swept }: RevisionCounters, store: RawStore): void {
   const { revision, place, previous, key } = write;
   if (revision > swept && previous !== null) deleteWrite(previous, key, store);
   if (write.value !== null || revision === compacted) return;

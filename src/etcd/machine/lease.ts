@@ -1,6 +1,6 @@
 /** The encoding of a lease, in its record and in answers. */
 import { DecodeError } from '../../base/binary.ts';
-import { withCheck, text, type Codec } from '../../base/codec.ts';
+import { withDecodeCheck, text, type Codec } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
 
 export interface StoredLease {
@@ -16,7 +16,7 @@ export interface StoredLease {
   readonly prefix?: string | undefined;
 }
 
-export const leasePrefixCodec: Codec<string> = withCheck(text(limits.roleBytesMax), (name) =>
+export const leasePrefixCodec: Codec<string> = withDecodeCheck(text(limits.roleBytesMax), (name) =>
   name === '' ? 'an empty prefix' : null,
 );
 

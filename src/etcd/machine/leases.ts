@@ -4,7 +4,7 @@
  */
 import { Rejected } from '../../machine/api.ts';
 import type { RawContext } from '../../machine/raw.ts';
-import type { RevisionWriter } from './change.ts';
+import type { RevisionWriter } from './revision-writer.ts';
 import type { EtcdCommand } from './command.ts';
 import { checkLeaseAccess } from './permission.ts';
 import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX } from './ranges.ts';

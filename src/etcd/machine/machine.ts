@@ -9,9 +9,9 @@ import {
   decodeCustomMachineCommand,
   encodeCustomMachineAnswer,
   encodeCustomMachineResult,
-} from '../../machine/frame.ts';
+} from '../../machine/custom-encoding.ts';
 import {
-  ReadBudgetExhausted,
+  ReadBudgetError,
   RECORD_OVERHEAD_BYTES,
   type RawContext,
   type RawMachine,
@@ -20,7 +20,7 @@ import {
   type SerializeFunction,
 } from '../../machine/raw.ts';
 import { chargeCommandBudget, chargeQueryBudget, chargeTransactionBudget } from './budget.ts';
-import { RevisionWriter } from './change.ts';
+import { RevisionWriter } from './revision-writer.ts';
 import {
   decodeEtcdCommand,
   commandResultWriter,
@@ -37,7 +37,7 @@ import {
   etcdAnswerWriter,
   type EtcdAnswer,
   type EtcdDataQuery,
-  type RevisionState,
+  type RevisionCounters,
 } from './query.ts';
 import {
   PrefetchedRanges,
@@ -53,8 +53,8 @@ import {
   answerWritesQuery,
 } from './reads.ts';
 import {
-  revisionStateKeyWriter,
-  INITIAL_REVISION_STATE,
+  revisionCountersKeyWriter,
+  INITIAL_REVISION_COUNTERS,
   ETCD_FORMAT_NAME,
   findEtcdRecord,
   LEASE_RECORD,
@@ -63,11 +63,11 @@ import {
   decodeEtcdRecord,
   encodeEtcdRecord,
   RECORD_PREFIX,
-  REVISION_STATE_RECORD,
-  REVISION_STATE_KEY,
+  REVISION_COUNTERS_RECORD,
+  REVISION_COUNTERS_KEY,
   HISTORY_RECORD,
 } from './records.ts';
-import { branchOutcomes, resolveBranches, runTransaction } from './transaction.ts';
+import { txnCompareOutcomes, resolveBranches, runTransaction } from './transaction.ts';
 import type { KeySelector } from './write.ts';
 
 type Result<T> = T | Promise<T>;
@@ -79,14 +79,14 @@ class EtcdMachine implements RawMachine {
   readonly #format: EtcdFormatVersion;
   /** Caches the last decoded state record, because the next command of an entry usually reads the same record. */
   #record: Uint8Array | null = null;
-  #state: RevisionState = INITIAL_REVISION_STATE;
+  #state: RevisionCounters = INITIAL_REVISION_COUNTERS;
 
   constructor(format: EtcdFormatVersion) {
     this.#format = format;
   }
 
-  #stateOf({ state }: RawQueryContext): RevisionState {
-    const record = state.find(revisionStateKeyWriter);
+  #stateOf({ state }: RawQueryContext): RevisionCounters {
+    const record = state.find(revisionCountersKeyWriter);
     if (record !== this.#record) this.#state = stateFrom(record);
     this.#record = record;
     return this.#state;
@@ -120,7 +120,7 @@ class EtcdMachine implements RawMachine {
       () =>
         query.value.type === 'nothing'
           ? null
-          : answerQuery(query.value, context, readRevisionState(context)),
+          : answerQuery(query.value, context, readRevisionCounters(context)),
       etcdAnswerWriter,
       () => undefined,
     );
@@ -139,7 +139,7 @@ function encodeOutcome<T>(
   const answer = (done: T): Uint8Array => encodeCustomMachineAnswer(written(done));
   const refuse = (error: unknown): Uint8Array => {
     undo();
-    if (error instanceof ReadBudgetExhausted) return encodeError('busy');
+    if (error instanceof ReadBudgetError) return encodeError('busy');
     if (!(error instanceof Rejected)) throw error;
     return encodeCustomMachineResult({ type: 'rejected', code: error.code, text: error.message });
   };
@@ -153,7 +153,7 @@ function encodeOutcome<T>(
 
 function execute(
   command: EtcdCommand,
-  state: RevisionState,
+  state: RevisionCounters,
   context: RawContext,
   format: EtcdFormatVersion,
 ): Result<EtcdCommandResult> {
@@ -166,7 +166,7 @@ function execute(
       const whole = assembleTransaction(command, context);
       if (!permitsCommand(context.client.role, whole)) throw new Rejected('forbidden');
       const refusal = chargeTransactionBudget(whole, context, format);
-      if (refusal === 'busy') throw new ReadBudgetExhausted(REVISION_STATE_KEY);
+      if (refusal === 'busy') throw new ReadBudgetError(REVISION_COUNTERS_KEY);
       if (refusal !== null) throw new Rejected(refusal);
       return execute(whole, state, context, format);
     }
@@ -227,26 +227,26 @@ async function deleteSome(
   return { ...finishCommand(change, [found.length]), next };
 }
 
-function stateFrom(record: Uint8Array | null): RevisionState {
+function stateFrom(record: Uint8Array | null): RevisionCounters {
   return record === null
-    ? INITIAL_REVISION_STATE
-    : decodeEtcdRecord(REVISION_STATE_KEY, REVISION_STATE_RECORD, record);
+    ? INITIAL_REVISION_COUNTERS
+    : decodeEtcdRecord(REVISION_COUNTERS_KEY, REVISION_COUNTERS_RECORD, record);
 }
 
-export function readRevisionState({ state }: Pick<RawQueryContext, 'state'>): RevisionState {
-  return stateFrom(state.find(revisionStateKeyWriter));
+export function readRevisionCounters({ state }: Pick<RawQueryContext, 'state'>): RevisionCounters {
+  return stateFrom(state.find(revisionCountersKeyWriter));
 }
 
 /**
- * Answers a query from this process, without encoding. `state` comes from `readRevisionState`.
+ * Answers a query from this process, without encoding. `state` comes from `readRevisionCounters`.
  *
- * @throws Rejected, ReadBudgetExhausted
+ * @throws Rejected, ReadBudgetError
  */
 export function answerLocalQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
   format: EtcdFormatVersion,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Result<EtcdAnswer> {
   const refusal = chargeQueryBudget(query, context, format);
   if (refusal !== null) throw new Rejected(refusal);
@@ -256,7 +256,7 @@ export function answerLocalQuery(
 function answerQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Result<EtcdAnswer> {
   switch (query.type) {
     case 'state':
@@ -269,7 +269,7 @@ function answerQuery(
       return answerWritesQuery(query, context, state);
     case 'judge':
       return withRanges(query.transaction, context, (ranges) => {
-        const steps = branchOutcomes(resolveBranches(query.transaction, ranges));
+        const steps = txnCompareOutcomes(resolveBranches(query.transaction, ranges));
         return { type: 'judge', ...state, steps };
       });
     case 'leases':

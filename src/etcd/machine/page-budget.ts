@@ -8,7 +8,7 @@ import type { KeyWrite } from './write.ts';
  * The bytes that each write adds to an answer, besides its key and value. `ANSWER_BYTES` is the fixed overhead of the
  * answer, including its continuation key.
  */
-export const ANSWER_BYTES_PER_WRITE = 64;
+export const ANSWER_OVERHEAD_PER_WRITE = 64;
 const ANSWER_BYTES = 64 + limits.keyBytesMax;
 /**
  * Looking up a record delays the node's other work more than reading it in a scan, so a lookup counts as several reads.
@@ -43,7 +43,7 @@ export class PageBudget {
     chargeLookupBudget(reads, this.#context);
   }
 
-  /** Charges a search in the sparse index of writes (`past.ts`), which costs as much as starting a scan. */
+  /** Charges a search in the sparse index of writes (`past-versions.ts`), which costs as much as starting a scan. */
   seek(): void {
     const { scanReads } = this.#context;
     this.#reads -= scanReads;
@@ -61,6 +61,6 @@ export class PageBudget {
   }
 
   takeWrite({ key, value }: KeyWrite): boolean {
-    return this.take(key.length + (value?.length ?? 0) + ANSWER_BYTES_PER_WRITE);
+    return this.take(key.length + (value?.length ?? 0) + ANSWER_OVERHEAD_PER_WRITE);
   }
 }

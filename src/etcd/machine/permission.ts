@@ -4,13 +4,13 @@
  */
 import {
   type AccessMode,
-  roleHasDuty,
+  roleHasPrivilege,
   isBasicClientRole,
   isRole,
   prefixInterval,
   mayAccess,
   singleKeyRange,
-  type AccessedRange,
+  type KeyRangeAccess,
   mayWrite,
 } from '../../base/role.ts';
 import { findUnsealedValue, type WrittenValue } from '../../base/sealed-prefixes.ts';
@@ -22,11 +22,11 @@ import type { EtcdQuery } from './query.ts';
 import type { KeySelector } from './write.ts';
 
 /** Describes access to all keys, which a command or query needs if it names no specific keys. */
-export function accessToAllKeys(access: AccessMode): AccessedRange {
+export function accessToAllKeys(access: AccessMode): KeyRangeAccess {
   return { access, ...prefixInterval('') };
 }
 
-export function accessToKeys(access: AccessMode, keys: KeySelector): AccessedRange {
+export function accessToKeys(access: AccessMode, keys: KeySelector): KeyRangeAccess {
   return keys.isRange
     ? { access, start: keys.start, end: keys.end }
     : { access, ...singleKeyRange(keys.key) };
@@ -36,7 +36,7 @@ export function accessToKeys(access: AccessMode, keys: KeySelector): AccessedRan
  * Lists the accesses of both branches, including nested transactions, because a client's rights must not depend on
  * which branch runs.
  */
-export function transactionAccesses(transaction: EtcdTransaction): readonly AccessedRange[] {
+export function transactionAccesses(transaction: EtcdTransaction): readonly KeyRangeAccess[] {
   return [
     ...transaction.compares.map(({ keys }) => accessToKeys('read', keys)),
     ...[...transaction.then, ...transaction.else].flatMap(touchedByOne),
@@ -60,21 +60,21 @@ function writtenBy({ then, else: otherwise }: EtcdTransaction): readonly Written
   });
 }
 
-function touchedByOne(operation: EtcdOperation): readonly AccessedRange[] {
+function touchedByOne(operation: EtcdOperation): readonly KeyRangeAccess[] {
   if (operation.type === 'transaction') return transactionAccesses(operation);
   if (operation.type === 'delete') return [accessToKeys('write', operation.keys)];
   return [{ access: 'write', ...singleKeyRange(operation.key) }];
 }
 
-export function permitsAccesses(role: string, touched: readonly AccessedRange[]): boolean {
+export function permitsAccesses(role: string, touched: readonly KeyRangeAccess[]): boolean {
   return touched.every((keys) => mayAccess(role, keys.access, keys));
 }
 
 /**
- * P4: compaction affects the old values of all keys, so it needs the `compactor` duty or the right to write all keys.
+ * P4: compaction affects the old values of all keys, so it needs the `compactor` privilege or the right to write all keys.
  */
 export function mayCompact(role: string): boolean {
-  return roleHasDuty(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
+  return roleHasPrivilege(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);
 }
 
 /** Whether the role permits the command. Rights to a specific lease are checked later, when the lease is looked up. */

@@ -67,7 +67,7 @@ export interface RangeQuery {
   readonly resume: WriteId | null;
 }
 
-export interface RevisionState {
+export interface RevisionCounters {
   readonly revision: number;
   readonly compacted: number;
   /**
@@ -86,7 +86,7 @@ export type EtcdDataQuery = Exclude<EtcdQuery, { readonly type: 'nothing' }>;
  * The answer to an `EtcdDataQuery`. The query `nothing` has no variant here: its answer is empty, so that all nodes
  * give the same one.
  */
-export type EtcdAnswer = RevisionState &
+export type EtcdAnswer = RevisionCounters &
   (
     | { readonly type: 'state' }
     | {
@@ -228,16 +228,16 @@ const ANSWERS: UnionCodecs<EtcdAnswer, 'type'> = {
 
 const answer: Codec<EtcdAnswer> = union('type', QUERY_CODE, ANSWERS, 'no answer');
 
-/** All answers begin with a code and the fields of `RevisionState`. */
+/** All answers begin with a code and the fields of `RevisionCounters`. */
 const STATE_BYTES = 1 + 3 * 8;
-const stateLayout: Codec<RevisionState> = struct(stateFields);
+const stateLayout: Codec<RevisionCounters> = struct(stateFields);
 
 /** Never throws. */
-export function decodeRevisionState(encoded: Uint8Array): DecodeResult<RevisionState> {
+export function decodeRevisionCounters(encoded: Uint8Array): DecodeResult<RevisionCounters> {
   return decode(encoded.subarray(1, STATE_BYTES), (reader) => stateLayout.read(reader, null));
 }
 
-export function stripRevisionState(encoded: Uint8Array): Uint8Array {
+export function stripRevisionCounters(encoded: Uint8Array): Uint8Array {
   return encoded.subarray(STATE_BYTES);
 }
 

@@ -4,17 +4,17 @@
  * adds them when it deletes the range.
  */
 import { Rejected } from '../../machine/api.ts';
-import { ReadBudgetExhausted, type RawQueryContext } from '../../machine/raw.ts';
+import { ReadBudgetError, type RawQueryContext } from '../../machine/raw.ts';
 import type { EtcdTransaction } from './transaction-layout.ts';
 import {
   parseNewestWriteRecordKey,
   NEWEST_WRITE_RECORD,
   newestWriteRecordRange,
   decodeEtcdRecord,
-  REVISION_STATE_KEY,
+  REVISION_COUNTERS_KEY,
   type NewestWrite,
 } from './records.ts';
-import { findNewestWrite, readLiveWrite } from './stored-writes.ts';
+import { findNewestWrite, readNewestWriteOfKey } from './stored-writes.ts';
 import type { KeySelector } from './write.ts';
 
 /**
@@ -39,13 +39,13 @@ export function valueReadCost(valueBytes: number): number {
 
 /**
  * Charges the reads of a single-record lookup. Scans need no such call, because the store charges their rows. @throws
- * ReadBudgetExhausted
+ * ReadBudgetError
  */
 export function chargeLookupBudget(
   reads: number,
   { budget }: Pick<RawQueryContext, 'budget'>,
 ): void {
-  if (budget.begin(0, reads) !== null) throw new ReadBudgetExhausted(REVISION_STATE_KEY);
+  if (budget.begin(0, reads) !== null) throw new ReadBudgetError(REVISION_COUNTERS_KEY);
 }
 
 export interface ExistingKey {
@@ -130,7 +130,7 @@ export class PrefetchedRanges {
     this.#readsLeft -= reads;
     if (this.#readsLeft < 0) throw new Rejected('too-many-operations');
     chargeLookupBudget(reads, this.#context);
-    return readLiveWrite(this.#context.state, newest).value;
+    return readNewestWriteOfKey(this.#context.state, newest).value;
   }
 }
 

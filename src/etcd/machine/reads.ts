@@ -4,10 +4,10 @@
 import { mayAccess, singleKeyRange } from '../../base/role.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
-import { RangePageBuilder } from './listing.ts';
+import { RangePageBuilder } from './range-page.ts';
 import { checkLeaseAccess, mayUseLease, readableKeyFilter } from './permission.ts';
-import { PageBudget, ANSWER_BYTES_PER_WRITE } from './page-budget.ts';
-import type { EtcdAnswer, EtcdQuery, RangeQuery, RevisionState } from './query.ts';
+import { PageBudget, ANSWER_OVERHEAD_PER_WRITE } from './page-budget.ts';
+import type { EtcdAnswer, EtcdQuery, RangeQuery, RevisionCounters } from './query.ts';
 import {
   leaseAttachmentRange,
   findEtcdRecord,
@@ -21,14 +21,14 @@ import {
   HISTORY_RECORD,
   historyRecordKey,
 } from './records.ts';
-import { findNewestWrite, findWrite } from './stored-writes.ts';
+import { findNewestWrite, findWriteInHistory } from './stored-writes.ts';
 import { endOfRevision, type KeyWrite } from './write.ts';
 
 type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
 type AnswerOf<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
 /** Rejects a revision in the future, and one below `compacted`, whose history may be incomplete. */
-function checkReadable(revision: number, { revision: newest, compacted }: RevisionState): void {
+function checkReadable(revision: number, { revision: newest, compacted }: RevisionCounters): void {
   if (revision > newest) throw new Rejected('future-revision', String(newest));
   if (revision < compacted) throw new Rejected('compacted', String(compacted));
 }
@@ -36,7 +36,7 @@ function checkReadable(revision: number, { revision: newest, compacted }: Revisi
 export function answerRangeQuery(
   query: RangeQuery,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Result<AnswerOf<'range'>> {
   const at = query.at ?? endOfRevision(state.revision);
   checkReadable(at.revision - 1, state);
@@ -56,7 +56,7 @@ type Result<T> = T | Promise<T>;
 export async function answerHistoryQuery(
   { from }: Of<'history'>,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Promise<AnswerOf<'history'>> {
   if (from.revision < state.compacted) throw new Rejected('compacted', String(state.compacted));
   const budget = new PageBudget(context);
@@ -82,13 +82,13 @@ export async function answerHistoryQuery(
 export function answerWritesQuery(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): AnswerOf<'writes'> {
   const budget = new PageBudget(context);
   const writes: (KeyWrite | null)[] = [];
   const isShown = readableKeyFilter(context.client.role);
   for (const id of ids) {
-    const found = findWrite(context.state, id);
+    const found = findWriteInHistory(context.state, id);
     const write = found !== null && isShown(found.key) ? found : null;
     budget.lookUp(write?.value?.length ?? 0);
     if (write === null ? !budget.take(1) : !budget.takeWrite(write)) break;
@@ -100,14 +100,14 @@ export function answerWritesQuery(
 export async function answerLeasesQuery(
   { from }: Of<'leases'>,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Promise<AnswerOf<'leases'>> {
   const budget = new PageBudget(context);
   const leases: AnswerOf<'leases'>['leases'][number][] = [];
   const first = leaseKey(from);
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
     const lease = parseLeaseKey(at);
-    if (budget.isExhausted || !budget.take(ANSWER_BYTES_PER_WRITE))
+    if (budget.isExhausted || !budget.take(ANSWER_OVERHEAD_PER_WRITE))
       return { type: 'leases', ...state, leases, next: lease };
     budget.read();
     const stored = decodeEtcdRecord(at, LEASE_RECORD, record);
@@ -119,7 +119,7 @@ export async function answerLeasesQuery(
 export async function answerLeaseQuery(
   { lease, from }: Of<'lease'>,
   context: RawQueryContext,
-  state: RevisionState,
+  state: RevisionCounters,
 ): Promise<AnswerOf<'lease'>> {
   const stored = findEtcdRecord(context.state, leaseKey(lease), LEASE_RECORD);
   const found = stored && { lease, ...stored };
@@ -131,7 +131,7 @@ export async function answerLeaseQuery(
   for await (const [at] of context.state.scan(start, end)) {
     const key = parseLeaseAttachmentKey(at);
     if (!mayAccess(role, 'read', singleKeyRange(key))) throw new Rejected('forbidden');
-    if (budget.isExhausted || !budget.take(key.length + ANSWER_BYTES_PER_WRITE))
+    if (budget.isExhausted || !budget.take(key.length + ANSWER_OVERHEAD_PER_WRITE))
       return { type: 'lease', ...state, found, keys, next: key };
     budget.read();
     keys.push(key);

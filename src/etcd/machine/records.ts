@@ -23,7 +23,7 @@ import {
 } from '../../machine/raw.ts';
 import { TRANSACTION_PIECE_BYTES_MAX } from './command.ts';
 import { storedLeaseCodec, type StoredLease } from './lease.ts';
-import type { RevisionState } from './query.ts';
+import type { RevisionCounters } from './query.ts';
 import {
   FIRST_REVISION,
   etcdKeyCodec,
@@ -51,12 +51,12 @@ interface Layout<T> {
   readonly codec: Codec<T>;
 }
 
-export const REVISION_STATE_RECORD: Layout<RevisionState> = {
+export const REVISION_COUNTERS_RECORD: Layout<RevisionCounters> = {
   name: 'revision',
   codec: struct({ revision: u53, compacted: u53, swept: u53 }),
 };
 
-export const INITIAL_REVISION_STATE: RevisionState = {
+export const INITIAL_REVISION_COUNTERS: RevisionCounters = {
   revision: FIRST_REVISION,
   compacted: 0,
   swept: 0,
@@ -121,11 +121,12 @@ export function transactionPieceKey(client: string, place: number): Uint8Array {
  * The value of the record that attaches a key to a lease. It is empty, because the record's key contains both the lease
  * and the key.
  */
-export const LEASE_ATTACHMENT_VALUE: Uint8Array = new Uint8Array();
+export const LEASE_ATTACHMENT_EMPTY_VALUE: Uint8Array = new Uint8Array();
 
-export const REVISION_STATE_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
+export const REVISION_COUNTERS_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.state);
 
-export const revisionStateKeyWriter: SerializeFunction = (writer) => writer.u8(RECORD_PREFIX.state);
+export const revisionCountersKeyWriter: SerializeFunction = (writer) =>
+  writer.u8(RECORD_PREFIX.state);
 export const newestWriteKeyWriter =
   (of: Uint8Array): SerializeFunction =>
   (writer) =>

@@ -4,11 +4,11 @@
  * before the restore, which would otherwise silently miss the lost changes.
  */
 import {
-  INITIAL_REVISION_STATE,
+  INITIAL_REVISION_COUNTERS,
   decodeEtcdRecord,
   encodeEtcdRecord,
-  REVISION_STATE_RECORD,
-  REVISION_STATE_KEY,
+  REVISION_COUNTERS_RECORD,
+  REVISION_COUNTERS_KEY,
 } from './records.ts';
 
 /** An upper bound for the revisions that a cluster creates in a millisecond. */
@@ -20,14 +20,14 @@ const REVISIONS_PER_MS = 1_000;
 const REVISIONS_MIN = 1_000_000_000;
 
 /**
- * Returns the `RevisionState` record for the restored cluster. `record` is that record in the backup, or null if
+ * Returns the `RevisionCounters` record for the restored cluster. `record` is that record in the backup, or null if
  * nothing had been written. `elapsedMs` is the time from the last entry of the backup to the restore.
  */
 export function bumpRestoredRevision(record: Uint8Array | null, elapsedMs: number): Uint8Array {
   const state =
     record === null
-      ? INITIAL_REVISION_STATE
-      : decodeEtcdRecord(REVISION_STATE_KEY, REVISION_STATE_RECORD, record);
+      ? INITIAL_REVISION_COUNTERS
+      : decodeEtcdRecord(REVISION_COUNTERS_KEY, REVISION_COUNTERS_RECORD, record);
   const revision = state.revision + REVISIONS_MIN + REVISIONS_PER_MS * elapsedMs;
-  return encodeEtcdRecord(REVISION_STATE_RECORD, { ...state, revision, compacted: revision });
+  return encodeEtcdRecord(REVISION_COUNTERS_RECORD, { ...state, revision, compacted: revision });
 }

@@ -3,14 +3,14 @@
  * spreads, which take a microsecond each.
  */
 import { DamagedState, type RawStoreReader, type RawStore } from '../../machine/raw.ts';
-import type { RevisionState } from './query.ts';
+import type { RevisionCounters } from './query.ts';
 import {
   newestWriteKeyWriter,
-  revisionStateKeyWriter,
+  revisionCountersKeyWriter,
   historyKeyWriter,
   NEWEST_WRITE_RECORD,
   decodeEtcdRecord,
-  REVISION_STATE_RECORD,
+  REVISION_COUNTERS_RECORD,
   HISTORY_RECORD,
   type NewestWrite,
 } from './records.ts';
@@ -26,14 +26,14 @@ export function findNewestWrite(state: RawStoreReader, key: Uint8Array): NewestW
 type PresentWrite = KeyWrite & { readonly value: Uint8Array };
 
 /** The newest write to an existing key. @throws DamagedState if it has no value */
-export function readLiveWrite(state: RawStoreReader, id: WriteId): PresentWrite {
-  const write = findWrite(state, id);
+export function readNewestWriteOfKey(state: RawStoreReader, id: WriteId): PresentWrite {
+  const write = findWriteInHistory(state, id);
   if (write !== null && write.value !== null) return write as PresentWrite;
   throw new DamagedState(`write ${id.revision}.${id.place}`, 'its key exists, and it has no value');
 }
 
 /** Null if the write was compacted. */
-export function findWrite(state: RawStoreReader, id: WriteId): KeyWrite | null {
+export function findWriteInHistory(state: RawStoreReader, id: WriteId): KeyWrite | null {
   const at = historyKeyWriter(id);
   const record = state.find(at);
   if (record === null) return null;
@@ -46,12 +46,14 @@ export function findWrite(state: RawStoreReader, id: WriteId): KeyWrite | null {
   return { revision, place, key, value, created, version, lease, previous };
 }
 
-export function storeRevisionState(store: RawStore, state: RevisionState): void {
-  store.write(revisionStateKeyWriter, (writer) => REVISION_STATE_RECORD.codec.write(writer, state));
+export function storeRevisionCounters(store: RawStore, state: RevisionCounters): void {
+  store.write(revisionCountersKeyWriter, (writer) =>
+    REVISION_COUNTERS_RECORD.codec.write(writer, state),
+  );
 }
 
 /** Writes the record of a write, and that of the newest write to its key. */
-export function storeWrite(store: RawStore, write: KeyWrite): void {
+export function storeWriteInHistory(store: RawStore, write: KeyWrite): void {
   const { revision, place, key, value, created, version, lease } = write;
   const isDeleted = value === null;
   const bytes = isDeleted ? 0 : value.length;

@@ -1,7 +1,7 @@
 /** Transactions: first all compares are evaluated, then the operations of the chosen branches run (W2). */
 import { compareBytes } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
-import type { RevisionWriter } from './change.ts';
+import type { RevisionWriter } from './revision-writer.ts';
 import type {
   EtcdCompare,
   DeleteOperation,
@@ -46,10 +46,10 @@ export function resolveBranches<N extends ComparedFields>(
  * Returns 1 or 0 for whether the compares held: first for this transaction, then for each nested one that runs. A
  * read-only transaction needs no other result.
  */
-export function branchOutcomes({ isHeld, operations }: ResolvedTransaction): readonly number[] {
+export function txnCompareOutcomes({ isHeld, operations }: ResolvedTransaction): readonly number[] {
   return [
     isHeld ? 1 : 0,
-    ...operations.flatMap((each) => (each.type === 'judged' ? branchOutcomes(each) : [])),
+    ...operations.flatMap((each) => (each.type === 'judged' ? txnCompareOutcomes(each) : [])),
   ];
 }
 

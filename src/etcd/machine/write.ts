@@ -6,7 +6,7 @@ import { DecodeError } from '../../base/binary.ts';
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import {
   bytes,
-  withCheck,
+  withDecodeCheck,
   flag,
   i64,
   optional,
@@ -55,7 +55,7 @@ export function endOfRevision(revision: number): WriteId {
 }
 
 /** The revision that a state must have reached to contain everything before this write. */
-export function revisionRequiredFor({ revision, place }: WriteId): number {
+export function minRevisionForWriteId({ revision, place }: WriteId): number {
   return place === 0 ? revision - 1 : revision;
 }
 
@@ -68,7 +68,7 @@ const anyKey: Codec<Uint8Array> = {
   },
 };
 
-export const etcdKeyCodec: Codec<Uint8Array> = withCheck(anyKey, ({ length }) =>
+export const etcdKeyCodec: Codec<Uint8Array> = withDecodeCheck(anyKey, ({ length }) =>
   length === 0 ? 'an empty key' : null,
 );
 export const etcdValueCodec: Codec<Uint8Array> = bytes(limits.valueBytesMax);

@@ -9,10 +9,10 @@ import { renderEvidence } from './evidence.ts';
 import { renderClients, renderEvents } from './events.ts';
 import { renderMembers } from './members.ts';
 import { renderPlots } from './plot.ts';
-import type { DashboardHistory } from './reigns.ts';
-import { renderLeaderTimeline } from './terms.ts';
+import type { DashboardHistory } from './leader-periods.ts';
+import { renderLeaderTimeline } from './leader-timeline.ts';
 import { timeAxisFor, formatTimeOfDay } from './time-axis.ts';
-import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './verdict.ts';
+import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './health.ts';
 
 const POLL_MS = 2_000;
 /** A hidden tab still polls, because its title shows the cluster's health. */

@@ -9,7 +9,7 @@ import {
   groupDigits,
   formatList,
   describeNetworkError,
-  DIVERGENCE_CAUSES,
+  STATE_DIVERGENCE_CAUSES,
 } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
@@ -34,7 +34,10 @@ export interface ClusterView extends ClusterMembership {
   readonly unanswered: ReadonlyMap<NodeId, NoAnswerReason>;
 }
 
-export function singleNodeView(report: StatusReport, membership: ClusterMembership): ClusterView {
+export function clusterViewFromOneNode(
+  report: StatusReport,
+  membership: ClusterMembership,
+): ClusterView {
   const reports = new Map([[report.core.id as NodeId, report]]);
   return { ...membership, reports, unanswered: new Map() };
 }
@@ -75,13 +78,17 @@ export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
   const epoch = confirmedEpoch(view);
   const isDead =
     deadAfterMs !== null &&
-    isClaimConfirmed(view, id, ({ core }) => core.epoch === epoch && core.dead.includes(id));
+    isConfirmedByEnoughNodes(
+      view,
+      id,
+      ({ core }) => core.epoch === epoch && core.dead.includes(id),
+    );
   // A node with recent contact does not count as dead, although the statements that declared it dead remain valid for a
   // while after its return (G9).
   if (isDead && !hasRecentContact(view, id))
     return { state: 'faulty', fault: `is dead: it has been silent for ${formatAge(deadAfterMs)}` };
   if (!isNodeUp(view, id)) return { state: 'silent', fault: describeSilence(view, id) };
-  if (isRepairing(view, id)) return { state: 'up', fault: 'is repairing its log' };
+  if (isNodeRepairing(view, id)) return { state: 'up', fault: 'is repairing its log' };
   if (!view.unanswered.has(id)) return { state: 'up', fault: null };
   const fault = `does not answer this client${because(whyMissing(view, id))}, though other nodes reach it`;
   return { state: 'up', fault };
@@ -111,7 +118,7 @@ function suspensionAdvice(view: ClusterView, id: NodeId): string {
 }
 
 /** D6: whether a node answers, but takes no part in the protocol yet. */
-export function isRepairing({ reports }: ClusterView, id: NodeId): boolean {
+export function isNodeRepairing({ reports }: ClusterView, id: NodeId): boolean {
   return reports.get(id)?.core.role === 'repairing';
 }
 
@@ -129,7 +136,7 @@ function countedReports({ configuration, faults, reports }: ClusterView): Cluste
  * Whether enough reports confirm a claim about the node `about`. That node's own report counts only if no other node
  * has reported.
  */
-export function isClaimConfirmed(
+export function isConfirmedByEnoughNodes(
   view: ClusterView,
   about: NodeId,
   confirms: (report: StatusReport) => boolean,
@@ -160,7 +167,7 @@ export function evidenceAgainstCurrentKeys(
 export function evidenceAgainst(view: ClusterView, id: NodeId): readonly string[] {
   const heldBy = (report: StatusReport): StatusReport['core']['evidence'] =>
     evidenceAgainstCurrentKeys(view, report).filter(({ culprit }) => culprit === id);
-  if (!isClaimConfirmed(view, id, (report) => heldBy(report).length > 0)) return [];
+  if (!isConfirmedByEnoughNodes(view, id, (report) => heldBy(report).length > 0)) return [];
   const all = [...view.reports.values()].flatMap(heldBy);
   return [...new Set(all.map((each) => each.id))].sort();
 }
@@ -172,12 +179,12 @@ const GONE_MS = 1_500;
 export function isNodeUp(view: ClusterView, id: NodeId): boolean {
   if (view.reports.has(id) || hasRecentContact(view, id)) return true;
   const isRecent = (report: StatusReport): boolean =>
-    (linkOutage(report, id)?.forMs ?? Infinity) < GONE_MS;
-  return !view.unanswered.has(id) && isClaimConfirmed(view, id, isRecent);
+    (linkOutageTo(report, id)?.forMs ?? Infinity) < GONE_MS;
+  return !view.unanswered.has(id) && isConfirmedByEnoughNodes(view, id, isRecent);
 }
 
 function hasRecentContact(view: ClusterView, id: NodeId): boolean {
-  return isClaimConfirmed(view, id, (report) => hasLiveLink(report, id));
+  return isConfirmedByEnoughNodes(view, id, (report) => hasLiveLink(report, id));
 }
 
 export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
@@ -189,7 +196,7 @@ export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
  * For how long the reporting node has had no link to the node `id`, and why. Undefined if the link is up, or the report
  * does not say.
  */
-export function linkOutage({ links }: StatusReport, id: NodeId): LinkStatus['missing'] {
+export function linkOutageTo({ links }: StatusReport, id: NodeId): LinkStatus['missing'] {
   return links.find(({ peer, connected }) => peer === id && !connected)?.missing;
 }
 
@@ -200,12 +207,12 @@ function whyMissing({ unanswered }: ClusterView, id: NodeId): string {
 
 function describeSilence(view: ClusterView, id: NodeId): string {
   const { reports, unanswered } = view;
-  const missing = [...reports.values()].flatMap((report) => linkOutage(report, id) ?? []);
+  const missing = [...reports.values()].flatMap((report) => linkOutageTo(report, id) ?? []);
   // A reason is shown only if it is a known network error or enough nodes report it. A single faulty node could
   // otherwise insert false advice.
   const isAgreed = (text: string): boolean =>
     describeNetworkError(text) !== null ||
-    isClaimConfirmed(view, id, (report) => linkOutage(report, id)?.reason === text);
+    isConfirmedByEnoughNodes(view, id, (report) => linkOutageTo(report, id)?.reason === text);
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
   // Uses the shortest outage, because the node that lost its link last has the most recent information.
@@ -247,7 +254,7 @@ export function observedQuorumSize({ configuration, faults }: ClusterView): numb
   return quorumSize(configuration.voters.length, faults);
 }
 
-export interface Leadership {
+export interface LeaderAndTerm {
   readonly epoch: number;
   readonly term: number;
   /** Null if fewer than f+1 nodes agree on a leader, or if the leader has stopped. */
@@ -260,7 +267,7 @@ export function confirmedEpoch(view: ClusterView): number {
 }
 
 /** The leader of the newest term that f+1 nodes report. */
-export function confirmedLeadership(view: ClusterView): Leadership {
+export function confirmedLeaderAndTerm(view: ClusterView): LeaderAndTerm {
   const epoch = confirmedEpoch(view);
   const term = highestConfirmedValue(view, ({ core }) => (core.epoch < epoch ? 0 : core.term));
   const counted = countedReports(view);
@@ -370,7 +377,7 @@ export function describeStateDifferences(view: ClusterView): readonly string[] {
 
 export function describeDivergence({ reports }: ClusterView, nodes: readonly NodeId[]): string {
   const index = Math.max(...nodes.map((id) => reports.get(id)?.applied.index ?? 0));
-  return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${DIVERGENCE_CAUSES}`;
+  return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${STATE_DIVERGENCE_CAUSES}`;
 }
 
 /**
@@ -395,6 +402,6 @@ function isLinkBroken({ reports }: ClusterView, from: NodeId, to: NodeId): boole
   if (report === undefined) return true;
   const isListed = report.links.some(({ peer }) => peer === to);
   return (
-    isListed && !hasLiveLink(report, to) && (linkOutage(report, to)?.forMs ?? Infinity) >= GONE_MS
+    isListed && !hasLiveLink(report, to) && (linkOutageTo(report, to)?.forMs ?? Infinity) >= GONE_MS
   );
 }

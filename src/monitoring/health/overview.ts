@@ -4,7 +4,7 @@ import { groupDigits } from '../../base/text.ts';
 import { memberStatusOf } from '../../consensus/model/configuration.ts';
 import type { MemberStatus } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { blockingSetValue } from '../../consensus/model/quorum.ts';
+import { highestValueOfBlockingSet } from '../../consensus/model/quorum.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type {
   DiskUsage,
@@ -17,7 +17,7 @@ import {
   evidenceAgainstCurrentKeys,
   nodeHealth,
   isNodeUp,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   remainingFaultTolerance,
 } from './cluster-view.ts';
 import type { ClusterView, NodeHealth, RemainingFaultTolerance } from './cluster-view.ts';
@@ -128,7 +128,7 @@ export function buildOverview(
     role: core.role,
     epoch: core.epoch,
     term: core.term,
-    leader: confirmedLeadership(view).leader,
+    leader: confirmedLeaderAndTerm(view).leader,
     accepted: core.accepted.index,
     prepared: core.prepared.index,
     committed: core.committed.index,
@@ -209,14 +209,14 @@ function notReadyReasons(
 ): readonly string[] {
   const { state, core, applied, snapshots } = report;
   const unserved = describeEtcdOutage(report);
-  const { leader } = confirmedLeadership(view);
+  const { leader } = confirmedLeaderAndTerm(view);
   const preparedBy = (id: NodeId): number =>
     core.progress.find(({ node }) => node === id)?.prepared ?? 0;
   // The log is certified up to an index that f+1 voters report as prepared, because at least one of them is honest, and
   // holds the certificate.
   const certified = Math.max(
     core.committed.index,
-    blockingSetValue(view.configuration.voters, preparedBy),
+    highestValueOfBlockingSet(view.configuration.voters, preparedBy),
   );
   const lag = certified - applied.index;
   return [

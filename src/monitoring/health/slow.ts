@@ -1,6 +1,6 @@
 /** Explains why requests take long: which nodes spent the time between two views, and on what. */
 import { histogramDelta, meanMs, sampleCount } from '../../base/durations.ts';
-import type { DurationCounts } from '../../base/durations.ts';
+import type { HistogramCounts } from '../../base/durations.ts';
 import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
@@ -9,7 +9,7 @@ import type { ClusterDiagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
 import {
   describeNodeFaults,
   isNodeUp,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   observedQuorumSize,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -36,8 +36,8 @@ interface NodeLoad {
 
 /** Returns null if nothing is slow. */
 export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): ClusterDiagnosis | null {
-  const { epoch, term, leader } = confirmedLeadership(view);
-  const before = confirmedLeadership(earlier);
+  const { epoch, term, leader } = confirmedLeaderAndTerm(view);
+  const before = confirmedLeaderAndTerm(earlier);
   if (epoch === before.epoch && term > before.term) {
     const replaced = lastSlowLeader(view);
     if (replaced !== null && replaced.detail.term >= before.term) return replaced;
@@ -111,7 +111,7 @@ export function lastSlowLeader({
 function measureNodes(
   view: ClusterView,
   earlier: ClusterView,
-): readonly { readonly pace: NodeLoad; readonly commits: DurationCounts }[] {
+): readonly { readonly pace: NodeLoad; readonly commits: HistogramCounts }[] {
   return [...view.reports].flatMap(([node, { timings, thread }]) => {
     const before = earlier.reports.get(node);
     if (before === undefined) return [];

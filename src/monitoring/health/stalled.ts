@@ -14,11 +14,11 @@ import {
   confirmedEpoch,
   describeNodeFaults,
   nodeHealth,
-  isRepairing,
-  isClaimConfirmed,
+  isNodeRepairing,
+  isConfirmedByEnoughNodes,
   isNodeUp,
-  confirmedLeadership,
-  linkOutage,
+  confirmedLeaderAndTerm,
+  linkOutageTo,
   observedQuorumSize,
   highestConfirmedValue,
 } from './cluster-view.ts';
@@ -50,9 +50,9 @@ export function diagnoseStall(view: ClusterView, earlier: ClusterView): ClusterD
   const committed = confirmedCommitIndex(view);
   if (confirmedCommitIndex(earlier) < committed) return null;
   const needed = observedQuorumSize(view);
-  if (voters.filter((id) => isNodeUp(view, id) && !isRepairing(view, id)).length < needed)
+  if (voters.filter((id) => isNodeUp(view, id) && !isNodeRepairing(view, id)).length < needed)
     return { code: 'no-quorum', ...describeMissingSignatures(view, committed) };
-  const { term, leader } = confirmedLeadership(view);
+  const { term, leader } = confirmedLeaderAndTerm(view);
   if (leader === null) {
     const { text, detail } = describeMissingSignatures(view, committed);
     const election = `term ${groupDigits(term)} has no leader yet`;
@@ -107,7 +107,7 @@ function signaturesAt(view: ClusterView, index: number): readonly VoterSignature
     if (own !== undefined && isOf(own) && own.core[phase].index >= index) return true;
     const reportsSignature = ({ core }: StatusReport): boolean =>
       core.progress.some((held) => held.node === id && held[phase] >= index);
-    return isClaimConfirmed(view, id, (report) => isOf(report) && reportsSignature(report));
+    return isConfirmedByEnoughNodes(view, id, (report) => isOf(report) && reportsSignature(report));
   };
   const accepted = voters.filter(hasSigned('accepted'));
   const isHeld = accepted.length >= observedQuorumSize(view);
@@ -122,11 +122,12 @@ function signaturesAt(view: ClusterView, index: number): readonly VoterSignature
 
 function whyUnsigned(view: ClusterView, id: NodeId): string {
   const report = view.reports.get(id);
-  const { epoch, term, leader } = confirmedLeadership(view);
+  const { epoch, term, leader } = confirmedLeaderAndTerm(view);
   if (report === undefined) return 'has not signed yet';
   if (report.core.epoch < epoch) return `is still in epoch ${groupDigits(report.core.epoch)}`;
   if (report.core.term < term) return `is still in term ${groupDigits(report.core.term)}`;
-  if (leader !== null && linkOutage(report, leader)) return `has no link to ${leader}, which leads`;
+  if (leader !== null && linkOutageTo(report, leader))
+    return `has no link to ${leader}, which leads`;
   const held = Math.max(report.core.accepted.index, report.core.committed.index);
   return `has not signed yet: it holds the log up to ${groupDigits(held)}`;
 }

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { limits } from '../../base/limits.ts';
 import { errorText } from '../../base/text.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import type { Log } from '../../replica/ports.ts';
+import type { Logger } from '../../replica/ports.ts';
 import { formatAddress, toListenError, ListenError, parseAddress } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
 import { listenOnAllAddresses } from '../../network/listen.ts';
@@ -29,7 +29,7 @@ export interface AdminPortOptions extends NodeMonitorOptions {
 }
 
 export interface AdminPortDeps {
-  readonly log: Log;
+  readonly log: Logger;
   readonly page: DashboardFileLoader;
 }
 

@@ -1,6 +1,6 @@
 /** The metrics for Prometheus, read from the node at each scrape. Each metric's help text is its documentation. */
 import type { ClusterOverview } from '../health/overview.ts';
-import { DURATION_BOUNDS_MS } from '../../base/durations.ts';
+import { HISTOGRAM_BUCKETS_MS } from '../../base/durations.ts';
 import { SLOW_LEADER_CAUSES } from '../../consensus/model/slowness.ts';
 import type { ReportCounters, StatusReport } from '../../wire/report.ts';
 import { formatMetrics, histogramSamples, unlabeledSample } from './exposition.ts';
@@ -229,7 +229,7 @@ function metricsOfNode(scraped: MetricsInput | null): readonly Metric[] {
   const busy = 'Busy time of the main thread of the node; a rate near 1 means that it is saturated';
   const slow =
     'Leaders that were replaced after this node found them slow, by cause: ping, disk or ordering';
-  const bounds = DURATION_BOUNDS_MS.map((ms) => ms / 1_000);
+  const bounds = HISTOGRAM_BUCKETS_MS.map((ms) => ms / 1_000);
   return [
     ...Object.entries(GAUGES).map(([name, [help, read]]) => metric(name, help, 'gauge', read)),
     ...Object.entries(COUNTERS).map(([key, [name, help]]) =>

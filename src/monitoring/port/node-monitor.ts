@@ -6,7 +6,7 @@ import { PerformanceHistory } from '../health/history.ts';
 import { clusterEventsBetween } from '../health/events.ts';
 import { buildOverview } from '../health/overview.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { singleNodeView } from '../health/cluster-view.ts';
+import { clusterViewFromOneNode } from '../health/cluster-view.ts';
 import type { ClusterView, ClusterMembership } from '../health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { ServerSentEventHub } from './event-streams.ts';
@@ -71,7 +71,7 @@ export class NodeMonitor {
     dashboards,
   }: MonitoredNode): void {
     const report = read();
-    const view = singleNodeView(report, membership());
+    const view = clusterViewFromOneNode(report, membership());
     this.#views = [...this.#views, view].slice(-STALLED_POLLS);
     const own = buildOverview(report, view, this.#views[0] ?? view, this.#options);
     const overview = {

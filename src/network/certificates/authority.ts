@@ -28,7 +28,7 @@ export interface CertificateSubject extends Pick<CertificateOwner, 'kind' | 'nam
 }
 
 /** `domain` is a SPIFFE trust domain. */
-export async function createRootAuthority(domain: string): Promise<CertificateAndKey> {
+export async function createRootCa(domain: string): Promise<CertificateAndKey> {
   const { key, publicKey } = generateTlsKeyPair();
   const subject = `Root of ${domain}`;
   const template = { subject, publicKey, uri: `spiffe://${domain}`, hosts: [], days: DAYS.root };
@@ -36,7 +36,7 @@ export async function createRootAuthority(domain: string): Promise<CertificateAn
 }
 
 /** Makes a client's certificate, or a node's intermediate authority. */
-export function issueFromRoot(
+export function issueCertFromRootCa(
   candidate: CertificateSubject,
   root: CertificateAndKey,
 ): Promise<string> {
@@ -68,7 +68,7 @@ export function issueFromRoot(
  * Issues a node's own certificate, for the hosts that its intermediate authority names. If `kind` is 'client', it
  * instead issues the certificate of the node's client, which has the node's name (W1).
  */
-export async function issueFromNodeAuthority(
+export async function issueCertFromNodeCa(
   name: string,
   issuer: CertificateAndKey,
   kind: CertificateOwner['kind'] = 'node',

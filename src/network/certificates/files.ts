@@ -4,7 +4,7 @@
  *     <cluster>/ca.pem               the root's certificate, which is public
  *     <cluster>/ca.key               its secret key, by which administrators certify nodes and clients
  *     <cluster>/clients/<name>.pem   a client's certificate and secret key
- *     <cluster>/<name>.answer        the answer for a node or client that joins (`answers.ts`)
+ *     <cluster>/<name>.answer        the answer for a node or client that joins (`install.ts`)
  *     <node>/tls/ca.pem              the authorities that the node trusts
  *     <node>/tls/issuer.pem          its intermediate authority: certificate and secret key
  *     <node>/tls/node.pem            its certificate, that of its authority, and its secret key
@@ -16,7 +16,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../platform/error-code.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
-import { diskFullErrorOr } from '../../storage/disk-error.ts';
+import { toDiskFullErrorOrElse } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { readPemKey, TlsError } from '../tls/credentials.ts';
 import { subjectAltNamesOf } from '../tls/owner.ts';
@@ -44,7 +44,11 @@ export async function writePem(path: string, ...parts: readonly string[]): Promi
   const mode = text.includes('PRIVATE KEY') ? 0o600 : 0o644;
   await replaceFile(path, text, mode).catch((error: unknown) => {
     const reason = `cannot be written (${errorCode(error)})`;
-    throw diskFullErrorOr(path, error, new TlsError('certificate-unsaved', path, reason, error));
+    throw toDiskFullErrorOrElse(
+      path,
+      error,
+      new TlsError('certificate-unsaved', path, reason, error),
+    );
   });
 }
 
@@ -60,7 +64,7 @@ export async function readCertificateAndKey(path: string): Promise<CertificateAn
 }
 
 /** @throws TlsError */
-export async function writeRootAuthority(
+export async function writeRootCa(
   directory: string,
   { certificate, key }: CertificateAndKey,
 ): Promise<void> {
@@ -69,7 +73,7 @@ export async function writeRootAuthority(
 }
 
 /** Null if the cluster has no root. @throws TlsError if the root's key is not here */
-export async function readRootAuthority(directory: string): Promise<CertificateAndKey | null> {
+export async function readRootCa(directory: string): Promise<CertificateAndKey | null> {
   const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   if (all === '') return null;
   const path = join(directory, ROOT_KEY_FILE);
@@ -113,7 +117,7 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
     if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer))
       continue;
     // Loaded on demand, because most nodes never make certificates.
-    const { issueFromNodeAuthority } = await import('./authority.ts');
+    const { issueCertFromNodeCa: issueFromNodeAuthority } = await import('./authority.ts');
     const { certificate, key } = await issueFromNodeAuthority(name, issuer, kind);
     await writePem(files[kind], certificate, key);
   }

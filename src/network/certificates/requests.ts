@@ -1,6 +1,6 @@
 /**
  * Certificate requests, by which a node gets its intermediate authority and a client its certificate, without sending
- * any secret key. A request goes to an administrator who has the root's key, and an answer comes back (`answers.ts`).
+ * any secret key. A request goes to an administrator who has the root's key, and an answer comes back (`install.ts`).
  * Both are PEM text.
  */
 import { createPublicKey } from 'node:crypto';
@@ -11,15 +11,10 @@ import { makeDirectories } from '../../platform/make-directory.ts';
 import { TlsError } from '../tls/credentials.ts';
 import { pemBlocks } from '../tls/pem.ts';
 import { AddressError, normalizeHost } from '../user-address.ts';
-import { endorseRoot } from './answers.ts';
-import { issueFromRoot } from './authority.ts';
+import { signRootCaEndorsement } from './install.ts';
+import { issueCertFromRootCa } from './authority.ts';
 import type { CertificateSubject } from './authority.ts';
-import {
-  readCertificateAndKey,
-  readRootAuthority,
-  ROOT_CERTIFICATE_FILE,
-  writePem,
-} from './files.ts';
+import { readCertificateAndKey, readRootCa, ROOT_CERTIFICATE_FILE, writePem } from './files.ts';
 import { createCertificateRequest, generateTlsKeyPair, parseCertificateRequest } from './x509.ts';
 import type { CertificateAndKey } from './x509.ts';
 
@@ -61,7 +56,7 @@ export async function validateCertRequest(
   const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
   const requested = await parseCertificateRequest(request);
   if (requested === null) throw invalid('holds no request for a certificate');
-  const root = await readRootAuthority(directory);
+  const root = await readRootCa(directory);
   if (root === null)
     throw new TlsError('certificate-missing', directory, 'this cluster has no certificates');
   const { subject: name, hosts, publicKey } = requested;
@@ -91,12 +86,14 @@ function isHost(text: string): boolean {
 }
 
 /** Issues the certificate, and returns it in PEM together with all trusted roots. */
-export async function answerCertRequest({
+export async function signCertRequest({
   candidate,
   root,
   others,
 }: ValidatedCertRequest): Promise<string> {
-  const certificate = await issueFromRoot(candidate, root);
-  const endorsed = others.map((other) => other + endorseRoot(other, certificate, root.key));
+  const certificate = await issueCertFromRootCa(candidate, root);
+  const endorsed = others.map(
+    (other) => other + signRootCaEndorsement(other, certificate, root.key),
+  );
   return [certificate, root.certificate, ...endorsed].join('');
 }

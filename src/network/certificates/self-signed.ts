@@ -32,7 +32,7 @@ function signedBytes(name: string, key: KeyObject): Uint8Array {
 }
 
 /** Finds the one of `clients` whose key has signed this certificate; undefined if there is none. */
-export function findCertificateSigner<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
+export function findClientThatSignedCert<C extends Pick<ClientRecord, 'name' | 'publicKey'>>(
   certificate: X509Certificate,
   clients: readonly C[],
 ): C | undefined {
@@ -60,7 +60,7 @@ export async function ensureEtcdClientCert(
   const file = etcdCertificateFile(cluster, name);
   const current = parseCertificate(await readCertificateAndKey(file));
   const { publicKey } = deriveKeyPair(secretKey);
-  if (current !== null && findCertificateSigner(current, [{ name, publicKey }]) !== undefined)
+  if (current !== null && findClientThatSignedCert(current, [{ name, publicKey }]) !== undefined)
     return file;
   const sign = (key: KeyObject): Uint8Array =>
     bestNativeEd25519().sign(signedBytes(name, key), secretKey);

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
-import { certificateAnswerPath, installPendingCertificate } from '../certificates/answers.ts';
+import { csrResponsePath, installPendingCertificate } from '../certificates/install.ts';
 import { nodeTlsFiles, renewNodeCertificates } from '../certificates/files.ts';
 import type { TlsFiles } from './credentials.ts';
 import type { NodeTlsSettings } from './demultiplexer.ts';
@@ -56,7 +56,7 @@ export async function openNodeTlsIfIssued(
   ...args: Parameters<typeof openNodeTls>
 ): ReturnType<typeof openNodeTls> {
   const [{ path, self }, , { log }] = args;
-  if (!existsSync(certificateAnswerPath(path, self))) return null;
+  if (!existsSync(csrResponsePath(path, self))) return null;
   const tls = await openNodeTls(...args);
   log('info', 'certificate-loaded', 'links use TLS from now on');
   return tls;

@@ -62,7 +62,7 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
  * `uriPrefix`. A node must not impersonate clients, so the chain up to a `trusted` authority may contain no node's
  * authority. Note that a socket returns a certificate with its chain only the first time it is asked.
  */
-export function findCertifiedClient(
+export function findClientNameInCert(
   certificate: X509Certificate,
   uriPrefix: string | null,
   trusted: readonly X509Certificate[] | null = [],
@@ -71,12 +71,12 @@ export function findCertifiedClient(
   const [, prefix = null, kind, name = null] = NAME.exec(uri) ?? [];
   if (kind !== 'client' || prefix !== uriPrefix || others.length > 0) return null;
   const sent = receivedChain(certificate);
-  if (sent.some(isNodeAuthority)) return null;
+  if (sent.some(isNodeIntermediateCa)) return null;
   // With the built-in authorities of Node.js, the check above suffices: none of them is a node's authority, so such an
   // authority would be in the received chain.
   if (trusted === null) return name;
   return chainsTo(
-    trusted.filter((each) => !isNodeAuthority(each)),
+    trusted.filter((each) => !isNodeIntermediateCa(each)),
     certificate,
     sent,
   )
@@ -113,7 +113,7 @@ export const NODE_CA_SUBJECT_PREFIX = 'Authority of node';
  * Whether this is a node's intermediate authority. Only such authorities name hosts. Release 0.3.0 also issued some
  * without hosts, and these are recognised by their subject.
  */
-export function isNodeAuthority(authority: X509Certificate): boolean {
+export function isNodeIntermediateCa(authority: X509Certificate): boolean {
   return (
     subjectAltNamesOf(authority).hosts.length > 0 ||
     authority.subject.startsWith(`CN=${NODE_CA_SUBJECT_PREFIX} `)
@@ -126,7 +126,7 @@ export function clientCertificateSubject(name: string, key: string | undefined):
 }
 
 /** The key prefix in the subject of a client's certificate; null if there is none. */
-export function clientKeyPrefixOf({ subject }: X509Certificate): string | null {
+export function publicKeyPrefixInCert({ subject }: X509Certificate): string | null {
   return /^CN=Client \S+ key ([0-9a-f]{16})$/u.exec(subject)?.[1] ?? null;
 }
 
@@ -147,7 +147,7 @@ export function certMatchesClientKey(
   { name, publicKey }: ClientRecord,
   change: ClientKeyRotation | undefined,
 ): boolean {
-  const named = clientKeyPrefixOf(certificate);
+  const named = publicKeyPrefixInCert(certificate);
   if (named !== null) return toHex(publicKey).startsWith(named);
   if (change === undefined) return true;
   const { formerMs, sinceMs } = change;

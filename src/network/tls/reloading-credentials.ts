@@ -3,14 +3,14 @@
  * ignored. Existing links are not affected.
  */
 import { errorText } from '../../base/text.ts';
-import type { Clock, Log } from '../../replica/ports.ts';
+import type { Clock, Logger } from '../../replica/ports.ts';
 import { readCredentials, TlsError } from './credentials.ts';
 import type { TlsCredentials, TlsFiles } from './credentials.ts';
 import { DAY_MS, formatIsoDate, validityWarning, isCertificateValidAt } from './expiry.ts';
 import type { CertificateOwner } from './owner.ts';
 
 export interface ReloadingCredentialsDeps {
-  readonly log: Log;
+  readonly log: Logger;
   readonly clock: Clock;
   /** Called before the files are read. Makes a new certificate if it is time for one. */
   readonly renew: () => Promise<void>;

@@ -3,7 +3,7 @@ import type { ClientDeps } from '../../client/ports.ts';
 import type { ClientTls } from '../client-transport.ts';
 import { certificateEndMs } from './credentials.ts';
 import { DAY_MS, expiryWarning } from './expiry.ts';
-import type { Log } from '../../replica/ports.ts';
+import type { Logger } from '../../replica/ports.ts';
 
 export interface ClientTlsReloader {
   /** Whether the client had TLS certificates when it started. */
@@ -21,7 +21,7 @@ export function createClientTlsReloader(
   first: ClientTls | undefined,
   readTls: () => Promise<ClientTls | undefined>,
   depsWith: (tls: ClientTls | undefined) => ClientDeps,
-  log: Log,
+  log: Logger,
 ): ClientTlsReloader {
   const textOf = (tls: ClientTls | undefined): string =>
     [tls?.ca, tls?.cert, tls?.key].map((pem) => Buffer.from(pem ?? '').toString()).join('\n');

@@ -13,7 +13,7 @@ import { peersWithFeature } from '../features.ts';
 import { certifiedSnapshotOf } from './checkpoints.ts';
 import type { CheckpointTracker, CertifiedSnapshot } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
-import { CheckpointUpgradeGate } from './upgrade-gate.ts';
+import { CheckpointFeatureGate } from './feature-gate.ts';
 
 export interface CheckpointedSnapshot extends CertifiedSnapshot {
   readonly entryIndex: LogIndex;
@@ -27,7 +27,7 @@ type CheckpointEntryTrackerDeps = Pick<
 export class CheckpointEntryTracker {
   readonly #deps: CheckpointEntryTrackerDeps;
   readonly #checkpoints: CheckpointTracker;
-  readonly #gate: CheckpointUpgradeGate;
+  readonly #gate: CheckpointFeatureGate;
   #committed: readonly CheckpointedSnapshot[] = [];
   /**
    * The indexes of the newest snapshots that this process has taken. This process has seen every entry after them, so
@@ -40,7 +40,7 @@ export class CheckpointEntryTracker {
   #forwarded: CertifiedSnapshot | null = null;
   /**
    * The peers that have forwarded a snapshot's certificate. An honest peer does so only once it allows checkpoint
-   * entries (`CheckpointUpgradeGate`).
+   * entries (`CheckpointFeatureGate`).
    */
   readonly #forwarders = new Set<NodeId>();
   /**
@@ -52,7 +52,7 @@ export class CheckpointEntryTracker {
   constructor(deps: CheckpointEntryTrackerDeps, checkpoints: CheckpointTracker) {
     this.#deps = deps;
     this.#checkpoints = checkpoints;
-    this.#gate = new CheckpointUpgradeGate(deps);
+    this.#gate = new CheckpointFeatureGate(deps);
   }
 
   /** The snapshots of the last checkpoint entries that this process has applied, the newest first. */

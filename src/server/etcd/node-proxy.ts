@@ -2,13 +2,13 @@
  * Represents the node inside the thread of its etcd API (W9). It reads the node's state directly, and learns the rest
  * from messages and shared memory.
  */
-import { clientError } from '../../client/explain.ts';
-import { answerLocalQuery, readRevisionState } from '../../etcd/machine/machine.ts';
-import type { EtcdAnswer, EtcdDataQuery, RevisionState } from '../../etcd/machine/query.ts';
+import { clientError } from '../../client/error-messages.ts';
+import { answerLocalQuery, readRevisionCounters } from '../../etcd/machine/machine.ts';
+import type { EtcdAnswer, EtcdDataQuery, RevisionCounters } from '../../etcd/machine/query.ts';
 import type { EtcdFormatVersion } from '../../etcd/machine/transaction-layout.ts';
 import type { EtcdNodeStatus, EtcdBackend } from '../../etcd/api/ports.ts';
 import { QueryTimeout } from '../../machine/query-limit.ts';
-import { StateMissing, type CrossThreadStateReader } from '../../machine/state-reader.ts';
+import { StateNotAppliedError, type CrossThreadStateReader } from '../../machine/state-reader.ts';
 import type { Progress } from '../progress.ts';
 import type { EtcdThreadOptions, MessageToEtcdThread } from './messages.ts';
 import { SharedMemoryProgress } from './shared-progress.ts';
@@ -29,7 +29,7 @@ export interface EtcdNodeProxyDeps {
 function asClientError(error: unknown): unknown {
   if (error instanceof QueryTimeout)
     return clientError('timeout', error.message, { retryable: true });
-  if (!(error instanceof StateMissing)) return error;
+  if (!(error instanceof StateNotAppliedError)) return error;
   return clientError('unreachable', 'the node gets its state from its peers', { retryable: true });
 }
 
@@ -40,7 +40,7 @@ export class EtcdNodeProxy implements EtcdBackend {
   readonly #statusWaiters: ((status: EtcdNodeStatus) => void)[] = [];
   #reported: Progress;
   /** Caches the current revision and the compactions for as long as queries see the same state. */
-  #known: { readonly moment: object; readonly state: RevisionState } | null = null;
+  #known: { readonly moment: object; readonly state: RevisionCounters } | null = null;
 
   constructor(
     { progress, shared }: Pick<EtcdThreadOptions, 'progress' | 'shared'>,
@@ -65,7 +65,7 @@ export class EtcdNodeProxy implements EtcdBackend {
     try {
       const answer = state.ask((context, moment) => {
         if (this.#known?.moment !== moment)
-          this.#known = { moment, state: readRevisionState(context) };
+          this.#known = { moment, state: readRevisionCounters(context) };
         return answerLocalQuery(query, context, edition, this.#known.state);
       }, this.applied);
       if (!(answer instanceof Promise)) return answer;

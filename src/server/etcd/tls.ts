@@ -15,12 +15,12 @@ import { parseAddress } from '../../network/address.ts';
 import { nodeTlsFiles } from '../../network/certificates/files.ts';
 import {
   ensureEtcdNodeCert,
-  findCertificateSigner,
+  findClientThatSignedCert,
 } from '../../network/certificates/self-signed.ts';
 import { secureContext, setSecureContext } from '../../network/tls/channel.ts';
 import type { TlsCredentials } from '../../network/tls/credentials.ts';
 import { ReloadingCredentials } from '../../network/tls/reloading-credentials.ts';
-import { findCertifiedClient, certMatchesClientKey } from '../../network/tls/owner.ts';
+import { findClientNameInCert, certMatchesClientKey } from '../../network/tls/owner.ts';
 import type { CertificateOwner } from '../../network/tls/owner.ts';
 import type { EtcdThreadOptions } from './messages.ts';
 
@@ -55,7 +55,7 @@ function byListedKeys(current: CurrentConfiguration): Omit<EtcdServerTlsOptions,
     roleOf: (certificate) => {
       const { clients } = current.known;
       if (!signers.has(certificate))
-        signers.set(certificate, findCertificateSigner(certificate, clients)?.id);
+        signers.set(certificate, findClientThatSignedCert(certificate, clients)?.id);
       const signer = signers.get(certificate);
       return clients.find(({ id }) => id === signer)?.role ?? null;
     },
@@ -105,7 +105,7 @@ export async function openEtcdTls(
     roleOf: (certificate) => {
       const { uriPrefix, authorities } = credentials.current;
       if (!owners.has(certificate))
-        owners.set(certificate, findCertifiedClient(certificate, uriPrefix, authorities));
+        owners.set(certificate, findClientNameInCert(certificate, uriPrefix, authorities));
       const shown = owners.get(certificate);
       const client = current.known.clients.find((each) => each.name === shown);
       if (client === undefined) return null;

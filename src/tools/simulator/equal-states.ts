@@ -7,7 +7,7 @@ import { STATE_RECORDS_RANGE } from '../../machine/layout.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import type { DiskImage } from './node/disk.ts';
 import type { SimNode } from './node/node.ts';
-import type { SimCluster } from './world.ts';
+import type { SimCluster } from './cluster.ts';
 
 /** Compares all honest nodes that have applied the highest entry. */
 export async function assertEqualStates({ honestNodes, checkers }: SimCluster): Promise<void> {

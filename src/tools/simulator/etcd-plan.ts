@@ -2,7 +2,7 @@
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { randomAttackTrigger, type AttackCatalogue } from './adversary/drawing.ts';
+import { randomAttackTrigger, type AttackCatalogue } from './adversary/random-plans.ts';
 
 export interface SimEtcdPlan {
   /** The honest nodes that run an etcd server. */

@@ -2,7 +2,7 @@
 import type { Random } from '../../base/random.ts';
 import type { ProcessAddress } from './network.ts';
 import type { SimNode } from './node/node.ts';
-import type { SimCluster } from './world.ts';
+import type { SimCluster } from './cluster.ts';
 
 /** The kinds of faults. A run counts each kind, so that one that never occurs is noticed. */
 export type FaultKind =

@@ -104,7 +104,7 @@ function ofSnapshots(
  * The longest network delay after the fault phase, normally and in a network that stays slow. The slow delay exceeds
  * the protocol's timeouts before any backoff.
  */
-export const HEALED_DELAY_MS = 20;
+export const HEALED_NETWORK_DELAY_MS = 20;
 export const SLOW_NETWORK_DELAY_MS = 1_000;
 
 export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
@@ -136,8 +136,8 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   'slow-for-good': {
     protocol: 'tangaroa',
     what: 'the network stays slow after the storm, and only doubled timeouts are long enough for it',
-    isOn: ({ healedDelayMsMax }) => healedDelayMsMax > HEALED_DELAY_MS,
-    off: (plan) => ({ ...plan, healedDelayMsMax: HEALED_DELAY_MS }),
+    isOn: ({ healedDelayMsMax }) => healedDelayMsMax > HEALED_NETWORK_DELAY_MS,
+    off: (plan) => ({ ...plan, healedDelayMsMax: HEALED_NETWORK_DELAY_MS }),
   },
   syncs: amount('syncMsMax', 'a sync takes time'),
   skew: amount('skewMs', 'wall clocks differ'),

@@ -11,7 +11,7 @@ import { addRandomClient } from './changes/next-change.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { nodeIdOfAddress } from './network.ts';
 import type { SimNode } from './node/node.ts';
-import type { SimCluster } from './world.ts';
+import type { SimCluster } from './cluster.ts';
 
 /** The timeout of each setup step. If it expires, for example because of traitors, the scenario is skipped. */
 const STEP_MS = 20_000;

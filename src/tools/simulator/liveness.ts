@@ -9,7 +9,7 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import type { SimNode } from './node/node.ts';
 import type { EtcdWorkload } from './runtime.ts';
-import type { SimCluster } from './world.ts';
+import type { SimCluster } from './cluster.ts';
 
 /** How many times the bound allows a node to ask each peer for entries that a traitor withholds (F2). */
 const ROUNDS_OF_FETCHING = 2;

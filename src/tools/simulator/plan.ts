@@ -7,10 +7,10 @@ import { utf8 } from '../../base/bytes.ts';
 import { Random } from '../../base/random.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
-import { randomTraitorPlans, randomAttackTrigger } from './adversary/drawing.ts';
-import type { AttackCatalogue, TraitorPlan } from './adversary/drawing.ts';
+import { randomTraitorPlans, randomAttackTrigger } from './adversary/random-plans.ts';
+import type { AttackCatalogue, TraitorPlan } from './adversary/random-plans.ts';
 import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
-import { SIM_FEATURES, HEALED_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
+import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
@@ -201,7 +201,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const storm = of('storm').pick(storms);
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
   const healedDelayMsMax =
-    fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_DELAY_MS);
+    fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_NETWORK_DELAY_MS);
   return {
     protocol: fixed.protocol,
     nodes,
@@ -251,7 +251,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
       !isRaft && (maybe('snapshots') || fixed.snapshots)
         ? randomSnapshotPlan(
             of('cuts'),
-            { ...fixed, isSlow: healedDelayMsMax > HEALED_DELAY_MS },
+            { ...fixed, isSlow: healedDelayMsMax > HEALED_NETWORK_DELAY_MS },
             catalogue,
           )
         : null,

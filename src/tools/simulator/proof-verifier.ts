@@ -11,7 +11,7 @@ import type { VoteBundle } from '../../consensus/model/entry.ts';
 import type { Term } from '../../consensus/model/ids.ts';
 import type { EvidenceBody } from '../../consensus/model/equivocation.ts';
 import {
-  checkBaseCertificate,
+  checkElectionBaseProof,
   checkVoteBundle,
   checkCertificate,
   checkSuspicionCertificate,
@@ -27,7 +27,7 @@ export class ProofVerifier extends MessageVerifier {
   }
 
   base(base: ElectionBase): VerificationResult<ElectionBase> {
-    return toVerificationResult(base, checkBaseCertificate(base, this.signatures));
+    return toVerificationResult(base, checkElectionBaseProof(base, this.signatures));
   }
 
   bundle(bundle: VoteBundle): VerificationResult<VoteBundle> {

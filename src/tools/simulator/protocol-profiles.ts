@@ -4,7 +4,7 @@
  */
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
-import { faultsTolerated, noByzantineFaults } from '../../consensus/model/quorum.ts';
+import { faultsTolerated, crashOnlyFaultModel } from '../../consensus/model/quorum.ts';
 import type { FaultModel } from '../../consensus/model/quorum.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import {
@@ -15,7 +15,7 @@ import {
   TANGAROA_ATTACK_GROUPS,
   WATCH_ATTACKS,
 } from './adversary/catalogue.ts';
-import type { AttackCatalogue } from './adversary/drawing.ts';
+import type { AttackCatalogue } from './adversary/random-plans.ts';
 import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from './raft/adversary/catalogue.ts';
 
 export interface ProtocolProfile {
@@ -77,7 +77,7 @@ export const PROTOCOL_PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> 
       onAnswers: [],
       onWatches: [],
     },
-    toleratedFaults: noByzantineFaults,
+    toleratedFaults: crashOnlyFaultModel,
     hasRogueClients: false,
     hasBackoff: false,
   },

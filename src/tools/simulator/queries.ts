@@ -14,8 +14,8 @@ import {
   encodeBuiltInQuery,
   encodeBuiltInQueryResult,
   isBuiltInQuery,
-} from '../../machine/host-query.ts';
-import type { BuiltInQuery, BuiltInQueryResult } from '../../machine/host-query.ts';
+} from '../../machine/built-in-query.ts';
+import type { BuiltInQuery, BuiltInQueryResult } from '../../machine/built-in-query.ts';
 
 export type SimQuery = GetCommand | ScanCommand | BuiltInQuery;
 export type SimQueryResult = GetResult | ScanResult | ErrorResult | BuiltInQueryResult;

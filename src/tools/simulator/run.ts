@@ -13,7 +13,7 @@ import { healAllFaults, FaultInjector } from './faults.ts';
 import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
-import { SimCluster } from './world.ts';
+import { SimCluster } from './cluster.ts';
 
 export interface SimRunResult {
   readonly seed: number;

@@ -1,7 +1,7 @@
 /** The environment of a run: a Node process, or a page in a browser. */
 import type { HashFunction } from '../../consensus/model/ids.ts';
 import type { ScriptedAttack } from './adversary/script.ts';
-import type { SimCluster } from './world.ts';
+import type { SimCluster } from './cluster.ts';
 
 export interface EtcdWorkload {
   readonly answered: number;

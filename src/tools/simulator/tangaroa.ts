@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { leaderRotation } from '../../consensus/model/configuration.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
-import { configurationIn } from '../../consensus/model/entry.ts';
+import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { ClientId, Epoch, NodeId, Signature } from '../../consensus/model/ids.ts';
 import type { CoreStatus } from '../../consensus/core.ts';
 import type { PeerMessage } from '../../consensus/model/message.ts';
@@ -29,15 +29,15 @@ import { CertificateChecker } from './checkers/certificates.ts';
 import type { InvariantChecker } from './checkers/checker.ts';
 import { CheckerSet } from './checkers/checkers.ts';
 import { TimestampChecker } from './checkers/clocks.ts';
-import { ConvictionChecker } from './checkers/convictions.ts';
+import { FalseConvictionChecker } from './checkers/convictions.ts';
 import { EquivocationChecker } from './checkers/equivocation.ts';
-import { VoterReplacementChecker } from './checkers/exchanges.ts';
+import { VoterReplacementChecker } from './checkers/voter-replacements.ts';
 import { MemoryBoundChecker } from './checkers/memory.ts';
 import { tangaroaMemoryBounds } from './checkers/memory-bounds.ts';
 import { SnapshotChecker } from './checkers/snapshots.ts';
-import { EpochChecker } from './checkers/succession.ts';
+import { EpochChecker } from './checkers/epochs.ts';
 import { SpecificationChecker } from './checkers/specification.ts';
-import { DurabilityChecker } from './checkers/survival.ts';
+import { DurabilityChecker } from './checkers/durability.ts';
 import { tangaroaLivenessBoundMs } from './liveness.ts';
 import type { ProcessAddress } from './network.ts';
 import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from './protocol.ts';
@@ -88,7 +88,9 @@ export class SimTangaroa implements SimProtocol {
     return [
       new EpochChecker({ fault: (proof) => history.note(proof) }),
       new CertificateChecker((epoch) => this.#publicVerifierOf(epoch)),
-      new ConvictionChecker(isHonest, (node, epoch) => this.adversary.isKeyStolen(node, epoch)),
+      new FalseConvictionChecker(isHonest, (node, epoch) =>
+        this.adversary.isKeyStolen(node, epoch),
+      ),
       new VoterReplacementChecker({
         isHonest,
         configurationOf: (epoch) => history.configurationOf(epoch),
@@ -210,7 +212,7 @@ export class SimTangaroa implements SimProtocol {
     known: Pick<SignatureCheckerOptions, 'linkKeys' | 'pastConfiguration'>,
   ): ProofVerifier {
     const { clusterId, digest } = this.#sim.context;
-    const keyring = new Keyring({ configuration: configurationIn(genesis), genesis });
+    const keyring = new Keyring({ configuration: configurationOfEntry(genesis), genesis });
     return new ProofVerifier({ keyring, clusterId, digest, ...known }, { ed25519: fakeEd25519 });
   }
 

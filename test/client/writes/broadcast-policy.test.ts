@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import type { ReplyTally } from '../../../src/client/writes/tally.ts';
-import { BroadcastPolicy } from '../../../src/client/writes/broadcast-policy.ts';
+import { RequestBroadcastPolicy } from '../../../src/client/writes/broadcast-policy.ts';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 
 /** A client whose one request took `tookMs`, and was answered at time 0 by shared replies with these counts. */
-function after(tookMs: number, roundTripMs = 2, counts = [1]): BroadcastPolicy {
-  const witnesses = new BroadcastPolicy({
+function after(tookMs: number, roundTripMs = 2, counts = [1]): RequestBroadcastPolicy {
+  const witnesses = new RequestBroadcastPolicy({
     parameters: () => DEFAULT_PARAMETERS,
     quorumRoundTripMs: () => roundTripMs,
     random: new Random(1),

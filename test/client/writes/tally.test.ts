@@ -13,7 +13,7 @@ import type {
   Term,
 } from '../../../src/consensus/model/ids.ts';
 import type { ClientReply, ReadReply, SharedReply } from '../../../src/consensus/model/message.ts';
-import { faultsTolerated, noByzantineFaults } from '../../../src/consensus/model/quorum.ts';
+import { faultsTolerated, crashOnlyFaultModel } from '../../../src/consensus/model/quorum.ts';
 import type { ReplyStatement } from '../../../src/consensus/model/statement.ts';
 
 const FOUR = ['n1', 'n2', 'n3', 'n4'] as NodeId[];
@@ -82,7 +82,7 @@ describe('C3', () => {
   });
 
   test('in a cluster that tolerates only crashes, the client accepts one reply, if a voter sent it', () => {
-    const counted = feed(SEVEN, [reply('m1'), reply('b')], good, noByzantineFaults);
+    const counted = feed(SEVEN, [reply('m1'), reply('b')], good, crashOnlyFaultModel);
     expect(counted.map(({ agreed: believed }) => believed?.signed.signer ?? null)).toEqual([
       null,
       'b',

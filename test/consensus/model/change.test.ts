@@ -4,13 +4,13 @@ import { limits } from '../../../src/base/limits.ts';
 import {
   configurationChangeProblem,
   joiningMembers,
-  configurationAfterJoint,
+  leaveJointConfiguration,
   whyNextVotersNotReady,
   whyNodeNotReady,
 } from '../../../src/consensus/model/change.ts';
 import type { Configuration, Member } from '../../../src/consensus/model/configuration.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { ReadyStatement } from '../../../src/consensus/model/statement.ts';
+import type { ReadyToVoteStatement } from '../../../src/consensus/model/statement.ts';
 import { nextConfiguration, signedReady } from '../../changes.ts';
 import { itemAt, makeTestCluster, nodeName } from '../../fixtures-crypto.ts';
 
@@ -139,7 +139,7 @@ describe('G7: the transition to the next voters', () => {
     members: [...withMember(n01, { nextKey }), newcomer],
   };
   const at = { index: 2_000, timestamp: 50_000 };
-  const statement: ReadyStatement = {
+  const statement: ReadyToVoteStatement = {
     kind: 'ready',
     epoch: present.epoch,
     committed: 2_000 as LogIndex,
@@ -149,7 +149,7 @@ describe('G7: the transition to the next voters', () => {
   const ready = (...ids: readonly NodeId[]) => ids.map((id) => signedReady(cluster, id, statement));
 
   test('makes the target the voters, with their next keys, and removes everything else of the change', () => {
-    expect(configurationAfterJoint(joint, n02)).toEqual({
+    expect(leaveJointConfiguration(joint, n02)).toEqual({
       ...present,
       epoch: 1,
       voters: [n01, n02, n03, n04],
@@ -178,7 +178,7 @@ describe('G7: the transition to the next voters', () => {
 
   test('does not count a node that lacks entries or links, or a statement from another epoch or time', () => {
     const { clockDriftMs } = present.parameters;
-    const why = (fields: Partial<ReadyStatement>): string | null =>
+    const why = (fields: Partial<ReadyToVoteStatement>): string | null =>
       whyNodeNotReady({ ...statement, ...fields }, joint, at);
     const lowest = at.index - limits.readyLagMax;
     expect(why({ committed: lowest as LogIndex })).toBeNull();

@@ -6,19 +6,19 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { FaultModel } from '../../../src/consensus/model/quorum.ts';
 import {
   blockingSetSize,
-  blockingSetValue,
+  highestValueOfBlockingSet,
   faultsTolerated,
   isBlockingSet,
   isQuorum,
-  noByzantineFaults,
+  crashOnlyFaultModel,
   quorumSize,
-  quorumValue,
+  highestValueOfQuorum,
 } from '../../../src/consensus/model/quorum.ts';
 
 const SIZES = Array.from({ length: limits.votersMax }, (_, i) => i + 1);
 const MODELS: readonly (readonly [string, FaultModel])[] = [
   ['up to a third lies', faultsTolerated],
-  ['nobody lies', noByzantineFaults],
+  ['nobody lies', crashOnlyFaultModel],
 ];
 
 const setOf = (size: number): NodeId[] =>
@@ -62,10 +62,10 @@ describe.each(MODELS)('%s', (_, faults) => {
         const voters = setOf(values.length);
         const reaching = (value: number): ReadonlySet<NodeId> =>
           new Set(voters.filter((id) => valueIn(values)(id) >= value));
-        const agreed = quorumValue(voters, valueIn(values), faults);
+        const agreed = highestValueOfQuorum(voters, valueIn(values), faults);
         expect(isQuorum(voters, reaching(agreed), faults)).toBe(true);
         expect(isQuorum(voters, reaching(agreed + 1), faults)).toBe(false);
-        const witnessed = blockingSetValue(voters, valueIn(values), faults);
+        const witnessed = highestValueOfBlockingSet(voters, valueIn(values), faults);
         expect(isBlockingSet(voters, reaching(witnessed), faults)).toBe(true);
         expect(isBlockingSet(voters, reaching(witnessed + 1), faults)).toBe(false);
       }),
@@ -79,8 +79,8 @@ test('if a third may lie, the honest voters alone are a quorum', () => {
 
 test('if no node lies, a quorum is a majority, and every voter is trusted', () => {
   const majorities = [1, 2, 2, 3, 3, 4, 4];
-  expect([1, 2, 3, 4, 5, 6, 7].map((n) => quorumSize(n, noByzantineFaults))).toEqual(majorities);
-  for (const n of SIZES) expect(blockingSetSize(n, noByzantineFaults)).toBe(1);
+  expect([1, 2, 3, 4, 5, 6, 7].map((n) => quorumSize(n, crashOnlyFaultModel))).toEqual(majorities);
+  for (const n of SIZES) expect(blockingSetSize(n, crashOnlyFaultModel)).toBe(1);
 });
 
 test("the default is Tangaroa's fault model", () => {

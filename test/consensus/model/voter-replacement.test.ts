@@ -4,7 +4,7 @@ import { memberOf } from '../../../src/consensus/model/configuration.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import {
   configurationChangeProblem,
-  configurationAfterJoint,
+  leaveJointConfiguration,
 } from '../../../src/consensus/model/change.ts';
 import type { VoterReplacement } from '../../../src/consensus/model/change.ts';
 import {
@@ -12,7 +12,7 @@ import {
   voterReplacementProblem,
 } from '../../../src/consensus/model/voter-replacement.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { SilenceStatement } from '../../../src/consensus/model/statement.ts';
+import type { SilentVoterStatement } from '../../../src/consensus/model/statement.ts';
 import { checkConfiguration } from '../../../src/wire/configuration-check.ts';
 import { signedReady } from '../../changes.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
@@ -41,7 +41,7 @@ const ready = (id: NodeId): VoterReplacement['ready'] =>
 function silentOf(
   node: NodeId,
   signers: readonly NodeId[],
-  fields: Partial<SilenceStatement> = {},
+  fields: Partial<SilentVoterStatement> = {},
 ): Dead['silent'] {
   const statement = { kind: 'silent', epoch: present.epoch, node, timeMs: at.timestamp } as const;
   return signers.map((id) => cluster.signer(id).sign({ ...statement, ...fields }));
@@ -189,7 +189,7 @@ describe('G10: a convicted voter', () => {
     ).toBeNull();
     // Other changes do not end the suspension.
     const joint = { ...suspended, target: [n00, n01, n02, n05], standbys: [] };
-    expect(configurationAfterJoint(joint, n00)).toMatchObject({ suspended: [n03] });
-    expect(memberOf(configurationAfterJoint(joint, n00), n03)).not.toBeNull();
+    expect(leaveJointConfiguration(joint, n00)).toMatchObject({ suspended: [n03] });
+    expect(memberOf(leaveJointConfiguration(joint, n00), n03)).not.toBeNull();
   });
 });

@@ -10,7 +10,7 @@ import type {
   RaftAppendEntries,
   RaftMessage,
 } from '../../../src/consensus/raft/message.ts';
-import { raftEntryHash, raftHasher } from '../../../src/consensus/raft/naming.ts';
+import { raftEntryHash, raftHasher } from '../../../src/consensus/raft/entry-hash.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
 import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import { context, index, position, request } from '../../arbitraries.ts';

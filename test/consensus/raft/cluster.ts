@@ -12,7 +12,7 @@ import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { createRaft } from '../../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { raftHasher } from '../../../src/consensus/raft/naming.ts';
+import { raftHasher } from '../../../src/consensus/raft/entry-hash.ts';
 import type { RaftOptions, RaftState } from '../../../src/consensus/raft/state.ts';
 import type { InvariantChecker } from '../../../src/tools/simulator/checkers/checker.ts';
 import {

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { TERM_ENTRY_BACKOFF_STEP } from '../../../src/consensus/tangaroa/accept.ts';
-import type { EntryTree } from '../../../src/consensus/tangaroa/chain.ts';
+import { UNCOMMITTED_ENTRIES_PER_BACKOFF } from '../../../src/consensus/tangaroa/accept.ts';
+import type { EntryTree } from '../../../src/consensus/tangaroa/entry-tree.ts';
 import { ResponseTally } from '../../../src/consensus/tangaroa/tally.ts';
 import { idOf, makeRequest } from './cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
@@ -65,7 +65,7 @@ test('N4: a node keeps a limited number of Responses for entries that it does no
 });
 
 test.each([
-  [4, TERM_ENTRY_BACKOFF_STEP],
+  [4, UNCOMMITTED_ENTRIES_PER_BACKOFF],
   [22, 22],
 ])(
   'D5: in a cluster of %i, a chain of terms that commit nothing grows ever more slowly, but never stops',

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { equalBytes } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { Core, CoreDeps, Effect, PeerActivity } from '../../../src/consensus/core.ts';
-import { certifiedPosition, rankOf } from '../../../src/consensus/model/certificate.ts';
+import { certifiedPosition, certificateRankOf } from '../../../src/consensus/model/certificate.ts';
 import type { ConfigurationChange } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../../src/consensus/model/configuration.ts';
 import type { Entry, EntryHasher } from '../../../src/consensus/model/entry.ts';
 import {
-  configurationIn,
+  configurationOfEntry,
   chainHasher,
   createEntry,
   positionOf,
@@ -36,7 +36,7 @@ import type {
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import type {
   PeerMessageBody,
-  EntriesBody,
+  FetchedEntriesBody,
   PeerMessage,
 } from '../../../src/consensus/model/message.ts';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
@@ -179,8 +179,10 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
   }
 
   makeCore({ id, publicKey, disk }: TestNode, recovered: RecoveredState): Core {
-    const configuration = configurationIn(recovered.genesis);
-    const history = [this.genesis, ...disk.proofs.map(({ entry }) => entry)].map(configurationIn);
+    const configuration = configurationOfEntry(recovered.genesis);
+    const history = [this.genesis, ...disk.proofs.map(({ entry }) => entry)].map(
+      configurationOfEntry,
+    );
     const { eagerEntries = limits.window, noticesCopies = false, ...given } = this.#options;
     const listed = memberOf(configuration, id)?.publicKey;
     // G4: a node votes only with the listed key.
@@ -201,7 +203,7 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
 
   recover({ id, disk, applied }: TestNode): RecoveredState {
     const genesis = disk.proofs.at(-1)?.entry ?? this.genesis;
-    const { epoch } = configurationIn(genesis);
+    const { epoch } = configurationOfEntry(genesis);
     const chain = [this.genesis, ...applied];
     // G6: see `recoverLog`.
     const last = chain.at(-1) as Entry;
@@ -209,12 +211,12 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
     else if (endsEpoch(last) && last.header.index > genesis.header.index) chain.pop();
     const committed = positionOf(chain.at(-1) as Entry);
     const { term, accepted, prepared, commit } = disk;
-    const isOurs = commit !== null && rankOf(commit).epoch === epoch;
+    const isOurs = commit !== null && certificateRankOf(commit).epoch === epoch;
     return {
       genesis,
       term: term?.epoch === epoch ? term : null,
       accepted: accepted?.epoch === epoch ? accepted : null,
-      prepared: prepared !== null && rankOf(prepared).epoch === epoch ? prepared : null,
+      prepared: prepared !== null && certificateRankOf(prepared).epoch === epoch ? prepared : null,
       commit: isOurs && certifiedPosition(commit).index <= committed.index ? commit : null,
       committed,
       applied: last.header.index,
@@ -232,7 +234,7 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
     effect: Extract<Effect, { type: 'answer' | 'serve' | 'load' }>,
   ): readonly Effect[] {
     if (effect.type === 'load') throw new Error('this core loads nothing: plain Raft does');
-    const send = (body: EntriesBody, after: number | null = null): readonly Effect[] => {
+    const send = (body: FetchedEntriesBody, after: number | null = null): readonly Effect[] => {
       const message = this.depsOf(id).signBody({ kind: 'entries', body });
       return [{ type: 'send', to: effect.to, message, after }];
     };
@@ -249,7 +251,7 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
 }
 
 /** G5: the proof that ended an epoch also proves the entries of that epoch. */
-function provenBy(proof: EpochProof, entries: readonly Entry[]): EntriesBody {
+function provenBy(proof: EpochProof, entries: readonly Entry[]): FetchedEntriesBody {
   const { entry, headers, certificate } = proof;
   const [certified] = certificate.headers;
   const isAbove = certified !== undefined && certified.index > entry.header.index;

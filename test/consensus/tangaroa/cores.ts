@@ -2,7 +2,7 @@
  * A cluster of cores of either protocol, without links, disks or clocks. A test controls everything, with the same
  * verbs as scenario files. A message stays in flight until the test delivers it.
  */
-import type { Core, Effect, PeerActivity, CurrentTime } from '../../../src/consensus/core.ts';
+import type { Core, Effect, PeerActivity, ClockReadings } from '../../../src/consensus/core.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
@@ -43,7 +43,7 @@ export abstract class CoreHarness<
   readonly configuration: Configuration;
   readonly genesis: Entry;
   nodes: TestNode<M, C>[] = [];
-  now: CurrentTime = { monotonicMs: 0, wallMs: 1_000_000 };
+  now: ClockReadings = { monotonicMs: 0, wallMs: 1_000_000 };
   /** The messages in flight, oldest first. */
   queue: SentMessage<M>[] = [];
   /** All messages that were ever sent. */

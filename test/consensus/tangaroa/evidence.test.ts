@@ -8,7 +8,7 @@ import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
 import {
-  claimedHashesOf,
+  signedHashesOf,
   EquivocationDetector,
 } from '../../../src/consensus/tangaroa/equivocation.ts';
 import { checkEvidence } from '../../../src/crypto/evidence.ts';
@@ -253,7 +253,7 @@ test('V5: within its limits, the equivocation detector finds the same contradict
       const upTo = Math.min(399, from + random.below(random.chance(1, 8) ? 128 : 9));
       const entries = random.chance(1, 4) ? [] : trunk.slice(from, upTo + 1);
       const message = p.append(1, 1, entries, { head: positionOf(trunk[upTo]!) });
-      const account = claimedHashesOf(message.signed, message.entries);
+      const account = signedHashesOf(message.signed, message.entries);
       expect(witness.contradiction(message.signed, account)).toBe(null);
       witness.remember(message.signed, account);
       newest = Math.max(newest, upTo);
@@ -265,7 +265,7 @@ test('V5: within its limits, the equivocation detector finds the same contradict
       // Another entry at an index that the leader may have named.
       const fork = p.batch(trunk[random.between(1, newest) - 1]!, 1, [makeRequest('ff')]);
       const { signed } = p.append(1, 1, [fork]);
-      const found = witness.contradiction(signed, claimedHashesOf(signed, [fork]));
+      const found = witness.contradiction(signed, signedHashesOf(signed, [fork]));
       const reach = [...said.keys()].slice(-limits.witnessedIndexesMax);
       expect(found !== null).toBe(reach.includes(fork.header.index));
       if (found === null) continue;

@@ -4,7 +4,7 @@ import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
-import type { EntriesBody } from '../../../src/consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../../../src/consensus/model/message.ts';
 import { idOf, makeRequest } from './cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
@@ -12,7 +12,11 @@ import { ScriptedPeers } from './scripted-peers.ts';
 const BOGUS = { index: 99 as LogIndex, hash: 'b'.repeat(64) as Hash };
 
 /** A number of entries from an index on, and the headers above them. */
-function part(entries: readonly Entry[], from: number, count = Infinity): Partial<EntriesBody> {
+function part(
+  entries: readonly Entry[],
+  from: number,
+  count = Infinity,
+): Partial<FetchedEntriesBody> {
   const above = entries.filter(({ header }) => header.index >= from);
   return {
     entries: above.slice(0, count),
@@ -113,7 +117,7 @@ test('D5: a node whose disk hangs does not ask endlessly, and continues when the
   p.hold(4);
   p.heartbeats(entries.at(-1)!, { commit: newest });
   // All nodes are honest. A stored certificate every 1,024 entries proves the older ones.
-  const answer = (_: unknown, from: number): Partial<EntriesBody> => {
+  const answer = (_: unknown, from: number): Partial<FetchedEntriesBody> => {
     const body = part(entries, from, limits.fetchEntriesMax);
     if ((body.headers?.length ?? 0) <= limits.fetchHeadersMax) return { ...body, commit: newest };
     const commit = p.certificate('commit', body.entries!.slice(-1), [1, 2, 3]);
@@ -164,7 +168,7 @@ test('F4, M6: unrequested Entries are verified only if they bring something new,
   const { signed: leader } = p.append(1, 1, entries);
   p.appends(entries.slice(0, 1));
   p.heartbeats(entries[5]!);
-  const answer = (body: Partial<EntriesBody>) =>
+  const answer = (body: Partial<FetchedEntriesBody>) =>
     p.body(1, {
       kind: 'entries',
       body: { entries: [], headers: [], leader: null, commit: null, ...body },

@@ -7,7 +7,7 @@ import type {
 } from '../../../src/consensus/model/certificate.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
-import { configurationIn } from '../../../src/consensus/model/entry.ts';
+import { configurationOfEntry } from '../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
@@ -119,7 +119,7 @@ export class TestNode<
   }
 
   get configuration(): Configuration {
-    return configurationIn(this.disk.proofs.at(-1)?.entry ?? this.#cluster.genesis);
+    return configurationOfEntry(this.disk.proofs.at(-1)?.entry ?? this.#cluster.genesis);
   }
 
   /** The digests of the requests that the state machine got, in order. */

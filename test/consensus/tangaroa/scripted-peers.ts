@@ -19,14 +19,14 @@ import type {
   Hash,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../../../src/consensus/model/ids.ts';
 import type {
   AppendEntries,
   AppendEntriesResponse,
   PeerMessageBody,
-  EntriesBody,
+  FetchedEntriesBody,
   PeerMessage,
   RequestVote,
   SuspectMessage,
@@ -249,7 +249,7 @@ export class ScriptedPeers extends TangaroaTestCluster {
       term: inTerm as Term,
       previous: said.previous ?? below ?? head,
       head,
-      sequence: (said.sequence ?? ++this.#sequence) as AppendSequence,
+      sequence: (said.sequence ?? ++this.#sequence) as AppendEntriesSequence,
     } as const;
     const signed = signAs(idOf(leader), statement);
     return { kind: 'append-entries', signed, entries, commit: commit ?? null };
@@ -363,7 +363,7 @@ export class ScriptedPeers extends TangaroaTestCluster {
 
   /** The puppet that was asked last answers a fetch. */
   serves(
-    body: Partial<EntriesBody>,
+    body: Partial<FetchedEntriesBody>,
     by: NodeRef | undefined = this.sentTo('fetch-entries').at(-1),
   ): void {
     if (by === undefined) throw new Error('nobody was asked');
@@ -381,11 +381,11 @@ export class ScriptedPeers extends TangaroaTestCluster {
       peer: NodeId,
       from: number,
       head: Position,
-    ) => (Partial<EntriesBody> & { lateMs?: number }) | null,
+    ) => (Partial<FetchedEntriesBody> & { lateMs?: number }) | null,
     everyTick: (ms: number) => void = () => {},
   ): void {
     let seen = this.sentTo('fetch-entries').length;
-    let due: readonly { atMs: number; peer: NodeId; body: Partial<EntriesBody> }[] = [];
+    let due: readonly { atMs: number; peer: NodeId; body: Partial<FetchedEntriesBody> }[] = [];
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       everyTick(passed);
       this.tick();

@@ -9,8 +9,8 @@ import type { ElectionBase, Certificate } from '../../../src/consensus/model/cer
 import { electionBaseOf } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import type { NodeId, AppendSequence, Term } from '../../../src/consensus/model/ids.ts';
-import type { EntriesBody, PeerMessage } from '../../../src/consensus/model/message.ts';
+import type { NodeId, AppendEntriesSequence, Term } from '../../../src/consensus/model/ids.ts';
+import type { FetchedEntriesBody, PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
 import { bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
@@ -89,12 +89,12 @@ class Upgraded extends SigningCoreHarness {
 
   hearAppend(leader: NodeId, entries: readonly Entry[], sequence: number): void {
     const signed = appendStatement(cluster, leader, entries, {
-      sequence: sequence as AppendSequence,
+      sequence: sequence as AppendEntriesSequence,
     });
     this.hear(leader, { kind: 'append-entries', signed, entries, commit: null });
   }
 
-  hearEntries(from: NodeId, body: Partial<EntriesBody>): void {
+  hearEntries(from: NodeId, body: Partial<FetchedEntriesBody>): void {
     const whole = { entries: [], headers: [], leader: null, commit: null, ...body };
     this.hear(from, cluster.signer(from).signBody({ kind: 'entries', body: whole }));
   }
@@ -108,7 +108,7 @@ class Upgraded extends SigningCoreHarness {
   }
 
   /** Each node that is asked answers, except the traitor. */
-  answerFetches(body: Partial<EntriesBody>): void {
+  answerFetches(body: Partial<FetchedEntriesBody>): void {
     for (let ticks = 0; ticks < 100; ticks++) {
       const asked = this.history.findLast(({ message }) => message.kind === 'fetch-entries')?.to;
       if (asked === second || asked === third) return this.hearEntries(asked, body);
@@ -126,7 +126,7 @@ describe('L3, N2: a node that refuses a signature that older nodes accepted', ()
     expect(upgraded.faults).toEqual([`accused ${traitor}`]);
     expect(upgraded.self.core.status().accepted).toEqual(positionOf(opening));
 
-    const statement = { previous: positionOf(odd), sequence: 3 as AppendSequence };
+    const statement = { previous: positionOf(odd), sequence: 3 as AppendEntriesSequence };
     const signed = appendStatement(cluster, traitor, [odd], statement);
     const commit = oddCertificate('commit', odd);
     upgraded.hear(traitor, { kind: 'append-entries', signed, entries: [], commit });

@@ -7,8 +7,8 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import type { ClientKeyRotation } from '../../../src/crypto/epochs.ts';
 import {
-  issueFromRoot,
-  issueFromNodeAuthority,
+  issueCertFromRootCa,
+  issueCertFromNodeCa,
 } from '../../../src/network/certificates/authority.ts';
 import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
 import type { CertificateAndKey } from '../../../src/network/certificates/x509.ts';
@@ -73,7 +73,7 @@ test('W14: the authority of a node certifies no client, also after the node has 
   await using __ = stage;
   const { key, publicKey } = generateTlsKeyPair();
   const node = { kind: 'node', name: 'n4', hosts: ['127.0.0.1'], publicKey } as const;
-  const authority = { certificate: await issueFromRoot(node, certificates.root), key };
+  const authority = { certificate: await issueCertFromRootCa(node, certificates.root), key };
   await using forged = await TestCertificates.make(authority);
   const holder = async (owner: string): Promise<CertificateAndKey> => {
     const own = await forged.holder(owner);
@@ -185,9 +185,8 @@ test('W14: an authority that release 0.3.0 made for a node without hosts certifi
   await using __ = stage;
   const { key, publicKey } = generateTlsKeyPair();
   const node = { kind: 'node', name: 'n4', hosts: [], publicKey } as const;
-  const authority = { certificate: await issueFromRoot(node, certificates.root), key };
-  const holder = (): Promise<CertificateAndKey> =>
-    issueFromNodeAuthority('app', authority, 'client');
+  const authority = { certificate: await issueCertFromRootCa(node, certificates.root), key };
+  const holder = (): Promise<CertificateAndKey> => issueCertFromNodeCa('app', authority, 'client');
   expect(await (await as('client/app', { holder })).put('a', '1')).toEqual(DENIED);
 });
 
@@ -200,7 +199,7 @@ test('W14: a certificate becomes invalid when its client gets another key, also 
   const certified = async (clientKey?: string) => {
     const { key, publicKey } = generateTlsKeyPair();
     const client = { kind: 'client', name: 'app', hosts: [], publicKey, clientKey } as const;
-    const certificate = await issueFromRoot(client, certificates.root);
+    const certificate = await issueCertFromRootCa(client, certificates.root);
     return as('client/app', { holder: () => Promise.resolve({ certificate, key }) });
   };
   const programs = [

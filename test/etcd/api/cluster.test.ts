@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
-import { clientError } from '../../../src/client/explain.ts';
+import { clientError } from '../../../src/client/error-messages.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';

@@ -1,8 +1,8 @@
 /** W18: tests how calls end, so that client libraries do not automatically repeat an executed write. */
 import { constants } from 'node:http2';
 import { expect, test, vi } from 'vitest';
-import { clientError } from '../../../src/client/explain.ts';
-import { retrySafeError, EtcdError, etcdError } from '../../../src/etcd/api/errors.ts';
+import { clientError } from '../../../src/client/error-messages.ts';
+import { toErrorSafeFromRetry, EtcdError, etcdError } from '../../../src/etcd/api/errors.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { MemoryPool } from '../../../src/etcd/api/pool.ts';
 import { GRPC_STATUS } from '../../../src/etcd/api/status.ts';
@@ -13,13 +13,15 @@ const TIMED_OUT = { code: GRPC_STATUS.UNAVAILABLE, details: 'etcdserver: request
 
 test('W18: a call that may have written never ends with a code that means "not executed" in etcd or HTTP', () => {
   for (const status of Object.keys(GRPC_STATUS) as (keyof typeof GRPC_STATUS)[]) {
-    const { code, httpStatus } = retrySafeError(new EtcdError(status, 'x'), { writes: 1 });
+    const { code, httpStatus } = toErrorSafeFromRetry(new EtcdError(status, 'x'), { writes: 1 });
     expect([GRPC_STATUS.CANCELLED, GRPC_STATUS.DEADLINE_EXCEEDED]).not.toContain(code);
     expect([429, 503]).not.toContain(httpStatus);
   }
-  expect(retrySafeError(etcdError('busy'), { writes: 1 }).message).toBe(TIMED_OUT.details);
-  expect(retrySafeError(etcdError('no-space'), { writes: 1 }).message).toContain('space exceeded');
-  expect(retrySafeError(etcdError('busy'), {}).httpStatus).toBe(429);
+  expect(toErrorSafeFromRetry(etcdError('busy'), { writes: 1 }).message).toBe(TIMED_OUT.details);
+  expect(toErrorSafeFromRetry(etcdError('no-space'), { writes: 1 }).message).toContain(
+    'space exceeded',
+  );
+  expect(toErrorSafeFromRetry(etcdError('busy'), {}).httpStatus).toBe(429);
 });
 
 test.each([

@@ -25,8 +25,8 @@ import { Rejected } from '../../../src/machine/api.ts';
 import {
   decodeCustomMachineResult,
   encodeCustomMachineCommand,
-} from '../../../src/machine/frame.ts';
-import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+} from '../../../src/machine/custom-encoding.ts';
+import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { ALICE, entryAt, memoryDatabase, open, request } from '../../machine/support.ts';
 
 interface Ordered {
@@ -38,7 +38,7 @@ interface Ordered {
 const BUNDLE_MAX = 256;
 
 export class MemoryNode implements EtcdBackend {
-  readonly #machine: ReplicatedMachine;
+  readonly #machine: ReplicatedStateMachine;
   readonly #listeners = new Set<(progress: BackendProgress) => void>();
   #ordered: Ordered[] = [];
   #isRunning = false;
@@ -49,7 +49,7 @@ export class MemoryNode implements EtcdBackend {
   limits: readonly SpaceLimit[] = [];
   progress: BackendProgress = { applied: 0, leader: 'n1', term: 1, statesInstalled: 0 };
 
-  private constructor(machine: ReplicatedMachine) {
+  private constructor(machine: ReplicatedStateMachine) {
     this.#machine = machine;
   }
 

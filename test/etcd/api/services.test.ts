@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { clientError } from '../../../src/client/explain.ts';
+import { clientError } from '../../../src/client/error-messages.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
 interface Locked {

@@ -11,10 +11,10 @@ import { endOfRevision, type KeyWrite, type WriteId } from '../../../src/etcd/ma
 import {
   agreedHistory,
   agreedKeyValue,
-  agreedCurrentAnswer,
+  agreedSameStateAnswer,
   agreedRange,
   agreedRevision,
-  agreedWrites,
+  agreedWritesById,
 } from '../../../src/etcd/gateway/agreement.ts';
 import { EtcdMachineFixture, singleKey, put, range, txn } from '../machine/support.ts';
 import {
@@ -231,8 +231,8 @@ const say = (answer: EtcdAnswer): VoterQueryResult => voterResultOf(7, answer);
 test('W19: data without a history is accepted only if f+1 nodes report it for the same revision', () => {
   const judged = (revision: number): VoterQueryResult =>
     say({ type: 'judge', ...state, revision, steps: [1] });
-  expect(agreedCurrentAnswer([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
-  expect(agreedCurrentAnswer([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({
+  expect(agreedSameStateAnswer([judged(7), judged(8), judged(9)], FAULTS)).toBe(null);
+  expect(agreedSameStateAnswer([judged(7), judged(8), judged(7)], FAULTS)).toMatchObject({
     revision: 7,
   });
 });
@@ -241,7 +241,7 @@ test('W19: a node that has not applied a write yet does not report it as compact
   const none = (revision: number): VoterQueryResult =>
     say({ type: 'writes', ...state, revision, writes: [null] });
   const found = (revision: number): object | null =>
-    agreedWrites([{ revision, place: 0 }], [none(7), none(9)], FAULTS);
+    agreedWritesById([{ revision, place: 0 }], [none(7), none(9)], FAULTS);
   expect(found(7)).toMatchObject({ writes: [null] });
   expect(found(8)).toBe(null);
 });

@@ -11,7 +11,7 @@ import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { ByteWriter } from '../../../src/base/writer.ts';
 import { Rejected } from '../../../src/machine/api.ts';
-import type { CustomMachineResult } from '../../../src/machine/frame.ts';
+import type { CustomMachineResult } from '../../../src/machine/custom-encoding.ts';
 import { GatewayBackend } from '../../../src/etcd/gateway/backend.ts';
 import type { MemoryNode } from '../api/memory-node.ts';
 

@@ -1,7 +1,7 @@
 /** Runs the etcd machine in memory, with commands and queries as objects. */
 import { Readable } from 'node:stream';
 import { assert } from '../../../src/base/assert.ts';
-import { recordsForRestore } from '../../../src/backup/restored-cluster.ts';
+import { restoredStateRecords } from '../../../src/backup/restored-cluster.ts';
 import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import type { SpaceLimit, UsedSpace } from '../../../src/base/space-limit.ts';
 import {
@@ -37,9 +37,9 @@ import {
 import {
   decodeCustomMachineResult,
   encodeCustomMachineCommand,
-} from '../../../src/machine/frame.ts';
+} from '../../../src/machine/custom-encoding.ts';
 import { itemDbRange, localIndexDbKey, STATE_RECORDS_RANGE } from '../../../src/machine/layout.ts';
-import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { withDeterminismCheck } from '../../../src/machine/determinism-check.ts';
 import type { ServiceName } from '../../../src/wire/service.ts';
 import {
@@ -99,14 +99,14 @@ function resultOf(bytes: Uint8Array | undefined): Uint8Array | string {
 
 export class EtcdMachineFixture {
   #first = 1n;
-  readonly #machine: ReplicatedMachine;
+  readonly #machine: ReplicatedStateMachine;
   readonly #database: MemoryDatabase;
   /** The limits for prefixes of keys (Q1). */
   limits: readonly SpaceLimit[] = [];
   /** The prefixes that accept only sealed values (Q4). */
   sealed: readonly string[] = [];
 
-  private constructor(machine: ReplicatedMachine, database: MemoryDatabase) {
+  private constructor(machine: ReplicatedStateMachine, database: MemoryDatabase) {
     this.#machine = machine;
     this.#database = database;
   }
@@ -136,7 +136,7 @@ export class EtcdMachineFixture {
     const rows = await this.#database.iterator().all();
     const records = (): AsyncIterable<typeof rows> => Readable.from([rows]);
     const database = memoryDatabase();
-    for await (const some of recordsForRestore({ records }, service, elapsedMs))
+    for await (const some of restoredStateRecords({ records }, service, elapsedMs))
       for (const [key, record] of some) await database.put(key, record);
     return EtcdMachineFixture.open(3, database);
   }

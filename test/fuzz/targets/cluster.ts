@@ -6,7 +6,7 @@
 import { Random } from '../../../src/base/random.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
-import { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../../tools/simulator/node-runtime.ts';
 import { otherFuzzCluster, otherClusterPlan } from '../fuzz-cluster.ts';
 import { BYTE_MUTATIONS } from '../mutate.ts';

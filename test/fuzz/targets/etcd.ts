@@ -19,8 +19,8 @@ import {
 import {
   decodeCustomMachineResult,
   encodeCustomMachineCommand,
-} from '../../../src/machine/frame.ts';
-import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+} from '../../../src/machine/custom-encoding.ts';
+import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { singleKey, put, range, txn } from '../../etcd/machine/support.ts';
 import { ALICE, applyNext, memoryDatabase, open, request } from '../../machine/support.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
@@ -66,7 +66,7 @@ function checkResult(result: Uint8Array, isCommand: boolean): FuzzVerdict {
 }
 
 async function playOne(
-  machine: ReplicatedMachine,
+  machine: ReplicatedStateMachine,
   first: bigint,
   played: FuzzStep,
 ): Promise<FuzzVerdict> {

@@ -2,7 +2,7 @@
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import { openExecutor } from '../../../src/machine/executor.ts';
-import type { ReplicatedMachine } from '../../../src/machine/machine.ts';
+import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { DamagedState } from '../../../src/machine/raw.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
 import { memoryDatabase } from '../isolated-host.ts';
@@ -17,12 +17,12 @@ const GET = Uint8Array.from([2, 0, 1, 97]);
 const SCAN = Uint8Array.from([5, 0, 0, 0, 0, 0, 0, 9]);
 const ADD = Uint8Array.from([4, 0, 1, 97, 0, 0, 0, 0, 0, 0, 0, 1]);
 
-function opened(database: Database): Promise<ReplicatedMachine> {
+function opened(database: Database): Promise<ReplicatedStateMachine> {
   return openExecutor({ database, digest, machine: keyValueMachine() });
 }
 
 async function apply(
-  machine: ReplicatedMachine,
+  machine: ReplicatedStateMachine,
   first: bigint,
   commands: readonly Uint8Array[],
 ): Promise<void> {

@@ -4,7 +4,7 @@ import {
   describeBrokenLinks,
   findDivergedNodes,
   nodeHealth,
-  confirmedLeadership,
+  confirmedLeaderAndTerm,
   remainingFaultTolerance,
 } from '../../../src/monitoring/health/cluster-view.ts';
 import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
@@ -80,17 +80,18 @@ test('a node that does not answer this client counts as up if other nodes receiv
 
 test('a leader counts as gone only if several nodes lost it: a single one may have lost its link', () => {
   const cutOff: ReportOverrides = { missing: { node1: GONE } };
-  expect(confirmedLeadership(viewOf({ node2: cutOff })).leader).toBe('node1');
-  expect(confirmedLeadership(viewOf({ node2: cutOff, node3: cutOff })).leader).toBeNull();
+  expect(confirmedLeaderAndTerm(viewOf({ node2: cutOff })).leader).toBe('node1');
+  expect(confirmedLeaderAndTerm(viewOf({ node2: cutOff, node3: cutOff })).leader).toBeNull();
   expect(
-    confirmedLeadership(viewOf({ node2: cutOff }, { node1: 'silent for 3 s' })).leader,
+    confirmedLeaderAndTerm(viewOf({ node2: cutOff }, { node1: 'silent for 3 s' })).leader,
   ).toBeNull();
 });
 
 test('the leader is the one that f+1 nodes name in their newest term', () => {
   const leaderOf = (...said: readonly ReportOverrides[]): string | null =>
-    confirmedLeadership(viewOf(Object.fromEntries(NODES.map((id, at) => [id, said[at] ?? null]))))
-      .leader;
+    confirmedLeaderAndTerm(
+      viewOf(Object.fromEntries(NODES.map((id, at) => [id, said[at] ?? null]))),
+    ).leader;
   const newer = { term: 6, leader: null };
   expect(leaderOf({}, {}, {}, newer)).toBe('node1');
   expect(leaderOf({}, {}, newer, newer)).toBeNull();
@@ -113,7 +114,7 @@ test('what nodes say of a leader, or of a dead node, counts in one epoch only', 
   const present: ReportOverrides = { epoch: 2, term: 9, leader: 'node2' };
   const liar: ReportOverrides = { ...behind, epoch: 2 };
   const view = viewOf({ node1: behind, node2: null, node3: present, node4: liar });
-  expect(confirmedLeadership(view)).toMatchObject({ epoch: 2, term: 9, leader: null });
+  expect(confirmedLeaderAndTerm(view)).toMatchObject({ epoch: 2, term: 9, leader: null });
   const dying = { ...view, configuration: { ...CONFIGURATION, deadAfterMs: 1_000 } };
   expect(nodeHealth(dying, node2).state).toBe('silent');
 });
@@ -121,7 +122,7 @@ test('what nodes say of a leader, or of a dead node, counts in one epoch only', 
 test('a faulty voter and a faulty learner do not add up to f+1 reports', () => {
   const lie: ReportOverrides = { term: 9, leader: 'node3', committed: 10 ** 9 };
   const view = viewOf({ node1: {}, node2: {}, node3: {}, node4: lie, node5: lie });
-  expect(confirmedLeadership(view)).toMatchObject({ term: 5, leader: 'node1' });
+  expect(confirmedLeaderAndTerm(view)).toMatchObject({ term: 5, leader: 'node1' });
   expect(confirmedCommitIndex(view)).toBe(811);
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   histogramDelta,
-  DURATION_BOUNDS_MS,
+  HISTOGRAM_BUCKETS_MS,
   DurationHistogram,
   meanMs,
   quantileMs,
@@ -127,5 +127,5 @@ test('durations between two reports have a mean and quantiles', () => {
   // The process restarted, so its counts are lower than before.
   expect(histogramDelta(before, durations.read())).toEqual(before);
   durations.add(10 ** 6, 1_000);
-  expect(quantileMs(durations.read(), 0.9)).toBe(DURATION_BOUNDS_MS.at(-1));
+  expect(quantileMs(durations.read(), 0.9)).toBe(HISTOGRAM_BUCKETS_MS.at(-1));
 });

@@ -8,7 +8,7 @@ import { AdminPort } from '../../../src/monitoring/port/admin-port.ts';
 import type { DashboardFileLoader } from '../../../src/monitoring/port/page.ts';
 import type { MonitoredNode } from '../../../src/monitoring/port/node-monitor.ts';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { singleNodeView } from '../../../src/monitoring/health/cluster-view.ts';
+import { clusterViewFromOneNode } from '../../../src/monitoring/health/cluster-view.ts';
 import { buildOverview } from '../../../src/monitoring/health/overview.ts';
 import type { ClusterOverview } from '../../../src/monitoring/health/overview.ts';
 import { faultModelOf } from '../../../src/wire/protocol.ts';
@@ -52,7 +52,7 @@ export class FakeMonitoredNode implements MonitoredNode {
 
   overview = (): ClusterOverview => {
     const report = this.report();
-    const view = singleNodeView(report, this.membership());
+    const view = clusterViewFromOneNode(report, this.membership());
     return buildOverview(report, view, view, NAMES);
   };
 }

@@ -11,23 +11,23 @@ import { OctetString } from 'asn1js';
 import { Certificate, Extension } from 'pkijs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
-  issueFromRoot,
-  issueFromNodeAuthority,
-  createRootAuthority,
+  issueCertFromRootCa,
+  issueCertFromNodeCa,
+  createRootCa,
 } from '../../../src/network/certificates/authority.ts';
 import {
   nodeTlsFiles,
   readCertificateAndKey,
   renewNodeCertificates,
-  writeRootAuthority,
+  writeRootCa,
 } from '../../../src/network/certificates/files.ts';
 import {
   installCertificate,
-  certificateAnswerPath,
+  csrResponsePath,
   installPendingCertificate,
-} from '../../../src/network/certificates/answers.ts';
+} from '../../../src/network/certificates/install.ts';
 import {
-  answerCertRequest,
+  signCertRequest,
   validateCertRequest,
   createCertificateSigningRequest,
 } from '../../../src/network/certificates/requests.ts';
@@ -49,8 +49,8 @@ let directory: string;
 let root: CertificateAndKey;
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'tangaroa-pki-'));
-  root = await createRootAuthority('acme.example');
-  await writeRootAuthority(directory, root);
+  root = await createRootCa('acme.example');
+  await writeRootCa(directory, root);
 });
 afterEach(async () => {
   vi.useRealTimers();
@@ -59,7 +59,10 @@ afterEach(async () => {
 
 async function authorityOf(name: string, hosts: readonly string[]): Promise<CertificateAndKey> {
   const { key, publicKey } = generateTlsKeyPair();
-  return { certificate: await issueFromRoot({ kind: 'node', name, hosts, publicKey }, root), key };
+  return {
+    certificate: await issueCertFromRootCa({ kind: 'node', name, hosts, publicKey }, root),
+    key,
+  };
 }
 
 /** Whether a client that trusts the root accepts a server with this certificate, and if not, why. */
@@ -81,7 +84,7 @@ async function verdictOn(
 
 it('a node can certify itself for its own hosts', async () => {
   const issuer = await authorityOf('n1', ['n1.example']);
-  const own = await issueFromNodeAuthority('n1', issuer);
+  const own = await issueCertFromNodeCa('n1', issuer);
   expect(subjectAltNamesOf(new X509Certificate(own.certificate))).toEqual({
     uris: ['spiffe://acme.example/node/n1'],
     hosts: ['n1.example'],
@@ -132,7 +135,7 @@ it('W1: a node also certifies its client, and renews that at half its lifetime',
 
 async function answerRequest(...of: Parameters<typeof validateCertRequest>) {
   const order = await validateCertRequest(...of);
-  return { ...order, answer: await answerCertRequest(order) };
+  return { ...order, answer: await signCertRequest(order) };
 }
 
 it("the root answers a node's request, and no secret leaves the node", async () => {
@@ -149,7 +152,7 @@ it("the root answers a node's request, and no secret leaves the node", async () 
   const files = { ca, own: issuer };
   await installPendingCertificate(home, 'n5', files);
   expect((await readCertificateAndKey(issuer)).certificate).toBe('');
-  await writeFile(certificateAnswerPath(home, 'n5'), answer);
+  await writeFile(csrResponsePath(home, 'n5'), answer);
   const others = { ca, own: join(home, 'other.pem') };
   await createCertificateSigningRequest(others.own, 'n5', hosts);
   await expect(installPendingCertificate(home, 'n5', others)).rejects.toThrow(
@@ -158,7 +161,7 @@ it("the root answers a node's request, and no secret leaves the node", async () 
   const empty = installCertificate(new Uint8Array(), 'n5.answer', files);
   await expect(empty).rejects.toThrow('run cert issue again');
   await installPendingCertificate(home, 'n5', files);
-  await expect(readFile(certificateAnswerPath(home, 'n5'))).rejects.toThrow('ENOENT');
+  await expect(readFile(csrResponsePath(home, 'n5'))).rejects.toThrow('ENOENT');
   await renewNodeCertificates(home, 'n5');
   expect(await readFile(ca, 'utf8')).toBe(root.certificate);
   expect(await verdictOn(await readCertificateAndKey(node), 'n5.example')).toBe('good');
@@ -192,18 +195,18 @@ it.each([
   ['RSA', generateKeyPairSync('rsa', { modulusLength: 2_048 })],
   ['P-384', generateKeyPairSync('ec', { namedCurve: 'P-384' })],
 ])('an authority made by another program can certify nodes as well: %s', async (_, pair) => {
-  await writeRootAuthority(directory, await foreignRoot(pair, 'spiffe://acme.example/db'));
+  await writeRootCa(directory, await foreignRoot(pair, 'spiffe://acme.example/db'));
   const { issuer, ca, node } = nodeTlsFiles(join(directory, 'n5'));
   const request = await createCertificateSigningRequest(issuer, 'n5', ['n5.example']);
   const { answer } = await answerRequest(directory, request, 'n5.request');
-  await writeFile(certificateAnswerPath(join(directory, 'n5'), 'n5'), answer);
+  await writeFile(csrResponsePath(join(directory, 'n5'), 'n5'), answer);
   await installPendingCertificate(join(directory, 'n5'), 'n5', { ca, own: issuer });
   await renewNodeCertificates(join(directory, 'n5'), 'n5');
   const files = { ca, own: { cert: node, key: node } };
   const owner = { kind: 'node', name: 'n5', host: null } as const;
   expect((await readCredentials(files, owner)).uriPrefix).toBe('spiffe://acme.example/db');
 
-  await writeRootAuthority(directory, await foreignRoot(pair, ''));
+  await writeRootCa(directory, await foreignRoot(pair, ''));
   await expect(answerRequest(directory, request, 'n5.request')).rejects.toThrow(
     'must have exactly one URI',
   );
@@ -211,7 +214,7 @@ it.each([
 
 it('dates from 2050 on have years of four digits (RFC 5280, 4.1.2.5)', async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2031-02-03T04:05:06.789Z') });
-  const { certificate } = await createRootAuthority('later');
+  const { certificate } = await createRootCa('later');
   const { validFrom, validTo } = new X509Certificate(certificate);
   expect([validFrom, validTo].map((text) => new Date(text).toISOString())).toEqual([
     '2031-02-03T03:05:06.000Z',

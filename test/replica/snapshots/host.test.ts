@@ -5,10 +5,10 @@ import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { ClientId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { ZERO_HASH } from '../../../src/consensus/model/ids.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
-import { HostFailure } from '../../../src/replica/failure.ts';
-import { Host } from '../../../src/replica/host.ts';
-import type { AnyReplica, HostDeps } from '../../../src/replica/host.ts';
-import type { NextReplicaState } from '../../../src/replica/replica.ts';
+import { ReplicaHostFailure } from '../../../src/replica/failure.ts';
+import { ReplicaHost } from '../../../src/replica/host.ts';
+import type { AnyReplica, ReplicaHostDeps } from '../../../src/replica/host.ts';
+import type { NextEpochStartState } from '../../../src/replica/replica.ts';
 import type { SnapshotManager } from '../../../src/replica/snapshots/snapshots.ts';
 import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
@@ -21,8 +21,8 @@ const recovered = { commit: null } as RecoveredState;
 
 /** A replica that ends on request, with `successor` if there is one by then. */
 class LazyReplica {
-  successor: NextReplicaState | null = null;
-  readonly stopped: Promise<NextReplicaState | null>;
+  successor: NextEpochStartState | null = null;
+  readonly stopped: Promise<NextEpochStartState | null>;
   end!: (error?: Error) => void;
 
   constructor() {
@@ -34,13 +34,13 @@ class LazyReplica {
   start = (): void => undefined;
   resign = (): void => undefined;
   announce = (): void => undefined;
-  stop = (): Promise<NextReplicaState | null> => {
+  stop = (): Promise<NextEpochStartState | null> => {
     this.end();
     return this.stopped;
   };
 }
 
-function makeHost(own: Partial<HostDeps> = {}) {
+function makeHost(own: Partial<ReplicaHostDeps> = {}) {
   const replicas: LazyReplica[] = [];
   const epochs = epochsOf(cluster.configuration);
   const secretOf = (id: NodeId): Uint8Array => cluster.secretKeys.get(id) as Uint8Array;
@@ -59,10 +59,10 @@ function makeHost(own: Partial<HostDeps> = {}) {
   };
   /** Ends the current catch-up with a result, or with null to wait for more. */
   let waiting: (result: RecoveredState | null) => void = () => undefined;
-  const take = vi.fn<HostDeps['catchUp']['take']>();
+  const take = vi.fn<ReplicaHostDeps['catchUp']['take']>();
   const caughtUp = (result: RecoveredState | null): void => waiting(result);
   const catchUp = { hasArrived: false };
-  const host = new Host({
+  const host = new ReplicaHost({
     catchUp: {
       get hasArrived() {
         return catchUp.hasArrived;
@@ -87,7 +87,7 @@ function makeHost(own: Partial<HostDeps> = {}) {
     whileAbsent: (_, frame) => void answered.push(frame),
     ...own,
   });
-  const successor: NextReplicaState = { proof, recovered };
+  const successor: NextEpochStartState = { proof, recovered };
   const heard = { take, entered, answered };
   return { host, replicas, caughtUp, catchUp, snapshots, epochs, successor, ...heard };
 }
@@ -184,7 +184,7 @@ test('G8: a removed node that needs deleted entries stops when a quorum of the n
 
 test('G8: a node whose log does not show its removal leaves once peers prove it', async () => {
   let onRemoved: (reason: string) => void = () => undefined;
-  const removal: HostDeps['removal'] = {
+  const removal: ReplicaHostDeps['removal'] = {
     start: (told) => (onRemoved = told),
     stop: () => undefined,
     peerFrame: (from) => onRemoved(`${from} says so`),
@@ -206,7 +206,7 @@ test('L1: a removed node gets no part of the state', () => {
 
 test('a host that fails stops everything that it started', async () => {
   const { host, replicas, snapshots } = await running();
-  replicas[0]!.end(new HostFailure('store-failed', 'no space left on device'));
+  replicas[0]!.end(new ReplicaHostFailure('store-failed', 'no space left on device'));
   await expect(host.stopped).rejects.toThrow('no space');
   expect(snapshots.stop).toHaveBeenCalled();
 });

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { PlaygroundRun } from '../../../src/tools/playground/run/run.ts';
 import { findLeaderView, findDivergedIndexes } from '../../../src/tools/playground/run/scene.ts';
-import type { ClusterScene } from '../../../src/tools/playground/run/scene.ts';
+import type { ClusterDiagramState } from '../../../src/tools/playground/run/scene.ts';
 import type { PlaygroundAction } from '../../../src/tools/playground/run/setup.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { NODE_RUNTIME } from '../simulator/node-runtime.ts';
@@ -34,7 +34,7 @@ function shownOf({ clusters }: PlaygroundRun, untilMs: number): unknown {
   }));
 }
 
-function sceneIn({ clusters, nowMs }: PlaygroundRun): ClusterScene {
+function sceneIn({ clusters, nowMs }: PlaygroundRun): ClusterDiagramState {
   return (clusters.at(-1) as PlaygroundRun['clusters'][0]).recorder.record.sceneAt(nowMs);
 }
 

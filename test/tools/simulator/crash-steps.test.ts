@@ -9,7 +9,7 @@ import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/c
 import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
 import {
   addRandomClient,
-  changeFirstLeader,
+  changeEpochFirstLeader,
   removeRandomClient,
 } from '../../../src/tools/simulator/changes/next-change.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
@@ -20,7 +20,7 @@ import {
   rotateRandomVoterKeys,
 } from '../../../src/tools/simulator/changes/next-node-change.ts';
 import { reconfigurationPlanWith, leaderOf, faultlessCluster } from './faultless-cluster.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 
 const JOINING = 'm1' as NodeId;
 const BOUND_MS = 120_000;
@@ -173,7 +173,7 @@ const KINDS: readonly (readonly [string, Play])[] = [
   ['a node that returns without its log', comesBack],
   ['a node whose log lacks an entry', losesEntry],
   ['the leader, while keys are rotated', changing(rotateRandomVoterKeys)],
-  ['the leader, while another one is named', changing(changeFirstLeader)],
+  ['the leader, while another one is named', changing(changeEpochFirstLeader)],
   ['a standby that is added', changing(addRandomStandby, 'the joining node')],
   [
     'the leader, while a change is turned back',

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { addRandomClient } from '../../../src/tools/simulator/changes/next-change.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { positionOfKey } from '../../../src/storage/log-records.ts';
 import {
   reconfigurationPlanWith,

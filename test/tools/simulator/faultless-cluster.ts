@@ -1,13 +1,13 @@
 /** Clusters without random faults, so that a test controls every fault. */
 import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { TraitorPlan } from '../../../src/tools/simulator/adversary/drawing.ts';
+import type { TraitorPlan } from '../../../src/tools/simulator/adversary/random-plans.ts';
 import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import type { SimSnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
-import { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /** Longer than any of these runs. */

@@ -12,7 +12,7 @@ import {
 } from '../../../src/tools/simulator/lagging-voter-scenario.ts';
 import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { decodePeerMessage } from '../../../src/wire/peer.ts';
 import {
   reconfigurationPlanWith,

@@ -11,7 +11,7 @@ import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { isProtocolName, PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
 import { CHECKER_DESCRIPTIONS } from '../../../src/tools/simulator/checkers/checker.ts';
 import { PROTOCOL_PROFILES } from '../../../src/tools/simulator/protocol-profiles.ts';
-import { listAllAttacks } from '../../../src/tools/simulator/adversary/drawing.ts';
+import { listAllAttacks } from '../../../src/tools/simulator/adversary/random-plans.ts';
 import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
 import { reportContrast } from './raft/contrast-report.ts';

@@ -4,7 +4,7 @@ import { Random } from '../../../src/base/random.ts';
 import { openClientInSimulator } from '../../../src/tools/simulator/clients/library.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
-import { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /** By then, all clients are linked, and know who leads. */

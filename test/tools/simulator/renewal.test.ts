@@ -9,7 +9,7 @@ import {
   rotateVoterKeys,
 } from '../../../src/tools/simulator/changes/next-node-change.ts';
 import { reconfigurationPlanWith, faultlessCluster } from './faultless-cluster.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 
 const BOUND_MS = 120_000;
 /** The time between two changes. */

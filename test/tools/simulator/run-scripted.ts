@@ -7,7 +7,7 @@ import {
   runSeed,
   type SimRunResult,
 } from '../../../src/tools/simulator/run.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 /**

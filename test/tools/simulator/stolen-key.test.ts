@@ -6,7 +6,7 @@ import {
   addRandomStandby,
   rotateVoterKeys,
 } from '../../../src/tools/simulator/changes/next-node-change.ts';
-import type { SimCluster } from '../../../src/tools/simulator/world.ts';
+import type { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { reconfigurationPlanWith, faultlessCluster } from './faultless-cluster.ts';
 
 const [THIEF, ROBBED, OTHER] = ['n1', 'n2', 'n3'] as [NodeId, NodeId, NodeId];

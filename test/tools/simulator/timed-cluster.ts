@@ -12,7 +12,7 @@ import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { LatencyModel } from '../../../src/tools/simulator/network.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
 import type { SimPlan } from '../../../src/tools/simulator/plan.ts';
-import { SimCluster } from '../../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
 import { decodePeerMessage } from '../../../src/wire/peer.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 

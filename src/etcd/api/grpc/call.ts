@@ -4,13 +4,13 @@ import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import type { Http2Headers } from '../../http2/request.ts';
 import type { Http2StreamListener, Http2Stream } from '../../http2/stream.ts';
 import {
-  retryOnLostView,
+  retryOnLostRevisionView,
   findCallHandler,
   type EtcdCaller,
   type CallStream,
   type EtcdServices,
 } from '../calls.ts';
-import { retrySafeError, EtcdError, etcdError } from '../errors.ts';
+import { toErrorSafeFromRetry, EtcdError, etcdError } from '../errors.ts';
 import type { ActiveCall, ActiveCalls } from '../active-calls.ts';
 import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
 import { toCallError } from '../net/failure.ts';
@@ -121,7 +121,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
    * Ends the call with an error. Messages that were already written stay buffered until the caller has received them.
    */
   end(error: EtcdError): void {
-    this.#reply.fail(retrySafeError(error, this));
+    this.#reply.fail(toErrorSafeFromRetry(error, this));
     this.#finish();
   }
 
@@ -171,7 +171,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
     if (bytes === null) throw new EtcdError('INTERNAL', 'grpc: the call has no request');
     const request = decode(method, bytes);
     await access.check(this.#connection, method.name, request);
-    await retryOnLostView(this, async () => {
+    await retryOnLostRevisionView(this, async () => {
       const answered = await findCallHandler(method, services)(request as never, this);
       if (answered instanceof ChunkedMessage) await this.#send(method, answered);
       else this.#reply.end(encodeMessageParts(method.response, [answered as ProtoMessage]));

@@ -24,7 +24,7 @@ import {
   isSerializableTxn,
   flattenOperations,
   toPutOperation,
-  toTransaction,
+  toEtcdTransaction,
 } from './command.ts';
 import { withRangeStart, toKeySelector } from './keys.ts';
 import { PageCountCache } from './page-counts.ts';
@@ -133,7 +133,7 @@ export class KeyValueService {
 
   async txn(request: InboundProto<'TxnRequest'>, caller: EtcdCaller): Promise<ChunkedMessage> {
     checkTransaction(request);
-    const command = toTransaction(request);
+    const command = toEtcdTransaction(request);
     const { cluster, state, headers } = this.#deps;
     const isReading = isReadOnlyTxn(request);
     if (!isReading) await checkRevisions(request, command, state);

@@ -56,10 +56,10 @@ function toOperation(operation: InboundProto<'RequestOp'>): readonly EtcdOperati
     const { key, range_end } = request_delete_range;
     return [{ type: 'delete', keys: toKeySelector(key, range_end) }];
   }
-  return request_txn === null ? [] : [toTransaction(request_txn)];
+  return request_txn === null ? [] : [toEtcdTransaction(request_txn)];
 }
 
-export function toTransaction(request: InboundProto<'TxnRequest'>): EtcdTransaction {
+export function toEtcdTransaction(request: InboundProto<'TxnRequest'>): EtcdTransaction {
   const { compare, success, failure } = request;
   return {
     type: 'transaction',

@@ -57,7 +57,7 @@ export function filterByRevision(
 }
 
 /** Sorts in place. The input is in key order. */
-export function sortWrites(
+export function sortRangeResult(
   writes: KeyWrite[],
   { sort_order, sort_target }: InboundProto<'RangeRequest'>,
 ): void {

@@ -13,11 +13,11 @@ import {
   hasRevisionFilter,
   needsSorting,
   mustReadWholeRange,
-  sortWrites,
+  sortRangeResult,
   SORT_TARGET,
 } from './order.ts';
 import type { PageCountCache } from './page-counts.ts';
-import { readValuePages } from './values.ts';
+import { readValuesInPages } from './values.ts';
 
 const NO_VALUE = new Uint8Array();
 /** The estimated memory that one key needs during a sort, not counting its value. */
@@ -147,7 +147,7 @@ export class RangeReader {
         writes = writes.concat(found);
         yield { revision };
       }
-      sortWrites(writes, request);
+      sortRangeResult(writes, request);
       const more = writes.length > limit;
       if (more) writes.length = limit;
       if (byValue) yield { revision, kvs: toResponseKeyValues(writes, request) };
@@ -165,7 +165,7 @@ export class RangeReader {
   ): RangeResponseParts {
     if (request.keys_only) yield { revision, kvs: toResponseKeyValues(writes, request) };
     else
-      for await (const some of readValuePages(this.#view, writes))
+      for await (const some of readValuesInPages(this.#view, writes))
         yield { revision, kvs: toResponseKeyValues(some, request) };
   }
 }

@@ -1,11 +1,11 @@
 /** Reads writes by their ids, in as many pages as necessary. */
 import { QUERY_WRITE_IDS_MAX } from '../../machine/query.ts';
 import type { KeyWrite, WriteId } from '../../machine/write.ts';
-import { etcdError, ViewLostError } from '../errors.ts';
+import { etcdError, RevisionViewLostError } from '../errors.ts';
 import type { RevisionView } from '../state/view.ts';
 
 /** Reads the writes in the order of `ids`. The result has null in place of each write that was compacted. */
-export async function readWrites(
+export async function readWritesById(
   view: RevisionView,
   ids: readonly WriteId[],
 ): Promise<readonly (KeyWrite | null)[]> {
@@ -19,7 +19,7 @@ export async function readWrites(
 }
 
 /** @throws EtcdError if a write was compacted */
-export async function* readValuePages(
+export async function* readValuesInPages(
   view: RevisionView,
   writes: readonly KeyWrite[],
 ): AsyncGenerator<readonly KeyWrite[], void, undefined> {
@@ -31,7 +31,7 @@ export async function* readValuePages(
     });
     read += answer.writes.length;
     yield answer.writes.map((write) => {
-      if (write === null) throw new ViewLostError(etcdError('compacted'));
+      if (write === null) throw new RevisionViewLostError(etcdError('compacted'));
       return write;
     });
   }

@@ -12,10 +12,10 @@ import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { AnswerToQuery } from '../state/view.ts';
+import type { EtcdAnswerTo } from '../state/view.ts';
 import type { ServerClock } from '../state/clock.ts';
 import type { LeaseExpirer } from './expirer.ts';
-import { grantLease } from './rights.ts';
+import { grantLease } from './permission.ts';
 
 const TTL_SECONDS_MIN = 2;
 const CONCURRENT_RENEWALS_MAX = 64;
@@ -105,7 +105,7 @@ export class LeaseService {
     if (!withKeys) return left;
     const keys = [...first.keys];
     for (let from = first.next; from !== null;) {
-      const more: AnswerToQuery<'lease'> = await view.ask({ ...query, from });
+      const more: EtcdAnswerTo<'lease'> = await view.ask({ ...query, from });
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }

@@ -1,6 +1,6 @@
 /** Loads the protobuf definitions, and lists their RPC methods. */
 import protobuf from 'protobufjs';
-import { PROTO_DEFINITIONS } from './descriptions.ts';
+import { PROTO_DEFINITIONS } from './proto-definitions.ts';
 
 export type ProtoMessage = Readonly<Record<string, unknown>>;
 

@@ -8,7 +8,7 @@ import type {
   MVCC_PROTO,
   LOCK_PROTO,
   ETCD_SERVER_PROTO,
-} from './descriptions.ts';
+} from './proto-definitions.ts';
 import type { Int64 } from './numbers.ts';
 
 type Descriptions =

@@ -2,18 +2,18 @@
  * P5: finds the keys and leases that a call names. Access control needs nothing else to decide whether the call is
  * allowed.
  */
-import type { AccessMode, AccessedRange } from '../../../base/role.ts';
+import type { AccessMode, KeyRangeAccess } from '../../../base/role.ts';
 import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { transactionAccesses, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
 import { NO_LEASE } from '../../machine/write.ts';
-import { flattenOperations, toTransaction } from '../kv/command.ts';
+import { flattenOperations, toEtcdTransaction } from '../kv/command.ts';
 import { toKeySelector } from '../kv/keys.ts';
 import type { Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import { lockQueueRange } from '../recipes/queue.ts';
 
 export interface CallKeysAndLeases {
-  readonly keys: readonly AccessedRange[];
+  readonly keys: readonly KeyRangeAccess[];
   /** The leases that the call reads, renews or ends, or to which it attaches keys. */
   readonly leases?: { readonly access: AccessMode; readonly ids: readonly bigint[] };
 }
@@ -25,7 +25,7 @@ interface KeyRange {
   readonly range_end: Uint8Array;
 }
 
-function range(access: AccessMode, { key, range_end }: KeyRange): AccessedRange {
+function range(access: AccessMode, { key, range_end }: KeyRange): KeyRangeAccess {
   return accessToKeys(access, toKeySelector(key, range_end));
 }
 
@@ -44,7 +44,7 @@ function leasesIn({ then, else: otherwise }: EtcdTransaction): readonly bigint[]
 }
 
 function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
-  const command = toTransaction(request);
+  const command = toEtcdTransaction(request);
   const read = flattenOperations(request).flatMap(({ request_range }) =>
     request_range === null ? [] : [range('read', request_range)],
   );

@@ -2,13 +2,13 @@
 import type protobuf from 'protobufjs';
 import type { Socket } from 'node:net';
 import {
-  retryOnLostView,
+  retryOnLostRevisionView,
   findCallHandler,
   type EtcdCaller,
   type CallStream,
   type EtcdServices,
 } from '../calls.ts';
-import { asEtcdError, retrySafeError, EtcdError, etcdError } from '../errors.ts';
+import { asEtcdError, toErrorSafeFromRetry, EtcdError, etcdError } from '../errors.ts';
 import type { ActiveCall, ActiveCalls } from '../active-calls.ts';
 import { messageToJson } from '../messages/json.ts';
 import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
@@ -135,7 +135,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
       // Clients do not retry a JSON request after a deadline error, so that error can be sent unchanged.
       throw known === null || known.status === 'DEADLINE_EXCEEDED'
         ? error
-        : retrySafeError(known, this);
+        : toErrorSafeFromRetry(known, this);
     } finally {
       clearTimeout(this.#deadline);
       socket.off('end', leave);
@@ -177,7 +177,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
     const { value } = await this.#read().next();
     const decoded = value ?? request.create();
     if (value === undefined) await access.check(this.#peer.socket, name, decoded);
-    await retryOnLostView(this, async () => {
+    await retryOnLostRevisionView(this, async () => {
       const answered = await findCallHandler(this.#method, services)(decoded as never, this);
       if (answered instanceof ChunkedMessage) await this.#send(answered);
       else this.#finish(JSON.stringify(messageToJson(response, answered as ProtoMessage)));

@@ -1,6 +1,6 @@
 /** etcd's Lock and Election services. One class implements both, because their method names do not overlap. */
 import type { KeyWrite } from '../../machine/write.ts';
-import { throwIfServerEnded, type EtcdCaller, type CallStream } from '../calls.ts';
+import { throwIfServerEndedStream, type EtcdCaller, type CallStream } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import { checkKey, checkValueSize } from '../kv/check.ts';
@@ -8,7 +8,7 @@ import { toKeyValue } from '../kv/key-value.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { unsealErrorOf } from '../state/sealing.ts';
-import { waitForWrite } from './next-write.ts';
+import { waitForKeyChange } from './next-write.ts';
 import { lockQueueRange, LockQueues, type LockQueueEntry, type LockQueueDeps } from './queue.ts';
 
 const NO_VALUE = new Uint8Array();
@@ -99,10 +99,10 @@ export class LockElectionService {
           await send({ header: this.#deps.headers.of(revision), kv: leaderIn(first) });
         }
         const filter = { keys: lockQueueRange(name), skipsPuts: false };
-        await waitForWrite(this.#deps, filter, revision + 1, signal);
+        await waitForKeyChange(this.#deps, filter, revision + 1, signal);
       }
     }
-    throwIfServerEnded(exchange);
+    throwIfServerEndedStream(exchange);
   }
 }
 

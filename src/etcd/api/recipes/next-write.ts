@@ -9,7 +9,7 @@ const CANCELLED = new EtcdError('CANCELLED', 'etcdserver: request canceled');
 /**
  * Resolves once one of the keys is written at revision `from` or later. @throws EtcdError if the signal aborts first
  */
-export async function waitForWrite(
+export async function waitForKeyChange(
   { hub }: { readonly hub: WatchHub },
   filter: Pick<EtcdWatchOptions, 'keys' | 'skipsPuts'>,
   from: number,

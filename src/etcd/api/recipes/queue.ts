@@ -10,13 +10,13 @@ import { EtcdError } from '../errors.ts';
 import { checkKey, checkValueSize } from '../kv/check.ts';
 import { readRange, type RangeReadResult } from '../kv/history.ts';
 import { randomLeaseId } from '../lease/calls.ts';
-import { grantLease } from '../lease/rights.ts';
+import { grantLease } from '../lease/permission.ts';
 import type { Int64 } from '../messages/numbers.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
 import type { WatchHub } from '../watch/hub.ts';
-import { waitForWrite } from './next-write.ts';
+import { waitForKeyChange } from './next-write.ts';
 
 const DEFAULT_TTL_SECONDS = 60;
 
@@ -111,7 +111,7 @@ export class LockQueues {
           .toSorted((a, b) => b.created - a.created)[0];
         if (before === undefined) return revision;
         const keys = { isRange: false, key: before.key } as const;
-        await waitForWrite(this.#deps, { keys, skipsPuts: true }, revision + 1, caller.signal);
+        await waitForKeyChange(this.#deps, { keys, skipsPuts: true }, revision + 1, caller.signal);
       }
     } catch (error) {
       await this.leave(entry, caller);

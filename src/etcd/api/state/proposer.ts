@@ -7,7 +7,7 @@ import {
   encodeEtcdCommand,
   TRANSACTION_PIECE_BYTES_MAX,
   type EtcdCommandResult,
-  type SingleRequestCommand,
+  type UnsplitEtcdCommand,
 } from '../../machine/command.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { writesKeyTwice } from '../../machine/overlap.ts';
@@ -56,7 +56,7 @@ export class CommandProposer {
    * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
    */
   execute(
-    command: SingleRequestCommand,
+    command: UnsplitEtcdCommand,
     caller: Partial<EtcdCaller> = {},
   ): Promise<EtcdCommandResult> {
     const comparesSealed =
@@ -86,10 +86,7 @@ export class CommandProposer {
     throw etcdError('busy');
   }
 
-  async #send(
-    plain: SingleRequestCommand,
-    caller: Partial<EtcdCaller>,
-  ): Promise<EtcdCommandResult> {
+  async #send(plain: UnsplitEtcdCommand, caller: Partial<EtcdCaller>): Promise<EtcdCommandResult> {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
     const { writes = 0 } = caller;

@@ -9,7 +9,7 @@ import type {
   EtcdTransaction,
 } from '../../machine/transaction-layout.ts';
 import {
-  branchOutcomes,
+  txnCompareOutcomes,
   resolveBranches,
   type ResolvedTransaction,
 } from '../../machine/transaction.ts';
@@ -60,12 +60,12 @@ async function evaluateLocally(
  * Determines which branches a transaction would take now. The result has the same form as the state machine's answer to
  * a `judge` query.
  */
-export async function evaluateBranches(
+export async function evaluateTxnBranches(
   view: RevisionView,
   transaction: EtcdTransaction,
 ): Promise<{ readonly steps: readonly number[]; readonly revision: number }> {
   const { judged, revision } = await evaluateLocally(view, transaction);
-  return { steps: branchOutcomes(judged), revision };
+  return { steps: txnCompareOutcomes(judged), revision };
 }
 
 /** Returns compares that succeed only if none of these keys has changed, and no key was added to the range. */

@@ -6,16 +6,16 @@ import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdDataQuery } from '../../machine/query.ts';
 import { Rejected } from '../../../machine/api.ts';
-import { ReadBudgetExhausted } from '../../../machine/raw.ts';
+import { ReadBudgetError } from '../../../machine/raw.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { EtcdError, etcdError, rejectionToEtcdError } from '../errors.ts';
 import { MemoryPool } from '../pool.ts';
 import type { EtcdBackend, BackendProgress } from '../ports.ts';
 import type { CommitIndexReader } from './commit-index.ts';
-import { evaluateBranches } from './sealed-compares.ts';
+import { evaluateTxnBranches } from './sealed-compares.ts';
 import { EtcdValueSealer } from './sealing.ts';
 import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './clock.ts';
-import { RevisionView, type AnswerToQuery, type ReadFreshness } from './view.ts';
+import { RevisionView, type EtcdAnswerTo, type ReadFreshness } from './view.ts';
 
 interface ApplyWaiter {
   readonly index: number;
@@ -23,7 +23,7 @@ interface ApplyWaiter {
 }
 
 function refusalOf(error: unknown): unknown {
-  if (error instanceof ReadBudgetExhausted) return rejectionToEtcdError('busy');
+  if (error instanceof ReadBudgetError) return rejectionToEtcdError('busy');
   return error instanceof Rejected ? rejectionToEtcdError(error.code) : error;
 }
 
@@ -139,10 +139,10 @@ export class EtcdStateReader {
     query: Q,
     freshness: ReadFreshness,
     caller: Pick<EtcdCaller, 'isOver'> = SERVER,
-  ): Promise<AnswerToQuery<Q['type']>> {
+  ): Promise<EtcdAnswerTo<Q['type']>> {
     const node = this.#node;
     if (query.type === 'judge' && this.sealing.comparesSealedValues(query.transaction))
-      return (await this.#judge(query.transaction, freshness, caller)) as AnswerToQuery<Q['type']>;
+      return (await this.#judge(query.transaction, freshness, caller)) as EtcdAnswerTo<Q['type']>;
     if (freshness === 'newest' && node.newest === undefined) await this.catchUp();
     if (node.applied < this.#written) await this.reach(this.#written);
     const semaphore = this.#semaphoreFor(query);
@@ -151,7 +151,7 @@ export class EtcdStateReader {
       if (semaphore !== null && caller.isOver)
         throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
       const newest = freshness === 'newest' ? node.newest?.(query) : undefined;
-      return this.sealing.open((await (newest ?? node.ask(query))) as AnswerToQuery<Q['type']>);
+      return this.sealing.open((await (newest ?? node.ask(query))) as EtcdAnswerTo<Q['type']>);
     } catch (error) {
       throw refusalOf(error);
     } finally {
@@ -163,10 +163,10 @@ export class EtcdStateReader {
     transaction: EtcdTransaction,
     freshness: ReadFreshness,
     caller: Pick<EtcdCaller, 'isOver'>,
-  ): Promise<AnswerToQuery<'judge'>> {
+  ): Promise<EtcdAnswerTo<'judge'>> {
     const view = this.view(freshness, caller);
     const state = await view.ask({ type: 'state' });
-    return { ...state, type: 'judge', ...(await evaluateBranches(view, transaction)) };
+    return { ...state, type: 'judge', ...(await evaluateTxnBranches(view, transaction)) };
   }
 
   /**

@@ -1,12 +1,12 @@
 /** A call's consistent view of the state, at one revision (W11). */
 import type { EtcdAnswer, EtcdDataQuery } from '../../machine/query.ts';
-import { endOfRevision, revisionRequiredFor } from '../../machine/write.ts';
+import { endOfRevision, minRevisionForWriteId } from '../../machine/write.ts';
 import type { EtcdCaller } from '../calls.ts';
-import { etcdError, isEtcdError, ViewLostError } from '../errors.ts';
+import { etcdError, isEtcdError, RevisionViewLostError } from '../errors.ts';
 import type { MemoryPool } from '../pool.ts';
 import type { BackendProgress } from '../ports.ts';
 
-export type AnswerToQuery<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
+export type EtcdAnswerTo<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
 /** How up to date a read must be. */
 export type ReadFreshness =
@@ -22,7 +22,7 @@ interface ViewSource {
     query: Q,
     freshness: ReadFreshness,
     caller?: Pick<EtcdCaller, 'isOver'>,
-  ): Promise<AnswerToQuery<Q['type']>>;
+  ): Promise<EtcdAnswerTo<Q['type']>>;
   catchUp(): Promise<unknown>;
 }
 
@@ -50,7 +50,7 @@ export class RevisionView {
    * Answers a query. The first query fixes the view's revision, and later range queries read at that revision. Data
    * without a history, such as leases, may be newer. @throws EtcdError, also if there is no memory for the answer
    */
-  async ask<Q extends EtcdDataQuery>(query: Q): Promise<AnswerToQuery<Q['type']>> {
+  async ask<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerTo<Q['type']>> {
     try {
       if (this.#revision > 0) return await this.#askLater(query);
       const answer = await this.#state.ask(query, this.#freshness, this.#caller);
@@ -61,26 +61,26 @@ export class RevisionView {
       // The caller names a revision that this server does not know yet. So the server catches up, and the call starts
       // again.
       await this.#state.catchUp();
-      throw new ViewLostError(error);
+      throw new RevisionViewLostError(error);
     }
   }
 
-  async #askLater<Q extends EtcdDataQuery>(query: Q): Promise<AnswerToQuery<Q['type']>> {
+  async #askLater<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerTo<Q['type']>> {
     const revision = this.#revision;
     const at = query.type === 'range' ? (query.at ?? endOfRevision(revision)) : null;
-    if (at !== null && revisionRequiredFor(at) > revision) throw etcdError('future-revision');
+    if (at !== null && minRevisionForWriteId(at) > revision) throw etcdError('future-revision');
     try {
       const pinned = at === null ? query : { ...query, at };
       const answer = await this.#state.ask(pinned, 'known', this.#caller);
       // K6: the node has replaced its state since the view was opened, so the view's earlier answers may have been
       // wrong.
       if (this.#state.progress.statesInstalled !== this.statesInstalled)
-        throw new ViewLostError(etcdError('replaced'));
+        throw new RevisionViewLostError(etcdError('replaced'));
       return at === null ? answer : { ...answer, revision };
     } catch (error) {
       const isLost =
-        isEtcdError(error, 'compacted') && at !== null && revisionRequiredFor(at) === revision;
-      throw isLost ? new ViewLostError(error) : error;
+        isEtcdError(error, 'compacted') && at !== null && minRevisionForWriteId(at) === revision;
+      throw isLost ? new RevisionViewLostError(error) : error;
     }
   }
 }

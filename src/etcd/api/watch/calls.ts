@@ -2,7 +2,7 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { permitsAccesses, accessToKeys } from '../../machine/permission.ts';
 import { FIRST_REVISION, type KeySelector } from '../../machine/write.ts';
-import { throwIfServerEnded } from '../calls.ts';
+import { throwIfServerEndedStream } from '../calls.ts';
 import { etcdError } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import { toKeySelector } from '../kv/keys.ts';
@@ -68,7 +68,7 @@ class WatchStream {
     }
     // A client that sends no more requests still receives events.
     await untilAborted(this.#exchange.signal);
-    throwIfServerEnded(this.#exchange);
+    throwIfServerEndedStream(this.#exchange);
   }
 
   #create(request: InboundProto<'WatchCreateRequest'>, revision: number): void {

@@ -1,8 +1,8 @@
 /** Reads the history of writes in whole revisions. Watches get all their events from this history (W12). */
 import type { KeyWrite } from '../../machine/write.ts';
-import { readWrites } from '../kv/values.ts';
+import { readWritesById } from '../kv/values.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { AnswerToQuery } from '../state/view.ts';
+import type { EtcdAnswerTo } from '../state/view.ts';
 
 /**
  * The maximum bytes of previous values to read for one batch. The batch's first revision is read in full even if it
@@ -27,10 +27,7 @@ export async function readHistoryBatch(
   const writes: KeyWrite[] = [];
   let at = { revision: from, place: 0 };
   for (;;) {
-    const answer: AnswerToQuery<'history'> = await state.ask(
-      { type: 'history', from: at },
-      'known',
-    );
+    const answer: EtcdAnswerTo<'history'> = await state.ask({ type: 'history', from: at }, 'known');
     for (const write of answer.writes) writes.push(write);
     const { next, revision: newest } = answer;
     if (next === null) return { writes, to: Math.max(from, newest + 1), newest };
@@ -75,7 +72,7 @@ export async function readPreviousValues(
     const revision = some[0]?.revision ?? 0;
     if (bytes > PREVIOUS_BYTES_MAX && revision !== first) return { previous, to: revision };
     const ids = some.flatMap((write) => write.previous ?? []);
-    for (const [at, found] of (await readWrites(view, ids)).entries()) {
+    for (const [at, found] of (await readWritesById(view, ids)).entries()) {
       const write = some[at];
       if (write === undefined || found === null || found.value === null) continue;
       previous.set(write, found);

@@ -3,7 +3,7 @@
  * asks for it.
  */
 import { findLeaderView } from '../run/scene.ts';
-import type { ClusterScene } from '../run/scene.ts';
+import type { ClusterDiagramState } from '../run/scene.ts';
 import {
   expectClientAnswer,
   FIRST_ELECTION_STEP,
@@ -15,7 +15,7 @@ import {
 import type { Lesson } from './lesson.ts';
 import { findRequestView } from './lesson.ts';
 
-function highestHonestTerm({ nodes }: ClusterScene): number {
+function highestHonestTerm({ nodes }: ClusterDiagramState): number {
   return Math.max(...nodes.filter(({ isLying }) => !isLying).map(({ term }) => term));
 }
 

@@ -4,14 +4,14 @@
  */
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { PlaygroundRun } from '../run/run.ts';
-import type { ClientView, NodeView, ClientRequestView, ClusterScene } from '../run/scene.ts';
+import type { ClientView, NodeView, ClientRequestView, ClusterDiagramState } from '../run/scene.ts';
 import type { PlaygroundAction, ClientName, PlaygroundSetup } from '../run/setup.ts';
 
-export type ClusterScenes = Readonly<Record<ProtocolName, ClusterScene>>;
+export type DiagramStateByProtocol = Readonly<Record<ProtocolName, ClusterDiagramState>>;
 
 export interface ExpectedLessonEvent {
   readonly text: string;
-  readonly isSeen: (scenes: ClusterScenes) => boolean;
+  readonly isSeen: (scenes: DiagramStateByProtocol) => boolean;
 }
 
 export interface LessonStep {
@@ -31,10 +31,10 @@ export interface Lesson {
   readonly steps: readonly LessonStep[];
 }
 
-const EMPTY_SCENE: ClusterScene = { nodes: [], clients: [], cut: [], slow: [] };
+const EMPTY_SCENE: ClusterDiagramState = { nodes: [], clients: [], cut: [], slow: [] };
 
-export function currentClusterScenes(run: PlaygroundRun): ClusterScenes {
-  const sceneOf = (protocol: ProtocolName): ClusterScene =>
+export function currentDiagramStates(run: PlaygroundRun): DiagramStateByProtocol {
+  const sceneOf = (protocol: ProtocolName): ClusterDiagramState =>
     run.clusters
       .find((cluster) => cluster.protocol === protocol)
       ?.recorder.record.sceneAt(run.nowMs) ?? EMPTY_SCENE;
@@ -102,7 +102,7 @@ export class LessonProgress {
   }
 
   #detectEvents(): boolean {
-    const scenes = currentClusterScenes(this.#run);
+    const scenes = currentDiagramStates(this.#run);
     const more = this.step.expectedEvents.filter(
       (event) => !this.#seen.has(event) && event.isSeen(scenes),
     );
@@ -115,13 +115,13 @@ export function lessonActions({ steps }: Lesson): readonly PlaygroundAction[] {
   return steps.flatMap(({ actions = [] }) => actions);
 }
 
-export function findNodeView({ nodes }: ClusterScene, id: string): NodeView | undefined {
+export function findNodeView({ nodes }: ClusterDiagramState, id: string): NodeView | undefined {
   return nodes.find((node) => node.id === id);
 }
 
 /** Finds the client's newest request whose description is `text`. */
 export function findRequestView(
-  { clients }: ClusterScene,
+  { clients }: ClusterDiagramState,
   name: ClientName,
   text: string,
 ): ClientRequestView | undefined {

@@ -4,7 +4,7 @@ import { DISRUPTIVE_FOLLOWER_LESSON } from './disruptive-follower.ts';
 import { ELECTION_LESSON } from './election.ts';
 import type { Lesson } from './lesson.ts';
 import { LYING_LEADER_LESSON } from './lying-leader.ts';
-import { EQUIVOCATION_LESSON } from './same-lie.ts';
+import { EQUIVOCATION_LESSON } from './equivocation.ts';
 
 export const LESSONS: readonly Lesson[] = [
   ELECTION_LESSON,

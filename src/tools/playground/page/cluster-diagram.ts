@@ -2,7 +2,7 @@
 import { svgElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { RecordedFrame } from '../run/record.ts';
-import type { ClientView, ClusterScene } from '../run/scene.ts';
+import type { ClientView, ClusterDiagramState } from '../run/scene.ts';
 import type { ClusterRecorder } from '../run/recorder.ts';
 import {
   clientCoordinates,
@@ -46,7 +46,7 @@ export class ClusterDiagram {
   readonly #shapes = new Map<string, DiagramNode>();
   readonly #flying = new Map<number, DrawnMessage>();
   #points: ReadonlyMap<string, DiagramPoint> = new Map();
-  #scene: ClusterScene | null = null;
+  #scene: ClusterDiagramState | null = null;
 
   constructor(label: string, deps: ClusterDiagramDeps) {
     this.#deps = deps;
@@ -79,7 +79,7 @@ export class ClusterDiagram {
     return this.#points.get(name) ?? clientCoordinates(0, 1);
   }
 
-  #arrange(scene: ClusterScene): void {
+  #arrange(scene: ClusterDiagramState): void {
     const { nodes, clients } = scene;
     const before = this.#scene;
     this.#scene = scene;
@@ -101,7 +101,7 @@ export class ClusterDiagram {
       this.#shapes.set(id, shape);
       this.#nodes.append(shape.element);
     }
-    const linksOf = ({ cut, slow, nodes: all }: ClusterScene): string =>
+    const linksOf = ({ cut, slow, nodes: all }: ClusterDiagramState): string =>
       [all.map(({ id }) => id), cut, slow].join(';');
     if (before === null || linksOf(before) !== linksOf(scene))
       this.#links.replaceChildren(...this.#linkLines(scene));
@@ -109,7 +109,7 @@ export class ClusterDiagram {
       this.#clients.replaceChildren(...clients.map((client) => this.#clientShape(client)));
   }
 
-  #linkLines({ nodes, cut, slow }: ClusterScene): readonly SVGElement[] {
+  #linkLines({ nodes, cut, slow }: ClusterDiagramState): readonly SVGElement[] {
     return nodes.flatMap(({ id: a }, i) =>
       nodes.slice(i + 1).map(({ id: b }) => {
         const name = a < b ? `${a}-${b}` : `${b}-${a}`;

@@ -2,7 +2,7 @@
 import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import type { RuleViolation } from '../run/violation-detector.ts';
-import type { ClusterScene } from '../run/scene.ts';
+import type { ClusterDiagramState } from '../run/scene.ts';
 import { findLeaderView, findDivergedIndexes } from '../run/scene.ts';
 import { LogTable } from './logs.ts';
 import { ClusterDiagram } from './cluster-diagram.ts';
@@ -68,7 +68,7 @@ export interface ClusterSummary {
   readonly isSplit: boolean;
 }
 
-export function summarizeCluster(scene: ClusterScene): ClusterSummary {
+export function summarizeCluster(scene: ClusterDiagramState): ClusterSummary {
   const leader = findLeaderView(scene);
   const leadership = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
   const isSplit = findDivergedIndexes(scene).length > 0;

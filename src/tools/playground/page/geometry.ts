@@ -28,7 +28,7 @@ export function clientCoordinates(at: number, of: number): DiagramPoint {
   return { x: (DIAGRAM_SIZE.width * (at + 0.5)) / of, y: CLIENTS_Y };
 }
 
-export function hasLabelsAbove({ y }: DiagramPoint): boolean {
+export function shouldLabelAbove({ y }: DiagramPoint): boolean {
   return y < CENTRE.y;
 }
 

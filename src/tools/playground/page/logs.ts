@@ -4,7 +4,7 @@
  */
 import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ClusterRecording } from '../run/record.ts';
-import type { LogEntryView, NodeView, ClusterScene } from '../run/scene.ts';
+import type { LogEntryView, NodeView, ClusterDiagramState } from '../run/scene.ts';
 import { findDivergedIndexes } from '../run/scene.ts';
 
 const COLUMN_WIDTH_PX = 62;
@@ -16,14 +16,14 @@ const VERSIONS = 3;
 
 export class LogTable {
   readonly element: HTMLElement = htmlElement('div', { class: 'logs' });
-  #scene: ClusterScene | null = null;
+  #scene: ClusterDiagramState | null = null;
   #record: ClusterRecording | null = null;
   #width = 0;
   /** For each index, the contents of the different entries seen there, in order of first appearance. */
   readonly #versions = new Map<number, string[]>();
 
   /** A new `record` means a new run, so the known versions of entries are cleared. */
-  draw(scene: ClusterScene, record: ClusterRecording): void {
+  draw(scene: ClusterDiagramState, record: ClusterRecording): void {
     if (record !== this.#record) this.#versions.clear();
     this.#record = record;
     const { clientWidth } = this.element;
@@ -58,7 +58,7 @@ export class LogTable {
   #row(
     { id, log, isLying, isUp }: NodeView,
     indexes: readonly number[],
-    { nodes }: ClusterScene,
+    { nodes }: ClusterDiagramState,
   ): HTMLElement {
     const cells = indexes.map((index) => {
       const block = log.find((each) => each.index === index);

@@ -2,7 +2,7 @@
 import { svgElement } from '../../../monitoring/dashboard/elements.ts';
 import type { NodeView, QuorumProgress } from '../run/scene.ts';
 import type { DiagramPoint } from './geometry.ts';
-import { hasLabelsAbove, NODE_RADIUS } from './geometry.ts';
+import { shouldLabelAbove, NODE_RADIUS } from './geometry.ts';
 import { addSvgPressHandler } from './keys.ts';
 
 const TALLY_TEXT: Readonly<Record<QuorumProgress['what'], (of: number) => string>> = {
@@ -65,7 +65,7 @@ export class DiagramNode {
         ? [badge(NODE_RADIUS + 8, 'proof', 'proof')]
         : []),
     ];
-    const below = hasLabelsAbove(point) ? -NODE_RADIUS - 24 : NODE_RADIUS + 16;
+    const below = shouldLabelAbove(point) ? -NODE_RADIUS - 24 : NODE_RADIUS + 16;
     this.element.replaceChildren(
       svgElement('circle', { class: 'halo', r: `${NODE_RADIUS + 9}` }),
       svgElement('circle', { class: 'body', r: `${NODE_RADIUS}` }),

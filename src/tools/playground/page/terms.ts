@@ -1,7 +1,7 @@
 /** The terms of a cluster on a time line, with their leaders. */
 import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import type { ClusterRecording } from '../run/record.ts';
-import type { ClusterScene } from '../run/scene.ts';
+import type { ClusterDiagramState } from '../run/scene.ts';
 import { findLeaderView } from '../run/scene.ts';
 
 /** The width in pixels that a term's bar needs to show the term number, and to show the leader's name as well. */
@@ -13,7 +13,7 @@ interface TermSpan {
   readonly leader: string | null;
 }
 
-function currentTermSpan(scene: ClusterScene): Omit<TermSpan, 'fromMs'> {
+function currentTermSpan(scene: ClusterDiagramState): Omit<TermSpan, 'fromMs'> {
   const leader = findLeaderView(scene);
   const terms = scene.nodes.filter(({ isUp, isLying }) => isUp && !isLying).map(({ term }) => term);
   const term = Math.max(0, ...terms);

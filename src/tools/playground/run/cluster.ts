@@ -9,7 +9,7 @@ import {
 import type { MembershipChanger } from '../../simulator/changes/next-node-change.ts';
 import type { SimNode } from '../../simulator/node/node.ts';
 import type { SimRuntime } from '../../simulator/runtime.ts';
-import { SimCluster } from '../../simulator/world.ts';
+import { SimCluster } from '../../simulator/cluster.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { PlaygroundClient } from './page-client.ts';
 import { buildPlaygroundPlan } from './plan.ts';

@@ -1,6 +1,6 @@
 /** Converts a route of the page to a URL fragment, and back. A link reproduces the same run for everybody. */
 import { sanitize } from '../../../base/text.ts';
-import { listAllAttacks } from '../../simulator/adversary/drawing.ts';
+import { listAllAttacks } from '../../simulator/adversary/random-plans.ts';
 import type { SimPlanOverrides } from '../../simulator/plan.ts';
 import { SIM_FEATURES } from '../../simulator/features.ts';
 import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';

@@ -3,7 +3,7 @@ import { toHex } from '../../../base/bytes.ts';
 import type { CoreStatus } from '../../../consensus/core.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../consensus/model/ids.ts';
-import { noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
+import { crashOnlyFaultModel, quorumSize } from '../../../consensus/model/quorum.ts';
 import type { RaftState } from '../../../consensus/raft/state.ts';
 import type { TangaroaState } from '../../../consensus/tangaroa/state.ts';
 import { timeoutWithBackoff } from '../../../consensus/tangaroa/state.ts';
@@ -19,7 +19,7 @@ import type {
 
 const SHOWN_ENTRIES_MAX = 24;
 
-export type CoreView = Pick<
+export type ConsensusCoreView = Pick<
   NodeView,
   'role' | 'term' | 'leader' | 'log' | 'tally' | 'timer' | 'convicted'
 >;
@@ -101,7 +101,7 @@ function tangaroaBlock(
 export function buildCoreView(
   running: CoreOfEitherProtocol,
   log: readonly LogEntryView[],
-): CoreView {
+): ConsensusCoreView {
   const status = running.core.status();
   const { role, term, leader, evidence } = status;
   const isRaft = running.protocol === 'raft';
@@ -119,7 +119,7 @@ export function buildCoreView(
 }
 
 function raftTally(s: RaftState, { progress, committed }: CoreStatus): QuorumProgress | null {
-  const needed = quorumSize(s.configuration.voters.length, noByzantineFaults);
+  const needed = quorumSize(s.configuration.voters.length, crashOnlyFaultModel);
   if (s.role.type === 'candidate') {
     const { request, granted } = s.role;
     return { what: 'vote', of: request.term, from: [s.self, ...granted].sort(), needed };

@@ -2,7 +2,7 @@
 import type { FrameInFlight } from '../../simulator/network.ts';
 import type { MessageExplanation } from './message.ts';
 import type { RuleViolation } from './violation-detector.ts';
-import type { ClusterScene } from './scene.ts';
+import type { ClusterDiagramState } from './scene.ts';
 
 export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
   readonly number: number;
@@ -17,7 +17,7 @@ export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
 
 interface Moment {
   readonly atMs: number;
-  readonly scene: ClusterScene;
+  readonly scene: ClusterDiagramState;
 }
 
 export class ClusterRecording {
@@ -81,12 +81,12 @@ export class ClusterRecording {
     );
   }
 
-  addMoment(atMs: number, scene: ClusterScene): void {
+  addMoment(atMs: number, scene: ClusterDiagramState): void {
     if (this.#moments.at(-1)?.atMs === atMs) this.#moments.pop();
     this.#moments.push({ atMs, scene });
   }
 
-  sceneAt(ms: number): ClusterScene {
+  sceneAt(ms: number): ClusterDiagramState {
     const index = lastUpTo(this.#moments, (moment) => moment.atMs <= ms);
     return (this.#moments[Math.max(0, index)] as Moment).scene;
   }

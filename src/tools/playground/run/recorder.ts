@@ -2,23 +2,23 @@
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { SimNode } from '../../simulator/node/node.ts';
 import type { CoreOfEitherProtocol } from '../../simulator/protocol.ts';
-import type { SimCluster } from '../../simulator/world.ts';
+import type { SimCluster } from '../../simulator/cluster.ts';
 import { explainFrame } from './message.ts';
 import { buildCoreView, LogView } from './node-view.ts';
-import type { CoreView } from './node-view.ts';
+import type { ConsensusCoreView } from './node-view.ts';
 import { ClusterRecording } from './record.ts';
 import { RuleViolationDetector } from './violation-detector.ts';
-import type { ClientView, NodeView, ClusterScene } from './scene.ts';
+import type { ClientView, NodeView, ClusterDiagramState } from './scene.ts';
 
 /** Supplies what the recorder cannot read from the nodes: display names, clients, traitors and the state of links. */
 export interface ClusterRecorderDeps {
   readonly nameOf: (clientOrNode: string) => string;
   readonly clients: () => readonly ClientView[];
   readonly isLying: (node: NodeId) => boolean;
-  readonly links: () => Pick<ClusterScene, 'cut' | 'slow'>;
+  readonly links: () => Pick<ClusterDiagramState, 'cut' | 'slow'>;
 }
 
-const UNKNOWN: CoreView = {
+const UNKNOWN: ConsensusCoreView = {
   role: 'follower',
   term: 0,
   leader: null,
@@ -43,7 +43,7 @@ export class ClusterRecorder {
   /** The descriptions of entries by their hashes. */
   readonly #texts = new Map<string, string>();
   readonly #seen = new Map<NodeId, CachedNodeView>();
-  #scene: ClusterScene | null = null;
+  #scene: ClusterDiagramState | null = null;
 
   constructor(world: SimCluster, deps: ClusterRecorderDeps) {
     this.#world = world;
@@ -70,7 +70,7 @@ export class ClusterRecorder {
     this.record.addMoment(this.#world.scheduler.nowMs, scene);
   }
 
-  scene(): ClusterScene {
+  scene(): ClusterDiagramState {
     const { voters } = this.#world.history.configuration;
     const nodes = this.#world.candidates.filter(({ id, up }) => up || voters.includes(id));
     return {
@@ -112,7 +112,7 @@ function areEqual(view: NodeView, part: Partial<NodeView>): boolean {
   return true;
 }
 
-function isEqual(a: ClusterScene, b: ClusterScene): boolean {
+function isEqual(a: ClusterDiagramState, b: ClusterDiagramState): boolean {
   return (
     a.nodes.length === b.nodes.length &&
     a.nodes.every((node, i) => node === b.nodes[i]) &&

@@ -74,7 +74,7 @@ export interface ClientView {
   readonly requests: readonly ClientRequestView[];
 }
 
-export interface ClusterScene {
+export interface ClusterDiagramState {
   /** All nodes that are members or running. */
   readonly nodes: readonly NodeView[];
   readonly clients: readonly ClientView[];
@@ -84,13 +84,13 @@ export interface ClusterScene {
 }
 
 /** The leader of the highest term among the running nodes, or null. */
-export function findLeaderView({ nodes }: ClusterScene): NodeView | null {
+export function findLeaderView({ nodes }: ClusterDiagramState): NodeView | null {
   const leaders = nodes.filter(({ role, isUp }) => role === 'leader' && isUp);
   return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
 }
 
 /** The indexes at which two honest nodes have committed different entries. */
-export function findDivergedIndexes({ nodes }: ClusterScene): readonly number[] {
+export function findDivergedIndexes({ nodes }: ClusterDiagramState): readonly number[] {
   const contents = new Map<number, string>();
   const splits = new Set<number>();
   for (const { log, isLying } of nodes) {

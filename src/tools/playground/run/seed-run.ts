@@ -8,7 +8,7 @@ import { randomSimPlan, type SimPlanOverrides } from '../../simulator/plan.ts';
 import { formatReplayCommand, runSeed, SimFailure } from '../../simulator/run.ts';
 import type { SimRunResult } from '../../simulator/run.ts';
 import type { SimRuntime } from '../../simulator/runtime.ts';
-import type { SimCluster } from '../../simulator/world.ts';
+import type { SimCluster } from '../../simulator/cluster.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { ClusterRecorder } from './recorder.ts';
 

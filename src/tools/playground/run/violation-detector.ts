@@ -5,8 +5,8 @@
 import { leaderRotation } from '../../../consensus/model/configuration.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { FrameInFlight } from '../../simulator/network.ts';
-import { SpecConformanceTracker } from '../../simulator/specification/follow.ts';
-import type { SimCluster } from '../../simulator/world.ts';
+import { SpecConformanceTracker } from '../../simulator/specification/conformance.ts';
+import type { SimCluster } from '../../simulator/cluster.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';
 
 export interface RuleViolation {

@@ -15,7 +15,7 @@ import type { SimNetwork, ProcessAddress } from '../network.ts';
 import type { SimAdversary, SimContext } from '../protocol.ts';
 import { getAttackByName } from './catalogue.ts';
 import { TraitorCoordinator } from './coordination.ts';
-import type { ByzantineWrapper } from './byzantine-host.ts';
+import type { ByzantineWrapper } from './byzantine-node.ts';
 import { Traitor } from './traitor.ts';
 import { TwinNodeRouter } from './twins.ts';
 

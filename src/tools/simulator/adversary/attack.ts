@@ -21,7 +21,7 @@ export type SenderId = NodeId | ClientId;
  * The traitor's node as an attack sees it. `M` is the type of messages between nodes, and `R` the type of messages to
  * clients.
  */
-export interface AttackNode<M, R = NodeToClientMessage> {
+export interface AttackerNodeApi<M, R = NodeToClientMessage> {
   readonly id: NodeId;
   /** The other members. */
   readonly peers: readonly NodeId[];
@@ -108,7 +108,7 @@ export interface AttackPlan {
 }
 
 /** An attack as the catalogue lists it: its name, its description and its factory. */
-export interface AttackKind<M = PeerMessage, T = Traitor> {
+export interface AttackDescriptor<M = PeerMessage, T = Traitor> {
   readonly name: string;
   /** What the attack attempts, and the rule that prevents it. `--list` prints this text. */
   readonly tries: string;
@@ -118,6 +118,6 @@ export interface AttackKind<M = PeerMessage, T = Traitor> {
 }
 
 export interface TriggeredAttack<M, T> {
-  readonly kind: AttackKind<M, T>;
+  readonly kind: AttackDescriptor<M, T>;
   readonly trigger: AttackTrigger;
 }

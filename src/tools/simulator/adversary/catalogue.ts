@@ -1,6 +1,6 @@
 /** All attacks on Tangaroa, by name. */
 import { assert } from '../../../base/assert.ts';
-import type { AttackKind } from './attack.ts';
+import type { AttackDescriptor } from './attack.ts';
 import { READ_REPLY_ATTACKS } from './attacks/read-replies.ts';
 import { VALID_CERTIFICATE_ATTACKS } from './attacks/certificates.ts';
 import { FALSE_CERTIFICATE_ATTACKS } from './attacks/certificates-false.ts';
@@ -11,7 +11,7 @@ import { FLOOD_ATTACKS } from './attacks/floods.ts';
 import { FALSE_COMMIT_ATTACKS } from './attacks/leader-claims.ts';
 import { EQUIVOCATION_ATTACKS } from './attacks/leader-equivocation.ts';
 import { LEADER_FLOOD_ATTACKS } from './attacks/leader-flood.ts';
-import { INVALID_ENTRY_ATTACKS } from './attacks/leader-mangle.ts';
+import { INVALID_ENTRY_ATTACKS } from './attacks/leader-invalid-entries.ts';
 import { NEGLIGENT_LEADER_ATTACKS } from './attacks/leader-neglect.ts';
 import { RESIGNATION_ATTACKS } from './attacks/leader-resign.ts';
 import { OMISSION_ATTACKS } from './attacks/silence.ts';
@@ -26,7 +26,7 @@ import { FETCH_ATTACKS } from './attacks/fetch.ts';
 import { VOTE_BUNDLE_ATTACKS } from './attacks/certificates-bundles.ts';
 import { VOTER_ATTACKS } from './attacks/voter.ts';
 
-export const TANGAROA_ATTACKS: readonly AttackKind[] = [
+export const TANGAROA_ATTACKS: readonly AttackDescriptor[] = [
   ...OMISSION_ATTACKS,
   ...VOTER_ATTACKS,
   ...VOTE_BUNDLE_ATTACKS,
@@ -53,16 +53,16 @@ export const TANGAROA_ATTACKS: readonly AttackKind[] = [
  * Attacks on configuration changes. Only runs with such changes pick from this list, so it does not affect the random
  * choices of other runs.
  */
-export const EPOCH_ATTACKS: readonly AttackKind[] = [...RECONFIGURATION_ATTACKS];
+export const EPOCH_ATTACKS: readonly AttackDescriptor[] = [...RECONFIGURATION_ATTACKS];
 
 /** Attacks on snapshots, only for runs with snapshots. */
-export const SNAPSHOT_ATTACKS: readonly AttackKind[] = [...SNAPSHOT_EXCHANGE_ATTACKS];
+export const SNAPSHOT_ATTACKS: readonly AttackDescriptor[] = [...SNAPSHOT_EXCHANGE_ATTACKS];
 
 /** Attacks on the replies to etcd servers, only for runs with such servers. */
-export const ETCD_READ_ATTACKS: readonly AttackKind[] = [...READ_REPLY_ATTACKS];
+export const ETCD_READ_ATTACKS: readonly AttackDescriptor[] = [...READ_REPLY_ATTACKS];
 
 /** Attacks on programs that watch keys, only for runs with such programs. */
-export const WATCH_ATTACKS: readonly AttackKind[] = [...WATCH_NOTIFICATION_ATTACKS];
+export const WATCH_ATTACKS: readonly AttackDescriptor[] = [...WATCH_NOTIFICATION_ATTACKS];
 
 const ALL = [
   ...[...TANGAROA_ATTACKS, ...EPOCH_ATTACKS, ...SNAPSHOT_ATTACKS],
@@ -71,7 +71,7 @@ const ALL = [
 const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');
 
-export function getAttackByName(name: string): AttackKind {
+export function getAttackByName(name: string): AttackDescriptor {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${ALL.map((one) => one.name).join(', ')}`);

@@ -7,7 +7,7 @@ import { equalBytes } from '../../../base/bytes.ts';
 import type { Random } from '../../../base/random.ts';
 import { leaderRotation, memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration } from '../../../consensus/model/configuration.ts';
-import { configurationIn } from '../../../consensus/model/entry.ts';
+import { configurationOfEntry } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey, Term } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
@@ -19,7 +19,7 @@ import type { Genesis } from '../../../wire/genesis.ts';
 import { decodePeerMessage } from '../../../wire/peer.ts';
 import type { ProcessAddress } from '../network.ts';
 import { nodeIdOfAddress } from '../network.ts';
-import { OverheardTraffic } from './overheard.ts';
+import { ObservedTraffic } from './observed-traffic.ts';
 import type { Traitor } from './traitor.ts';
 
 export interface TraitorCoordinatorOptions {
@@ -38,7 +38,7 @@ interface EpochVoters {
 }
 
 function votersIn(entry: Entry, signers: TraitorCoordinatorOptions['signers']): EpochVoters {
-  const order = leaderRotation(configurationIn(entry));
+  const order = leaderRotation(configurationOfEntry(entry));
   return {
     order,
     traitors: order.filter((id) => signers.has(id)),
@@ -49,7 +49,7 @@ function votersIn(entry: Entry, signers: TraitorCoordinatorOptions['signers']): 
 export class TraitorCoordinator {
   readonly context: WireContext;
   readonly random: Random;
-  readonly overheard: OverheardTraffic;
+  readonly overheard: ObservedTraffic;
   /** The first entry of the newest epoch that any traitor has entered. */
   #firstEntry: Entry;
   readonly #configurations = new Map<Epoch, Configuration>();
@@ -68,14 +68,14 @@ export class TraitorCoordinator {
     this.#configurations.set(genesis.configuration.epoch, genesis.configuration);
     this.context = context;
     this.random = random;
-    this.overheard = new OverheardTraffic(genesis.entry);
+    this.overheard = new ObservedTraffic(genesis.entry);
     this.#signers = signers;
     this.#voters = votersIn(genesis.entry, signers);
   }
 
   /** Called when a traitor enters an epoch, or starts in one. */
   enter(entry: Entry): void {
-    if (configurationIn(entry).epoch <= this.epoch) return;
+    if (configurationOfEntry(entry).epoch <= this.epoch) return;
     this.#firstEntry = entry;
     this.#voters = votersIn(entry, this.#signers);
     this.#configurations.set(this.epoch, this.configuration);
@@ -94,7 +94,7 @@ export class TraitorCoordinator {
   }
 
   get configuration(): Configuration {
-    return configurationIn(this.#firstEntry);
+    return configurationOfEntry(this.#firstEntry);
   }
 
   get epoch(): Epoch {

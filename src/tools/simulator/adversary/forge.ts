@@ -10,7 +10,7 @@ import type {
   Epoch,
   LogIndex,
   NodeId,
-  AppendSequence,
+  AppendEntriesSequence,
   Term,
 } from '../../../consensus/model/ids.ts';
 import type {
@@ -33,11 +33,11 @@ import type {
   VoteStatement,
 } from '../../../consensus/model/statement.ts';
 import { encodeEntryContent } from '../../../wire/payload.ts';
-import type { OverheardHeader } from './overheard.ts';
+import type { ObservedEntryHeader } from './observed-traffic.ts';
 import type { TraitorCoordinator } from './coordination.ts';
 
 /** A base with its rank and certificate, as RequestVotes, Votes and refusals carry it. */
-export interface RankedBase {
+export interface RankedElectionBase {
   readonly rank: CertificateRank;
   readonly position: Position;
   readonly certificate: Certificate | null;
@@ -50,7 +50,7 @@ export class MessageForger {
     this.#coordinator = coordinator;
   }
 
-  get genesisBase(): RankedBase {
+  get genesisBase(): RankedElectionBase {
     const { entry } = this.#coordinator.genesis;
     const { index, term } = entry.header;
     return {
@@ -90,7 +90,7 @@ export class MessageForger {
   /** The fields that requests for votes, votes and refusals share. */
   #voteFields(
     term: number,
-    { rank: baseRank, position: base }: RankedBase,
+    { rank: baseRank, position: base }: RankedElectionBase,
   ): Omit<VoteStatement, 'kind'> {
     return { ...this.#epochAndTerm(term), baseRank, base };
   }
@@ -107,7 +107,7 @@ export class MessageForger {
     commit: Certificate<'commit'> | null = null,
   ): AppendEntries {
     const { term, previous, head } = fields;
-    const sequence = fields.sequence as AppendSequence;
+    const sequence = fields.sequence as AppendEntriesSequence;
     const kind = 'append-entries';
     const statement = { kind, ...this.#epochAndTerm(term), previous, head, sequence } as const;
     return { kind, signed: this.#coordinator.signer(leader).sign(statement), entries, commit };
@@ -139,7 +139,7 @@ export class MessageForger {
   requestVote(
     candidate: NodeId,
     term: number,
-    base: RankedBase,
+    base: RankedElectionBase,
     suspicion: SuspicionCertificate | null,
   ): RequestVote {
     const signed = this.#coordinator
@@ -148,7 +148,7 @@ export class MessageForger {
     return { kind: 'request-vote', signed, certificate: base.certificate, suspicion };
   }
 
-  vote(voter: NodeId, term: number, base: RankedBase): Vote {
+  vote(voter: NodeId, term: number, base: RankedElectionBase): Vote {
     return {
       kind: 'vote',
       signed: this.#coordinator
@@ -157,7 +157,7 @@ export class MessageForger {
     };
   }
 
-  refusal(voter: NodeId, term: number, base: RankedBase): VoteRefusal | null {
+  refusal(voter: NodeId, term: number, base: RankedElectionBase): VoteRefusal | null {
     if (base.certificate === null) return null;
     const signed = this.#coordinator
       .signer(voter)
@@ -185,7 +185,7 @@ export class MessageForger {
    */
   certificate<P extends 'prepare' | 'commit'>(
     phase: P,
-    chain: readonly OverheardHeader[],
+    chain: readonly ObservedEntryHeader[],
     responses: readonly Signed<ResponseStatement>[],
   ): Certificate<P> | null {
     const first = chain[0];
@@ -214,7 +214,7 @@ export class MessageForger {
    * E4: builds a vote bundle for a base from overheard votes and the traitors' own. Returns null if these are too few
    * for a quorum.
    */
-  bundleFor(term: number, base: RankedBase): VoteBundle | null {
+  bundleFor(term: number, base: RankedElectionBase): VoteBundle | null {
     const { overheard, traitors, quorum } = this.#coordinator;
     const found = new Map<NodeId, Vote['signed']>();
     for (const signed of overheard.votes) {

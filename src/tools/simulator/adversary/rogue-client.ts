@@ -11,7 +11,7 @@ import type { ReadStatement, RequestStatement } from '../../../consensus/model/s
 import { encodeClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../wire/request.ts';
-import type { LinearizabilityChecker } from '../checkers/requests.ts';
+import type { LinearizabilityChecker } from '../checkers/linearizability.ts';
 import type { ClientEpochTracker } from '../clients/epoch-tracker.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { RogueClientAttack } from './rogue-client-attacks.ts';

@@ -8,22 +8,25 @@ import type { RaftMessage } from '../../../consensus/raft/message.ts';
 import { EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
 import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../../key-value/command.ts';
 import { decodeResult, encodeResult, type KeyValueResult } from '../../../key-value/result.ts';
-import { decodeBuiltInQueryResult, encodeBuiltInQueryResult } from '../../../machine/host-query.ts';
+import {
+  decodeBuiltInQueryResult,
+  encodeBuiltInQueryResult,
+} from '../../../machine/built-in-query.ts';
 import { encodeNodeToClientMessage } from '../../../wire/client.ts';
 import type { WireContext } from '../../../wire/context.ts';
 import { encodePeerMessage } from '../../../wire/peer.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 import { encodeRaftMessage } from '../../../wire/raft.ts';
 import { attackAsRaftLeader } from '../raft/adversary/attacks/leadership.ts';
-import type { RaftAttackKind } from '../raft/adversary/traitor.ts';
-import type { Attack, AttackKind, AttackNode } from './attack.ts';
+import type { RaftAttackDescriptor } from '../raft/adversary/traitor.ts';
+import type { Attack, AttackDescriptor, AttackerNodeApi } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
 import { isDeepEqual, ScriptMessageAdapter, type InterceptedMessage } from './script-messages.ts';
 
 export interface ScriptedAttack {
   readonly role: NonNullable<AttackScript['role']>;
-  readonly tangaroa: AttackKind;
-  readonly raft: RaftAttackKind;
+  readonly tangaroa: AttackDescriptor;
+  readonly raft: RaftAttackDescriptor;
 }
 
 /** Receives the first error of a script, and the hook that threw it. The script is disabled afterwards. */
@@ -32,7 +35,7 @@ export type ScriptErrorHandler = (error: unknown, hook: keyof ScriptHooks) => vo
 /** What differs between the protocols. */
 interface Target<M> {
   readonly protocol: ProtocolName;
-  readonly node: AttackNode<M>;
+  readonly node: AttackerNodeApi<M>;
   readonly context: WireContext;
   readonly sign: (statement: NodeStatement) => Signed;
   readonly encode: (message: M) => Uint8Array;
@@ -43,7 +46,7 @@ export function attackFromScript(
   onError: ScriptErrorHandler,
 ): ScriptedAttack {
   const { name, tries = 'what its script says', role = 'follower' } = script;
-  const raft: RaftAttackKind['make'] = (node) =>
+  const raft: RaftAttackDescriptor['make'] = (node) =>
     new ScriptRun<RaftMessage>(script, onError, {
       protocol: 'raft',
       node,
@@ -51,7 +54,7 @@ export function attackFromScript(
       sign: (statement) => ({ signer: node.id, statement, signature: EMPTY_SIGNATURE }),
       encode: encodeRaftMessage,
     }).hooks();
-  const tangaroa: AttackKind['make'] = (node) =>
+  const tangaroa: AttackDescriptor['make'] = (node) =>
     new ScriptRun<PeerMessage>(script, onError, {
       protocol: 'tangaroa',
       node,

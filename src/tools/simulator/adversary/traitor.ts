@@ -4,11 +4,11 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../consensus/model/message.ts';
 import type { NodeSigner } from '../../../crypto/sign.ts';
 import { encodePeerMessage } from '../../../wire/peer.ts';
-import type { TriggeredAttack, AttackKind } from './attack.ts';
+import type { TriggeredAttack, AttackDescriptor } from './attack.ts';
 import { MessageForger } from './forge.ts';
 import type { TraitorCoordinator } from './coordination.ts';
-import { ByzantineHost } from './byzantine-host.ts';
-import type { AttackScheduler } from './byzantine-host.ts';
+import { ByzantineNode } from './byzantine-node.ts';
+import type { AttackScheduler } from './byzantine-node.ts';
 
 export interface TraitorDeps {
   readonly coordinator: TraitorCoordinator;
@@ -17,7 +17,7 @@ export interface TraitorDeps {
   readonly trace: (what: string) => void;
 }
 
-export class Traitor extends ByzantineHost<PeerMessage, Traitor> {
+export class Traitor extends ByzantineNode<PeerMessage, Traitor> {
   readonly coordinator: TraitorCoordinator;
   readonly forge: MessageForger;
 
@@ -42,7 +42,7 @@ export class Traitor extends ByzantineHost<PeerMessage, Traitor> {
     return this;
   }
 
-  protected override canRun({ needsNoVote }: AttackKind): boolean {
+  protected override canRun({ needsNoVote }: AttackDescriptor): boolean {
     return needsNoVote === true || this.coordinator.traitors.includes(this.id);
   }
 

@@ -17,7 +17,7 @@ import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-chang
 import { randomConfigurationChange } from './next-change.ts';
 import { nodesSafeToWipe } from './next-node-change.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
-import { nextEndOfRunChange } from './final-change.ts';
+import { nextFinalReconfiguration } from './final-change.ts';
 
 export interface SimAdministratorDeps extends ConfigurationChangeDeps {
   readonly scheduler: VirtualTimeScheduler;
@@ -68,9 +68,9 @@ export class SimAdministrator {
     return this.#configuration.clients.filter(({ role }) => role === 'admin');
   }
 
-  get #finalChange(): ReturnType<typeof nextEndOfRunChange> {
+  get #finalChange(): ReturnType<typeof nextFinalReconfiguration> {
     const sinceMs = this.#deps.scheduler.nowMs - this.#sinceMs;
-    return nextEndOfRunChange(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
+    return nextFinalReconfiguration(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
   /** Requests one last change, and whatever is needed to complete it. */

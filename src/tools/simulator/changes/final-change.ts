@@ -6,13 +6,13 @@ import { joiningMembers, nextVotingKey } from '../../../consensus/model/change.t
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Configuration, Member } from '../../../consensus/model/configuration.ts';
 import type { ConfigurationChanger, ConfigurationChangeDeps } from './next-change.ts';
-import { changeFirstLeader } from './next-change.ts';
+import { changeEpochFirstLeader } from './next-change.ts';
 import { readmitNodesWithLostDisks, cancelVoterChange, hasLostDisk } from './next-node-change.ts';
 
 /** G7: if a change of voters takes longer than this, the administrator changes which voter leads first. */
 const READY_MS_MAX = 15_000;
 
-export interface EndOfRunChangeState {
+export interface FinalReconfigurationState {
   /** How long the present epoch has lasted. */
   readonly sinceMs: number;
   /** The change to submit last, or null once it is in force. */
@@ -22,9 +22,9 @@ export interface EndOfRunChangeState {
 /**
  * Returns the next change that is needed to finish the run, `wait` while a change of voters is in progress, or `done`.
  */
-export function nextEndOfRunChange(
+export function nextFinalReconfiguration(
   present: Configuration,
-  { sinceMs, last }: EndOfRunChangeState,
+  { sinceMs, last }: FinalReconfigurationState,
   { candidates }: Pick<ConfigurationChangeDeps, 'candidates'>,
 ): ConfigurationChanger | 'wait' | 'done' {
   if (present.target !== null) {
@@ -35,7 +35,7 @@ export function nextEndOfRunChange(
       return joins?.isHonest === true && joins.keys.pairOf(key) !== null;
     });
     if (!canBecomeReady) return cancelVoterChange;
-    return sinceMs < READY_MS_MAX ? 'wait' : changeFirstLeader;
+    return sinceMs < READY_MS_MAX ? 'wait' : changeEpochFirstLeader;
   }
   if (candidates.some((candidate) => hasLostDisk(present, candidate)))
     return readmitNodesWithLostDisks;

@@ -94,7 +94,7 @@ const changeAdministrators: ConfigurationChanger = ({ clients }, { random }) => 
   return { administrators: random.between(1, admins) };
 };
 
-export const changeFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
+export const changeEpochFirstLeader: ConfigurationChanger = ({ voters }, { random }) => ({
   first: random.pick(voters),
 });
 
@@ -113,7 +113,7 @@ const CHANGES: readonly ConfigurationChanger[] = [
   removeRandomClient,
   changeRights,
   changeAdministrators,
-  changeFirstLeader,
+  changeEpochFirstLeader,
   changeAddress,
   changeNothing,
 ];

@@ -5,7 +5,7 @@
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import type { Certificate } from '../../../consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../consensus/model/entry.ts';
-import { rankOf } from '../../../consensus/model/certificate.ts';
+import { certificateRankOf } from '../../../consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { ProofVerifier } from '../proof-verifier.ts';
 import type { InvariantChecker } from './checker.ts';
@@ -62,7 +62,7 @@ export class CertificateChecker implements InvariantChecker {
   }
 
   #certificate(node: NodeId, certificate: Certificate): void {
-    const verifier = this.#verifierOf(rankOf(certificate).epoch);
+    const verifier = this.#verifierOf(certificateRankOf(certificate).epoch);
     this.#assertVerified(node, certificate.phase, verifier.certificate(certificate));
   }
 

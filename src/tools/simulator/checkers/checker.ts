@@ -2,7 +2,7 @@
  * Checkers observe honest nodes and verify invariants. Each checker has its own file and state, and throws an
  * `InvariantViolation` at once. Traitors are not checked, because the protocol guarantees nothing about them.
  */
-import type { CoreStatus, Effect, CurrentTime } from '../../../consensus/core.ts';
+import type { CoreStatus, Effect, ClockReadings } from '../../../consensus/core.ts';
 import type {
   CompactionRecord,
   RecoveredState,
@@ -12,7 +12,7 @@ import type { Entry } from '../../../consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { Signed } from '../../../consensus/model/statement.ts';
-import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
+import type { EntryToExecute, RequestOutcome } from '../../../machine/machine.ts';
 import type { LocalNodeStatus } from '../../../replica/status.ts';
 import { DamageError } from '../../../storage/log-errors.ts';
 
@@ -159,12 +159,12 @@ export interface InvariantChecker<M = never, S = never> {
   /** G8: a node has stopped permanently, because it is not a member from `epoch` on. */
   left?(node: NodeId, epoch: Epoch): void;
   /** C7: the state machine is about to execute an entry that is prepared, but not committed yet. */
-  prepared?(node: NodeId, entry: MachineEntry): void;
+  prepared?(node: NodeId, entry: EntryToExecute): void;
   /** The state machine has executed a committed entry, with these outcomes of its requests. */
-  executed?(node: NodeId, entry: MachineEntry, outcomes: readonly RequestOutcome[]): void;
+  executed?(node: NodeId, entry: EntryToExecute, outcomes: readonly RequestOutcome[]): void;
   applied?(node: NodeId, applied: AppliedEntry): void;
   /** The core is about to take a step. `now` is the time on the node's own clock. */
-  stepped?(node: NodeId, now: CurrentTime): void;
+  stepped?(node: NodeId, now: ClockReadings): void;
   /** The core has taken a step, with these effects; `status` is its status afterwards. */
   decided?(node: NodeId, effects: readonly Effect<M>[], status: () => CoreStatus): void;
   /** The core has just handled a verified message; `status` is its status afterwards. */

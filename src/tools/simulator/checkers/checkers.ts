@@ -6,7 +6,7 @@ import { AgreementChecker } from './agreement.ts';
 import type { InvariantChecker } from './checker.ts';
 import { QuorumReadChecker } from './quorum-reads.ts';
 import { LocalReadChecker } from './local-reads.ts';
-import { LinearizabilityChecker } from './requests.ts';
+import { LinearizabilityChecker } from './linearizability.ts';
 import { EqualStateChecker } from './state.ts';
 
 type ProtocolSpecificEvent = 'received' | 'decided' | 'polled';

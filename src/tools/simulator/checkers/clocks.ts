@@ -2,7 +2,7 @@
  * N2: checks that an entry's timestamp is at most the allowed drift ahead of some honest voter's clock, or equals its
  * parent's timestamp. This keeps any leader from pushing the log's time ahead.
  */
-import type { CurrentTime } from '../../../consensus/core.ts';
+import type { ClockReadings } from '../../../consensus/core.ts';
 import type { RecoveredState } from '../../../consensus/model/record.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../consensus/model/ids.ts';
@@ -24,7 +24,7 @@ export class TimestampChecker implements InvariantChecker {
     this.#clockDriftMs = options.clockDriftMs;
   }
 
-  stepped(_node: NodeId, { wallMs }: CurrentTime): void {
+  stepped(_node: NodeId, { wallMs }: ClockReadings): void {
     if (wallMs > this.#latestMs) this.#latestMs = wallMs;
   }
 

@@ -9,7 +9,7 @@ import { InvariantViolation } from './checker.ts';
 
 type IsKeyStolen = (node: NodeId, epoch: Epoch) => boolean;
 
-export class ConvictionChecker implements InvariantChecker {
+export class FalseConvictionChecker implements InvariantChecker {
   readonly name = 'convictions';
   readonly #isHonest: (node: NodeId) => boolean;
   readonly #isKeyStolen: IsKeyStolen;

@@ -8,9 +8,9 @@ import {
   decodeCustomMachineCommand,
   decodeCustomMachineResult,
   isCustomMachineCommand,
-} from '../../../machine/frame.ts';
-import type { MachineEntry, RequestOutcome } from '../../../machine/machine.ts';
-import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
+} from '../../../machine/custom-encoding.ts';
+import type { EntryToExecute, RequestOutcome } from '../../../machine/machine.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../combined-machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
 import { toComparableJson, EtcdModel, EtcdModelRefusal } from './etcd-model.ts';
 
@@ -52,7 +52,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
     this.#open = open;
   }
 
-  prepared(_: NodeId, { requests }: Pick<MachineEntry, 'requests'>): void {
+  prepared(_: NodeId, { requests }: Pick<EntryToExecute, 'requests'>): void {
     for (const command of requests.flatMap(({ commands }) => commands.map(commandIn)))
       if (command?.type === 'compact')
         this.#compacting = Math.max(this.#compacting, command.revision);
@@ -60,7 +60,7 @@ export class EtcdHistoryChecker implements InvariantChecker {
 
   executed(
     node: NodeId,
-    { index, requests }: MachineEntry,
+    { index, requests }: EntryToExecute,
     outcomes: readonly RequestOutcome[],
   ): void {
     if (index <= this.#highest) return;

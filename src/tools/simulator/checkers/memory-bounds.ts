@@ -118,7 +118,7 @@ function valueBounds({ voters, clients }: MemoryBoundOptions): ContainerSizeBoun
 }
 
 /** Bounds for the queues of the host, under any core. */
-export function hostQueueBounds({
+export function replicaQueueBounds({
   voters,
   clients,
 }: MemoryBoundOptions): Readonly<Record<keyof QueueSizes, number>> {
@@ -146,7 +146,7 @@ export function tangaroaMemoryBounds(options: MemoryBoundOptions): MemoryBounds 
   return {
     state: stateBounds(options),
     values: valueBounds(options),
-    queues: hostQueueBounds(options),
+    queues: replicaQueueBounds(options),
     fixed: ['configuration', 'deps'],
   };
 }

@@ -6,14 +6,14 @@ import type { QuorumReadAnswers } from '../../../client/ports.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
 import type { ReadRequest, ReadReply } from '../../../consensus/model/message.ts';
 import type { StoreRecord } from '../../../consensus/model/record.ts';
-import { decodeAwaitIndexQuery } from '../../../wire/awaited-query.ts';
+import { decodeMinIndexQuery } from '../../../wire/min-index-query.ts';
 import type { ConfigurationHistory } from '../changes/configuration-history.ts';
 import type { SpecReadReply } from '../specification/rules.ts';
 import { QUORUM_READ_RULES, READ_REPLY_RULE } from '../specification/rules.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 
-export interface ReadCheckContext {
+export interface QuorumReadCheckerDeps {
   readonly history: Pick<ConfigurationHistory, 'configurationOf' | 'proofsAfter'>;
   readonly isHonest: (node: NodeId) => boolean;
 }
@@ -39,7 +39,7 @@ export class QuorumReadChecker implements InvariantChecker {
    * never be written.
    */
   asked({ query }: Pick<ReadRequest, 'query'>): void {
-    const awaited = decodeAwaitIndexQuery(query);
+    const awaited = decodeMinIndexQuery(query);
     if (awaited.ok && awaited.value.since > this.#highest + 1)
       throw new InvariantViolation(
         this.name,
@@ -47,7 +47,7 @@ export class QuorumReadChecker implements InvariantChecker {
       );
   }
 
-  served({ since, ...answers }: QuorumReadAnswers, cluster: ReadCheckContext): void {
+  served({ since, ...answers }: QuorumReadAnswers, cluster: QuorumReadCheckerDeps): void {
     this.#reads++;
     const [heard, counted] = [answers.lowest.map(answerOf), answers.counted.map(answerOf)];
     const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;

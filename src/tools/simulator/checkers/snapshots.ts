@@ -3,7 +3,7 @@
  * disk alone could bring a peer up to date. The disk needs a complete snapshot that an honest node signed, the proof of
  * that snapshot's checkpoint entry, and all committed entries above the truncated ones.
  */
-import { certifiedPosition, rankOf } from '../../../consensus/model/certificate.ts';
+import { certifiedPosition, certificateRankOf } from '../../../consensus/model/certificate.ts';
 import { checkpointOf, endsEpoch, positionOf } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type {
@@ -114,7 +114,7 @@ export class SnapshotChecker implements InvariantChecker {
     if (commit === undefined) return this.#isRestored ? null : 'no checkpoint entry';
     const { epoch, index } = checkpointOf(checkpoints);
     const { certificate } = commit;
-    if (certificate !== null && rankOf(certificate).epoch !== epoch)
+    if (certificate !== null && certificateRankOf(certificate).epoch !== epoch)
       return 'a certificate of another epoch';
     const anchor =
       certificate === null

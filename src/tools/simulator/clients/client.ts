@@ -21,7 +21,11 @@ import { decodeResult } from '../../../key-value/result.ts';
 import { toNormalizedReply, countReply } from '../../../client/writes/tally.ts';
 import type { NormalizedReply, ReplyTally } from '../../../client/writes/tally.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
-import { encodeReplyModeQuery, decodeEarlyReply, sessionNonce } from '../../../wire/early-reply.ts';
+import {
+  encodeReplyModeQuery,
+  decodeEarlyReply,
+  nonceOfSession,
+} from '../../../wire/early-reply.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import type { CommonCheckerSet } from '../checkers/checkers.ts';
 import type { PendingLocalRead } from '../checkers/local-reads.ts';
@@ -170,7 +174,7 @@ export class SimClient implements HonestSimClient {
       const query = encodeReplyModeQuery(
         !isSparing ? 'early' : replies ? 'early-shared' : 'early-spared',
       );
-      send(node, encodeClientMessage(makeRead(query, sessionNonce(session))));
+      send(node, encodeClientMessage(makeRead(query, nonceOfSession(session))));
     }
   }
 
@@ -268,7 +272,7 @@ export class SimClient implements HonestSimClient {
       case 'read-reply': {
         const { nonce, applied } = message.signed.statement;
         const { session } = this.#numbering;
-        if (session !== undefined && nonce === sessionNonce(session))
+        if (session !== undefined && nonce === nonceOfSession(session))
           return this.#repliedEarly(from, message);
         const asked = this.#reads.get(nonce);
         this.#reads.delete(nonce);

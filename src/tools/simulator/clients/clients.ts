@@ -12,9 +12,9 @@ import { RogueClient } from '../adversary/rogue-client.ts';
 import type { SimClientKind } from './client-keys.ts';
 import type { HonestSimClient } from './client.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
-import { LibraryWorkloadClient } from './program.ts';
+import { LibraryWorkloadClient } from './library-workload.ts';
 import { randomWorkloadProfile } from './workload.ts';
-import type { SimCluster } from '../world.ts';
+import type { SimCluster } from '../cluster.ts';
 
 /** The first of the consecutive seeds from which clients' secret keys are derived. */
 const FIRST_CLIENT_KEY = 1_000;

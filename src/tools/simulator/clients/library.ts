@@ -9,7 +9,7 @@ import { HandshakeAcceptor } from '../../../crypto/acceptor.ts';
 import { decodeClientMessage, encodeNodeToClientMessage } from '../../../wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
-import type { SimCluster } from '../world.ts';
+import type { SimCluster } from '../cluster.ts';
 
 /** The delay of each handshake frame. These frames arrive in order, and none is lost. */
 const HANDSHAKE_MS = 2;

@@ -4,7 +4,7 @@ import type { TangaroaClient } from '../../../client/client.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import { WATCHED_KEYS } from '../checkers/read-values.ts';
 import type { ReadValueChecker } from '../checkers/read-values.ts';
-import type { SimCluster } from '../world.ts';
+import type { SimCluster } from '../cluster.ts';
 
 /** The short lifetimes let some values expire while the cluster has no leader. */
 const TTLS_MS = [50, 400, 3_000];

@@ -1,7 +1,11 @@
 /** A simulated etcd server: the real services, without connections. Requests and responses are encoded as for gRPC. */
 import { concatBytes } from '../../../base/bytes.ts';
-import { retryOnLostView, findCallHandler, type EtcdCaller } from '../../../etcd/api/calls.ts';
-import { asEtcdError, retrySafeError, EtcdError } from '../../../etcd/api/errors.ts';
+import {
+  retryOnLostRevisionView,
+  findCallHandler,
+  type EtcdCaller,
+} from '../../../etcd/api/calls.ts';
+import { asEtcdError, toErrorSafeFromRetry, EtcdError } from '../../../etcd/api/errors.ts';
 import { encodeMessageParts, ChunkedMessageEncoder } from '../../../etcd/api/grpc/encode.ts';
 import { GRPC_PREFIX_BYTES } from '../../../etcd/api/grpc/requests.ts';
 import {
@@ -140,7 +144,7 @@ export class SimEtcdServer implements ObservedEtcdServer {
     const handle = findCallHandler(method, this.#deps.inner.services);
     let buffers: readonly Uint8Array[] = [];
     try {
-      await retryOnLostView(caller, async () => {
+      await retryOnLostRevisionView(caller, async () => {
         const answer = await handle(roundTrip(method.request, request) as never, caller);
         if (answer instanceof ChunkedMessage) {
           const measured = new ChunkedMessageEncoder(method.response, answer, SHARE);
@@ -209,5 +213,5 @@ function decoded({ response }: RpcMethod, buffers: readonly Uint8Array[]): Proto
 /** Converts an error to the one that the client gets. Unexpected errors pass through unchanged. */
 function failure(error: unknown, caller: EtcdCaller): Error {
   const known = asEtcdError(error);
-  return known === null ? (error as Error) : retrySafeError(known, caller);
+  return known === null ? (error as Error) : toErrorSafeFromRetry(known, caller);
 }

@@ -20,7 +20,7 @@ export function simulatedSealer(): Sealer {
 }
 
 /** Returns a function that decrypts the sealed values in a command. */
-export function commandUnsealer(sealer: Sealer): (command: EtcdCommand) => EtcdCommand {
+export function makeCommandDecrypter(sealer: Sealer): (command: EtcdCommand) => EtcdCommand {
   const open = <O extends EtcdCommand | EtcdOperation>(command: O): O => {
     if (command.type === 'transaction')
       return { ...command, then: command.then.map(open), else: command.else.map(open) };

@@ -18,8 +18,8 @@ import { ClusterStatusCache } from '../../../etcd/gateway/cluster-status.ts';
 import { GatewayBackend } from '../../../etcd/gateway/backend.ts';
 import type { NodeProgressFeed } from '../../../server/progress.ts';
 import { openClientInSimulator } from '../clients/library.ts';
-import { SIM_ETCD_FORMAT_VERSION } from '../two-services.ts';
-import type { SimCluster } from '../world.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../combined-machine.ts';
+import type { SimCluster } from '../cluster.ts';
 import { SimEtcdServer } from './endpoint.ts';
 import { simulatedServerClock } from './time.ts';
 

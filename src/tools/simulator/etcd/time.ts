@@ -1,6 +1,6 @@
 /** The simulated clock and seeded randomness of an etcd server. */
 import type { ServerClock } from '../../../etcd/api/state/clock.ts';
-import type { SimCluster } from '../world.ts';
+import type { SimCluster } from '../cluster.ts';
 
 const PARTS = 2 ** 32;
 /** During the fault phase, a server sometimes pauses for longer than the TTL of a lease. */

@@ -12,7 +12,7 @@ import {
 } from './checked-call.ts';
 import type { SimEtcdServer, EtcdMethodResponse, SimEtcdStream } from './endpoint.ts';
 import { toEtcdKeyRange, toEtcdModelEvent } from './messages.ts';
-import { ALL_WORKLOAD_KEYS, ETCD_RETRY_MS } from './program.ts';
+import { ALL_WORKLOAD_KEYS, ETCD_RETRY_MS } from './workload-client.ts';
 
 /** The longest time that the client sometimes takes to consume a response. */
 const SLOW_MS = 1_000;

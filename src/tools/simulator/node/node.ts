@@ -8,7 +8,7 @@ import type { EpochHistory } from '../../../crypto/epochs.ts';
 import type { Position } from '../../../consensus/model/position.ts';
 import type { LocalNodeStatus } from '../../../replica/status.ts';
 import type { NodeProgressFeed } from '../../../server/progress.ts';
-import { HostFailure } from '../../../replica/failure.ts';
+import { ReplicaHostFailure } from '../../../replica/failure.ts';
 import type { NodeLogLine } from '../checkers/checker.ts';
 import { classifyStartError, classifyStopError, InvariantViolation } from '../checkers/checker.ts';
 import { SimDataDirectory } from './directory.ts';
@@ -289,7 +289,7 @@ export class SimNode {
     this.trace(`stops: ${text}`);
     process.end();
     // If too many nodes are faulty, an honest node is right to halt. The other nodes then show the consequences.
-    const isHalt = error instanceof HostFailure && error.code === 'halted';
+    const isHalt = error instanceof ReplicaHostFailure && error.code === 'halted';
     if (isHalt && error.cause === 'restored-copy' && this.#isOldCopy) return this.loseDisk();
     this.#isHalted = isHalt && this.#world.hasTooManyTraitors;
     if (this.#isHalted) return;

@@ -1,6 +1,6 @@
 /** The clock and the network links of a simulated process. Both stop working when the process ends. */
-import type { CurrentTime } from '../../../consensus/core.ts';
-import { configurationIn } from '../../../consensus/model/entry.ts';
+import type { ClockReadings } from '../../../consensus/core.ts';
+import { configurationOfEntry } from '../../../consensus/model/entry.ts';
 import type { EpochHistory } from '../../../crypto/epochs.ts';
 import type { Clock, Links } from '../../../replica/ports.ts';
 import type { ProcessAddress } from '../network.ts';
@@ -28,7 +28,7 @@ export function simulatedProcessClock(
 ): Clock {
   const { scheduler } = world;
   return {
-    now: (): CurrentTime => ({
+    now: (): ClockReadings => ({
       monotonicMs: scheduler.nowMs,
       wallMs: Math.max(0, world.wallMs() + skewMs()),
     }),
@@ -70,7 +70,7 @@ export function simulatedProcessLinks(
     enter: (proof) => {
       // In a run with checkers, `EpochChecker` verifies and records the proof instead.
       if (!world.isChecked && world.isHonest(watch.id)) world.history.note(proof);
-      if (configurationIn(proof.entry).epoch > known.configuration.epoch) known.add(proof);
+      if (configurationOfEntry(proof.entry).epoch > known.configuration.epoch) known.add(proof);
     },
     peers: () => world.network.peersOf(address),
   };

@@ -1,24 +1,24 @@
 /** A process of a simulated node, from its start to its crash. It runs the real host, core, log and state machine. */
 import { equalBytes } from '../../../base/bytes.ts';
 import type { RecoveredState } from '../../../consensus/model/record.ts';
-import { configurationIn } from '../../../consensus/model/entry.ts';
+import { configurationOfEntry } from '../../../consensus/model/entry.ts';
 import type { Entry } from '../../../consensus/model/entry.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
-import type { LinkRole } from '../../../consensus/model/statement.ts';
+import type { LinkRemoteKind } from '../../../consensus/model/statement.ts';
 import type { EpochHistory } from '../../../crypto/epochs.ts';
 import { makeSigner } from '../../../crypto/sign.ts';
 import type { NodeSigner } from '../../../crypto/sign.ts';
-import type { CompactableLogStore, Log } from '../../../replica/ports.ts';
+import type { CompactableLogStore, Logger } from '../../../replica/ports.ts';
 import { SnapshotRangeTracker } from '../../../replica/snapshots/snapshot-layout.ts';
 import type { SnapshotPartStore } from '../../../replica/snapshots/ports.ts';
-import type { AnyReplica, Host } from '../../../replica/host.ts';
+import type { AnyReplica, ReplicaHost } from '../../../replica/host.ts';
 import type { LocalNodeStatus } from '../../../replica/status.ts';
 import { openExecutor } from '../../../machine/executor.ts';
 import { completeKeyRotation, whyNodeRemoved } from '../../../server/membership.ts';
-import { makeHost } from '../../../server/make-host.ts';
-import type { MakeHostDeps } from '../../../server/make-host.ts';
+import { createReplicaHost } from '../../../server/create-host.ts';
+import type { CreateReplicaHostDeps } from '../../../server/create-host.ts';
 import { NodeProgressFeed } from '../../../server/progress.ts';
 import { NodeSnapshots } from '../../../server/snapshots.ts';
 import { openNodeLog } from '../../../storage/level-log.ts';
@@ -56,7 +56,7 @@ export interface SimProcessDeps extends SimProcessIoDeps {
 export class SimProcess {
   readonly #deps: SimProcessDeps;
   #isAlive = true;
-  #host: Host | null = null;
+  #host: ReplicaHost | null = null;
   /** The replica of the present epoch. */
   #running: RunningReplica | null = null;
   /** The epochs that the network layer knows. Handshakes can make them newer than those in the log (L1). */
@@ -93,7 +93,7 @@ export class SimProcess {
   }
 
   /** Null until the log is open. */
-  get host(): Host | null {
+  get host(): ReplicaHost | null {
     return this.#host;
   }
 
@@ -155,7 +155,7 @@ export class SimProcess {
       store,
       epochs,
       links,
-      linkKeys: (role: LinkRole, id: string) => known.keysOf(role, id),
+      linkKeys: (role: LinkRemoteKind, id: string) => known.keysOf(role, id),
       mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
       onState: (entry: Entry, isForBackup: boolean) => {
         snapshots?.applied(
@@ -174,32 +174,33 @@ export class SimProcess {
       defer: (callback) => clock.defer(callback),
     });
     const makeReplica = (recovered: RecoveredState, onSettled: () => void): AnyReplica => {
-      const options = { self, configuration: configurationIn(recovered.genesis) };
+      const options = { self, configuration: configurationOfEntry(recovered.genesis) };
       if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
       this.#running?.ended();
       this.#running = protocol.run({ ...shared, address, options, recovered, onSettled });
       return this.#running.replica;
     };
     const onEmptied = (): void => progress.stateEmptied();
-    const { host, snapshots }: Awaited<ReturnType<typeof makeHost>> = await makeHost({
-      ...shared,
-      data,
-      loaded: { ...loaded, store },
-      newest: known,
-      signer: this.#signer(),
-      makeReplica,
-      snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
-      kept:
-        plan.snapshots === null
-          ? null
-          : await NodeSnapshots.open(
-              { self, keys, state, openParts },
-              { ...ports, layout, sizes: plan.snapshots.sizes, onSigned, onEmptied },
-            ),
-      whyRemoved: this.#whyRemoved,
-      onInstalled: () => progress.stateInstalled(),
-      onSettled: () => void completeKeyRotation({ self, keys }, epochs.current),
-    });
+    const { host, snapshots }: Awaited<ReturnType<typeof createReplicaHost>> =
+      await createReplicaHost({
+        ...shared,
+        data,
+        loaded: { ...loaded, store },
+        newest: known,
+        signer: this.#signer(),
+        makeReplica,
+        snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
+        kept:
+          plan.snapshots === null
+            ? null
+            : await NodeSnapshots.open(
+                { self, keys, state, openParts },
+                { ...ports, layout, sizes: plan.snapshots.sizes, onSigned, onEmptied },
+              ),
+        whyRemoved: this.#whyRemoved,
+        onInstalled: () => progress.stateInstalled(),
+        onSettled: () => void completeKeyRotation({ self, keys }, epochs.current),
+      });
     if (!this.#isAlive) return;
     this.#host = host;
     this.#progress = progress;
@@ -226,13 +227,13 @@ export class SimProcess {
   /**
    * Tells the host whether the node was removed and must stop. A traitor never stops, and goes on with its old keys.
    */
-  readonly #whyRemoved: MakeHostDeps['whyRemoved'] = (epochs, settled) => {
+  readonly #whyRemoved: CreateReplicaHostDeps['whyRemoved'] = (epochs, settled) => {
     const { keys, watch, world } = this.#deps;
     const isHonest = world.isHonest(watch.id);
     return isHonest ? whyNodeRemoved({ self: watch.id, keys, epochs, settled }) : null;
   };
 
-  get #log(): Log {
+  get #log(): Logger {
     const { reports } = this.#deps;
     return (level, code, text, detail = {}) => reports(level, { code, text, detail });
   }
@@ -266,7 +267,7 @@ export class SimProcess {
     for (const proof of proofs) if (this.#known !== null) history.follow(this.#known, proof);
   }
 
-  #listen(host: Host): void {
+  #listen(host: ReplicaHost): void {
     const { address, world, watch } = this.#deps;
     world.network.listen(address, (from, frame) => {
       watch.touch();

@@ -2,7 +2,11 @@
 import { limits } from '../../../base/limits.ts';
 import type { ProtocolParameters } from '../../../consensus/model/configuration.ts';
 import type { Signature } from '../../../consensus/model/ids.ts';
-import { blockingSetSize, noByzantineFaults, quorumSize } from '../../../consensus/model/quorum.ts';
+import {
+  blockingSetSize,
+  crashOnlyFaultModel,
+  quorumSize,
+} from '../../../consensus/model/quorum.ts';
 import { createRaft } from '../../../consensus/raft/core.ts';
 import type { RaftMessage } from '../../../consensus/raft/message.ts';
 import type { RaftState } from '../../../consensus/raft/state.ts';
@@ -12,14 +16,14 @@ import { MessageVerifier } from '../../../crypto/verify.ts';
 import type { Links } from '../../../replica/ports.ts';
 import { raftMessageCodec } from '../../../replica/raft.ts';
 import { Replica } from '../../../replica/replica.ts';
-import { DirectRequestTracker } from '../../../replica/reply-policy.ts';
+import { DirectRequestTracker } from '../../../replica/direct-requests.ts';
 import { encodeBody } from '../../../wire/body.ts';
 import { encodeEntryContent } from '../../../wire/payload.ts';
 import type { InvariantChecker } from '../checkers/checker.ts';
 import { CheckerSet } from '../checkers/checkers.ts';
 import { TimestampChecker } from '../checkers/clocks.ts';
 import { MemoryBoundChecker } from '../checkers/memory.ts';
-import { DurabilityChecker } from '../checkers/survival.ts';
+import { DurabilityChecker } from '../checkers/durability.ts';
 import type { ProcessAddress } from '../network.ts';
 import { withCoreCheckers } from '../node/observed.ts';
 import type { SimPlan } from '../plan.ts';
@@ -33,8 +37,8 @@ import {
   StateMachineSafetyChecker,
 } from './checkers/figure-3.ts';
 import { raftMemoryBounds } from './checkers/memory-bounds.ts';
-import { RaftPersistenceChecker } from './checkers/promises.ts';
-import { RaftCoverageCounter } from './checkers/sometimes.ts';
+import { RaftPersistenceChecker } from './checkers/persistence.ts';
+import { RaftCoverageCounter } from './checkers/coverage.ts';
 
 export class SimRaft implements SimProtocol {
   readonly adversary: RaftAdversary;
@@ -73,7 +77,7 @@ export class SimRaft implements SimProtocol {
       new DurabilityChecker({
         voters,
         traitors: 0,
-        quorum: quorumSize(voters.length, noByzantineFaults),
+        quorum: quorumSize(voters.length, crashOnlyFaultModel),
       }),
       // No drift is allowed, because Raft's timestamps come only from the leader's own clock, and never decrease.
       new TimestampChecker({ clockDriftMs: 0 }),
@@ -132,7 +136,7 @@ export class SimRaft implements SimProtocol {
   }
 
   repliesNeeded(voters: number): number {
-    return blockingSetSize(voters, noByzantineFaults);
+    return blockingSetSize(voters, crashOnlyFaultModel);
   }
 
   makeVerifier(): MessageVerifier {

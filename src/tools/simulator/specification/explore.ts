@@ -23,7 +23,7 @@ import {
   isVoterStepImpliedBy,
   specQuorumSize,
   SIGNING_RULES,
-  voterWithSignedStep,
+  addSpecVoterStep,
 } from './rules.ts';
 
 export interface AgreementModelSize {
@@ -159,14 +159,14 @@ class Explorer {
       })),
     );
     const voters = state.voters.map((voter) =>
-      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(voterWithSignedStep, voter),
+      votes.filter((vote) => this.#allows(vote, voter, world)).reduce(addSpecVoterStep, voter),
     );
     const event = `all enter term ${term}`;
     return { ...state, term, round: 'accept', voters, before: state, event };
   }
 
   #sign(state: State, i: number, step: SpecVoterStep): State {
-    const voters = state.voters.with(i, voterWithSignedStep(state.voters[i] as SpecVoter, step));
+    const voters = state.voters.with(i, addSpecVoterStep(state.voters[i] as SpecVoter, step));
     const committed =
       step.does === 'prepare' ? this.#commit(state.committed, step, voters) : state.committed;
     const event = `voter ${i + 1} ${step.does}s ${step.entry.name} in term ${step.term}`;

@@ -3,7 +3,7 @@
  * here, in a form that a program can check. They need no messages and no time: a voter is the list of what it has
  * signed, and everybody may know that list.
  *
- * `explore.ts` model-checks the rules for a few voters. `follow.ts` checks the implementation against the rules in every
+ * `explore.ts` model-checks the rules for a few voters. `conformance.ts` checks the implementation against the rules in every
  * run of the simulator.
  *
  * All of this is about a single epoch. The next epoch has other voters and the same rules, and begins with the entry
@@ -22,7 +22,7 @@
  *   disk.
  * - Every request is answered. There is no proof of this. `tangaroaLivenessBoundMs` limits the time after the faults.
  * - Which nodes may be in the next configuration (G3, G7, G9), and that no node sends messages in an epoch that is over
- *   (G6). `exchange-rules.ts` has the rules for replacing a convicted voter (G10).
+ *   (G6). `replacement-rules.ts` has the rules for replacing a convicted voter (G10).
  * - The content of entries and snapshots, and the spreading of evidence.
  */
 
@@ -327,10 +327,7 @@ export function findViolatedSigningRule(
  * Returns the voter with one more signed step. Earlier steps that the new one implies are dropped, such as the same
  * step for a prefix of its log.
  */
-export function voterWithSignedStep(
-  { isTraitor, signed }: SpecVoter,
-  step: SpecVoterStep,
-): SpecVoter {
+export function addSpecVoterStep({ isTraitor, signed }: SpecVoter, step: SpecVoterStep): SpecVoter {
   return { isTraitor, signed: [...signed.filter((one) => !isVoterStepImpliedBy(one, step)), step] };
 }
 

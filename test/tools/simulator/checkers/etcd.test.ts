@@ -5,8 +5,8 @@ import { encodeEtcdCommand, type EtcdCommand } from '../../../../src/etcd/machin
 import {
   encodeCustomMachineCommand,
   encodeCustomMachineResult,
-} from '../../../../src/machine/frame.ts';
-import type { MachineRequest, RequestOutcome } from '../../../../src/machine/machine.ts';
+} from '../../../../src/machine/custom-encoding.ts';
+import type { RequestToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
 import { EtcdResponseChecker } from '../../../../src/tools/simulator/checkers/etcd-answers.ts';
 import { EtcdHistoryChecker } from '../../../../src/tools/simulator/checkers/etcd-history.ts';
 import type {
@@ -39,7 +39,7 @@ class Run {
   execute(command: EtcdCommand): void {
     const index = ++this.#index;
     const commands = [encodeCustomMachineCommand('command', encodeEtcdCommand(command))];
-    const request = { commands } as Partial<MachineRequest> as MachineRequest;
+    const request = { commands } as Partial<RequestToExecute> as RequestToExecute;
     const outcome = { digest: String(index), index, results: [DONE] } as Partial<RequestOutcome>;
     const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [] };
     this.history.executed(NODE, entry, [outcome as RequestOutcome]);

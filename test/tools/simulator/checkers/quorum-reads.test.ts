@@ -7,7 +7,7 @@ import type { ReadReply } from '../../../../src/consensus/model/message.ts';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { StoreRecord } from '../../../../src/consensus/model/record.ts';
 import { QuorumReadChecker } from '../../../../src/tools/simulator/checkers/quorum-reads.ts';
-import { encodeAwaitIndexQuery } from '../../../../src/wire/awaited-query.ts';
+import { encodeMinIndexQuery } from '../../../../src/wire/min-index-query.ts';
 
 /** n4 is a traitor. Epoch 0 ended with entry 5. */
 const CLUSTER: Parameters<QuorumReadChecker['served']>[1] = {
@@ -57,7 +57,7 @@ test('a reader waits for an entry that an honest node has held, or for the next 
   const entry = (index: number) => ({ type: 'entry', entry: { header: { index } } }) as StoreRecord;
   checker.storing('n1' as NodeId, [entry(7), entry(6)]);
   const waiting = (since: number) => () =>
-    checker.asked({ query: encodeAwaitIndexQuery({ since, query: Uint8Array.of(1) }) });
+    checker.asked({ query: encodeMinIndexQuery({ since, query: Uint8Array.of(1) }) });
   expect(waiting(8)).not.toThrow();
   expect(waiting(9)).toThrow('waits for entry 9, and no honest node has held one above 7');
 });

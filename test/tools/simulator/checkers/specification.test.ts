@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { leaderRotation } from '../../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
-import { configurationIn, positionOf } from '../../../../src/consensus/model/entry.ts';
+import { configurationOfEntry, positionOf } from '../../../../src/consensus/model/entry.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
 import type {
   CompactionRecord,
@@ -33,7 +33,7 @@ function recovered(term: object | null): RecoveredState {
  * disks.
  */
 function elected(...records: readonly StoreRecord[]): SpecificationChecker {
-  const order = leaderRotation(configurationIn(p.genesis));
+  const order = leaderRotation(configurationOfEntry(p.genesis));
   const checker = new SpecificationChecker({
     isHonest: (node) => node !== idOf(TRAITOR),
     votersOf: () => order,

@@ -51,8 +51,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
         'statement.epoch !== epoch || statement.term < term',
       ],
       [
-        'if (prepare !== null && recordHigherBase(s, electionBaseOf(prepare))) return true;',
-        `if (prepare !== null && recordHigherBase(s, electionBaseOf(prepare))) return true;
+        'if (prepare !== null && storeCertificateIfHigher(s, electionBaseOf(prepare))) return true;',
+        `if (prepare !== null && storeCertificateIfHigher(s, electionBaseOf(prepare))) return true;
   const older = prepare === null ? null : certifiedPosition(prepare);
   if (older !== null && older.index > (s.acceptance.prepared.at(-1)?.position.index ?? 0)) {
     s.acceptance.prepared.push({ ticket: s.durable, position: older });
@@ -85,8 +85,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     edits: [
       ["const isDead = change.type === 'dead';", "const isDead = first !== ('' as NodeId);"],
       [
-        'if (ready === undefined || !isRecentlyReceived(s, ready) || isConvicted(s, id)) continue;',
-        'if (ready === undefined || !isRecentlyReceived(s, ready)) continue;',
+        'if (ready === undefined || !isStatementFresh(s, ready) || isConvicted(s, id)) continue;',
+        'if (ready === undefined || !isStatementFresh(s, ready)) continue;',
       ],
       [
         'return isReplacement && isConvicted(s, reason.ready.signer);',
@@ -147,7 +147,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'one voter cannot begin a term',
     edits: [
       [
-        'return quorumValue(s.configuration.voters, (id) => wanted.get(id) ?? 0) as Term;',
+        'return highestValueOfQuorum(s.configuration.voters, (id) => wanted.get(id) ?? 0) as Term;',
         'return Math.max(0, ...wanted.values()) as Term;',
       ],
       [

@@ -44,7 +44,12 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     name: 'epoch-not-durable',
     rule: 'G6',
     why: 'a node that has signed in an epoch does not return to the one before',
-    edits: [["emitStore(s, [{ type: 'epoch', proof }, ...dropped]);", 'emitStore(s, dropped);']],
+    edits: [
+      [
+        "emitStoreEffect(s, [{ type: 'epoch', proof }, ...dropped]);",
+        'emitStoreEffect(s, dropped);',
+      ],
+    ],
     seeds: 5,
     fixed: { changes: true },
   },
@@ -208,7 +213,10 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     rule: 'W11',
     why: 'a revision that the cluster has reached is no future one, though this server has not seen it',
     edits: [
-      ['await this.#state.catchUp();\n      throw new ViewLostError(error);', 'throw error;'],
+      [
+        'await this.#state.catchUp();\n      throw new RevisionViewLostError(error);',
+        'throw error;',
+      ],
     ],
     seeds: 20,
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
@@ -277,7 +285,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     edits: [
       [
         `  s.votedFor = candidate;
-  s.termTicket = emitStore(s, [voteRecord(s)]);
+  s.termTicket = emitStoreEffect(s, [voteRecord(s)]);
 `,
         `  s.votedFor = candidate;
 `,

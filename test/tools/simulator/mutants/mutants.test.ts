@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
-import { listAllAttacks } from '../../../../src/tools/simulator/adversary/drawing.ts';
+import { listAllAttacks } from '../../../../src/tools/simulator/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../../../src/tools/simulator/features.ts';
 import { PROTOCOL_PROFILES } from '../../../../src/tools/simulator/protocol-profiles.ts';
 import { RULES } from '../../../docs/rules.ts';

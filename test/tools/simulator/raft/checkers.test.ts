@@ -15,7 +15,7 @@ import {
   LogMatchingChecker,
   StateMachineSafetyChecker,
 } from '../../../../src/tools/simulator/raft/checkers/figure-3.ts';
-import { RaftPersistenceChecker } from '../../../../src/tools/simulator/raft/checkers/promises.ts';
+import { RaftPersistenceChecker } from '../../../../src/tools/simulator/raft/checkers/persistence.ts';
 import { entriesOf, makeGenesisEntry, nextRequest } from '../../../consensus/raft/entries.ts';
 import { idOf, makeConfiguration } from '../../../consensus/tangaroa/cluster.ts';
 

@@ -13,7 +13,7 @@ import { nativeDigest as digest } from '../../../../src/platform/native-crypto.t
 import { fakeEd25519 as ed25519 } from '../../../../src/tools/simulator/fake-ed25519.ts';
 import { healAllFaults, FaultInjector } from '../../../../src/tools/simulator/faults.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
-import { SimCluster } from '../../../../src/tools/simulator/world.ts';
+import { SimCluster } from '../../../../src/tools/simulator/cluster.ts';
 import { encodeBody } from '../../../../src/wire/body.ts';
 import { encodeRequestExecution, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
 import type { Receipt } from '../../../../src/wire/receipt.ts';

@@ -16,7 +16,7 @@ import {
   findViolatedSigningRule,
   specQuorumSize,
   SIGNING_RULES,
-  voterWithSignedStep,
+  addSpecVoterStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
 const GENESIS: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
@@ -58,7 +58,7 @@ function isForked(without: string | null): boolean {
     for (const [i, voter] of honest.entries())
       for (const step of STEPS) {
         if (voter.signed.includes(step) || !allows(step, voter)) continue;
-        const next = honest.with(i, voterWithSignedStep(voter, step));
+        const next = honest.with(i, addSpecVoterStep(voter, step));
         const key = next.map(({ signed }) =>
           STEPS.map((one) => Number(signed.includes(one))).join(''),
         );

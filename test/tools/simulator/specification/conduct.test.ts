@@ -9,7 +9,7 @@ import {
   findViolatedSigningRule,
   specQuorumSize,
   SIGNING_RULES,
-  voterWithSignedStep,
+  addSpecVoterStep,
 } from '../../../../src/tools/simulator/specification/rules.ts';
 
 const G: SpecEntry = { name: 'genesis', index: 0, term: 0, kind: 'batch', below: null };
@@ -31,7 +31,7 @@ const step = (does: SpecVoterStep['does'], entry: SpecEntry, term = 1): SpecVote
 });
 const VOTED: SpecVoter = { isTraitor: false, signed: [step('vote', G)] };
 const hasSigned = (...steps: readonly SpecVoterStep[]): SpecVoter =>
-  steps.reduce(voterWithSignedStep, VOTED);
+  steps.reduce(addSpecVoterStep, VOTED);
 
 const TRAITOR: SpecVoter = { isTraitor: true, signed: [] };
 const ACCEPTED_A = hasSigned(step('accept', A));

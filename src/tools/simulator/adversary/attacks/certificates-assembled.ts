@@ -3,14 +3,14 @@
  * certificates.
  */
 import type { Certificate } from '../../../../consensus/model/certificate.ts';
-import { electionBaseOf, rankOf } from '../../../../consensus/model/certificate.ts';
+import { electionBaseOf, certificateRankOf } from '../../../../consensus/model/certificate.ts';
 import { limits } from '../../../../base/limits.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { Position, CertificateRank } from '../../../../consensus/model/position.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
 import type { ResponseStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { RankedBase } from '../forge.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { RankedElectionBase } from '../forge.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 
 type Response = Signed<ResponseStatement>;
@@ -28,8 +28,8 @@ function honestResponses(me: Traitor, term: number): readonly Response[] {
 }
 
 /** Returns the overheard headers of `term` that lead up to `hash`, oldest first. */
-function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly OverheardHeader[] {
-  const chain: OverheardHeader[] = [];
+function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly ObservedEntryHeader[] {
+  const chain: ObservedEntryHeader[] = [];
   let link = me.coordinator.overheard.links.get(hash);
   while (link !== undefined && link.header.term === term) {
     chain.push(link);
@@ -41,7 +41,7 @@ function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly OverheardH
 /** The part of a log that a quorum, with traitors in it, has accepted in a term. */
 interface AcceptedChain {
   /** The entries from the term's first one to the highest one that an honest voter accepted. */
-  readonly chain: readonly OverheardHeader[];
+  readonly chain: readonly ObservedEntryHeader[];
   /** The highest index that enough honest voters accepted to form a quorum with the traitors. */
   readonly index: number;
   readonly responses: readonly Response[];
@@ -65,7 +65,7 @@ function findAcceptedChain(me: Traitor, term: number): AcceptedChain | null {
 
 function nthHighest(
   me: Traitor,
-  chain: readonly OverheardHeader[],
+  chain: readonly ObservedEntryHeader[],
   responses: readonly Response[],
 ): number | null {
   const first = chain[0]?.header.index;
@@ -85,7 +85,7 @@ function nthHighest(
  */
 function certify(
   me: Traitor,
-  chain: readonly OverheardHeader[],
+  chain: readonly ObservedEntryHeader[],
   { index, term, responses }: { index: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
   const first = chain[0];
@@ -112,28 +112,28 @@ const TERMS_SEARCHED = 4;
 /** All overheard and assembled certificates of terms below `belowTerm`, lowest rank first. */
 export function availableCertificates(me: Traitor, belowTerm: number): readonly Certificate[] {
   const all: Certificate[] = me.coordinator.overheard.certificates.filter(
-    (certificate) => rankOf(certificate).term < belowTerm,
+    (certificate) => certificateRankOf(certificate).term < belowTerm,
   );
   for (let term = Math.max(1, belowTerm - TERMS_SEARCHED); term < belowTerm; term++) {
     const one = assemblePrepareCertificate(me, term);
     if (one !== null) all.push(one);
   }
-  return all.sort((a, b) => compareRank(rankOf(a), rankOf(b)));
+  return all.sort((a, b) => compareRank(certificateRankOf(a), certificateRankOf(b)));
 }
 
 /** Returns the lowest available certificate that outranks `rank`, as an election base. */
-export function findNextHigherBase(
+export function findNextHigherElectionBase(
   me: Traitor,
   rank: CertificateRank,
   belowTerm: number,
-): RankedBase | null {
+): RankedElectionBase | null {
   const next = availableCertificates(me, belowTerm).find(
-    (one) => compareRank(rankOf(one), rank) > 0,
+    (one) => compareRank(certificateRankOf(one), rank) > 0,
   );
   return next === undefined ? null : electionBaseOf(next);
 }
 
-export function findHighestBase(me: Traitor, belowTerm: number): RankedBase | null {
+export function findHighestElectionBase(me: Traitor, belowTerm: number): RankedElectionBase | null {
   const highest = availableCertificates(me, belowTerm).at(-1);
   return highest === undefined ? null : electionBaseOf(highest);
 }
@@ -142,17 +142,17 @@ export function findHighestBase(me: Traitor, belowTerm: number): RankedBase | nu
  * Builds a certificate that violates N5: it has a quorum's Responses of `term`, but certifies an entry of an earlier
  * term, below the base. Its rank (term, index) would be above everything committed before that term.
  */
-export function forgeCertificateBelowBase(me: Traitor, term: number): RankedBase | null {
+export function forgeOldTermCertificate(me: Traitor, term: number): RankedElectionBase | null {
   const reached = findAcceptedChain(me, term);
   const first = reached?.chain[0]?.header.index;
   if (reached === null || first === undefined) return null;
   const index = Math.max(2, first - me.random.between(1, 8));
-  const top = reached.chain.at(-1) as OverheardHeader;
+  const top = reached.chain.at(-1) as ObservedEntryHeader;
   const chain = me.coordinator.overheard.chainTo(top.hash, index);
   if (index >= first || chain === null) return null;
   const certificate = certifyBelow(me, chain, { first, term, responses: reached.responses });
   if (certificate === null) return null;
-  const { epoch } = rankOf(certificate);
+  const { epoch } = certificateRankOf(certificate);
   const { hash } = certificate;
   const position = { index: index as Position['index'], hash };
   const rank = { epoch, term: term as CertificateRank['term'], index: position.index };
@@ -162,10 +162,10 @@ export function forgeCertificateBelowBase(me: Traitor, term: number): RankedBase
 /** Builds the invalid certificate. To complete its quorum, the traitors sign Responses for the term's first entry. */
 function certifyBelow(
   me: Traitor,
-  chain: readonly OverheardHeader[],
+  chain: readonly ObservedEntryHeader[],
   { first, term, responses }: { first: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
-  const own = chain.find(({ header }) => header.index === first) as OverheardHeader;
+  const own = chain.find(({ header }) => header.index === first) as ObservedEntryHeader;
   const position: Position = { index: own.header.index, hash: own.hash };
   const names = me.coordinator.traitors.map((id) => me.forge.response(id, term, position).signed);
   const links = chain.slice(0, limits.certificateHeadersMax);

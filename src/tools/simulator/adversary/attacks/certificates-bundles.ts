@@ -3,14 +3,14 @@
  * every base whose rank is high enough.
  */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
-import type { AttackKind } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
+import type { AttackDescriptor } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
 
 /**
  * Builds a bundle, including the traitors' votes, for each base that a candidate proposed. The attack sends it before
  * the candidate has a bundle, or after the candidate won with another base.
  */
-const otherBundle: AttackKind = {
+const otherBundle: AttackDescriptor = {
   name: 'other-bundle',
   tries:
     'proves its leadership with the bundle of a base that it does not build on (E4, E5: two bundles in a term)',
@@ -24,7 +24,7 @@ const otherBundle: AttackKind = {
         if (message.kind !== 'vote' || me.coordinator.isTraitor(message.signed.signer)) return;
         const { term, baseRank, base } = message.signed.statement;
         const key = `${term} ${base.hash}`;
-        const named: RankedBase = { rank: baseRank, position: base, certificate: null };
+        const named: RankedElectionBase = { rank: baseRank, position: base, certificate: null };
         const bundle = shown.has(key) ? null : me.forge.bundleFor(term, named);
         if (bundle === null) return;
         shown.add(key);
@@ -39,4 +39,4 @@ const otherBundle: AttackKind = {
   },
 };
 
-export const VOTE_BUNDLE_ATTACKS: readonly AttackKind[] = [otherBundle];
+export const VOTE_BUNDLE_ATTACKS: readonly AttackDescriptor[] = [otherBundle];

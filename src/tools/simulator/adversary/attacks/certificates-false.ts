@@ -14,8 +14,8 @@ import { positionOf } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../../../consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { AttackKind } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
+import type { AttackDescriptor } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
 /**
@@ -82,7 +82,7 @@ export function forgeSuspicionCertificate(me: Traitor, term: number): SuspicionC
 }
 
 /** E4: forges a vote bundle for a base that no quorum voted for. */
-export function forgeVoteBundle(me: Traitor, term: number, base: RankedBase): VoteBundle {
+export function forgeVoteBundle(me: Traitor, term: number, base: RankedElectionBase): VoteBundle {
   const { traitors, overheard } = me.coordinator;
   const own = traitors.map((id) => me.forge.vote(id, term, base).signed);
   return { votes: padSignatures(me, own, overheard.votes) };
@@ -121,7 +121,7 @@ const FALSE_PROOF_MESSAGES: readonly ((
     proof(me, { type: 'bundle', bundle: forgeVoteBundle(me, term, me.forge.genesisBase) }),
 ];
 
-const relabel: AttackKind = {
+const relabel: AttackDescriptor = {
   name: 'relabel',
   tries:
     'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
@@ -183,4 +183,4 @@ const relabel: AttackKind = {
   },
 };
 
-export const FALSE_CERTIFICATE_ATTACKS: readonly AttackKind[] = [relabel];
+export const FALSE_CERTIFICATE_ATTACKS: readonly AttackDescriptor[] = [relabel];

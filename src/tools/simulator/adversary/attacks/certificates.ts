@@ -5,15 +5,15 @@ import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import type { CertificateRank } from '../../../../consensus/model/position.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
-import type { Attack, AttackKind } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
+import type { Attack, AttackDescriptor } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import {
   assemblePrepareCertificate,
-  forgeCertificateBelowBase,
-  findHighestBase,
+  forgeOldTermCertificate,
+  findHighestElectionBase,
   honestVotersNeeded,
-  findNextHigherBase,
+  findNextHigherElectionBase,
 } from './certificates-assembled.ts';
 
 /** Calls `onRequest` once for each honest candidate, term and base that asks for votes. */
@@ -90,14 +90,14 @@ function revealsEntry(message: PeerMessage, hidden: Hash): boolean {
  * Builds certificates that no honest node has. The traitor reveals each one late and only once, sometimes to a single
  * node.
  */
-const withheld: AttackKind = {
+const withheld: AttackDescriptor = {
   name: 'withheld',
   tries:
     'keeps a prepare certificate to itself, shows it late and never serves its prefix (E2, E3, E5)',
   make: (me) => {
     const show = me.random.pick<Show>(['suspect', 'refusal', 'request']);
     const serves = me.random.chance(1, 2);
-    let hidden: RankedBase | null = null;
+    let hidden: RankedElectionBase | null = null;
     const trap = makeTrap(me, (term, proof) => {
       hidden = electionBaseOf(proof);
       if (show !== 'suspect') return;
@@ -106,7 +106,7 @@ const withheld: AttackKind = {
     });
     const filterRevealing = (
       message: PeerMessage,
-      { position }: RankedBase,
+      { position }: RankedElectionBase,
     ): readonly PeerMessage[] => {
       if (message.kind === 'entries') return serves ? [message] : [];
       if (message.kind === 'request-vote' && show === 'request') {
@@ -149,15 +149,15 @@ const TERMS_SEARCHED = 3;
  * Attempts the attack that N5 prevents. The traitor ends its terms after an entry is accepted but before it is
  * prepared, and then sends certificates for entries below the base.
  */
-const belowBase: AttackKind = {
+const belowBase: AttackDescriptor = {
   name: 'below-base',
   tries: "offers Responses of a term as a certificate below that term's base (N5)",
   make: (me) => {
     const refused = new Set<string>();
     const trap = makeTrap(me, () => undefined);
-    const offer = (term: number, rank: CertificateRank): RankedBase | null => {
+    const offer = (term: number, rank: CertificateRank): RankedElectionBase | null => {
       for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_SEARCHED); earlier--) {
-        const base = forgeCertificateBelowBase(me, earlier);
+        const base = forgeOldTermCertificate(me, earlier);
         if (base !== null && compareRank(base.rank, rank) > 0) return base;
       }
       return null;
@@ -184,7 +184,7 @@ const belowBase: AttackKind = {
 };
 
 /** Refuses every RequestVote, each time with the next higher certificate. */
-const drip: AttackKind = {
+const drip: AttackDescriptor = {
   name: 'drip',
   tries:
     'refuses each RequestVote with the next higher certificate (E3: one refusal per voter and term)',
@@ -196,7 +196,7 @@ const drip: AttackKind = {
       term = statement.term;
       const above =
         shown !== null && compareRank(shown, statement.baseRank) > 0 ? shown : statement.baseRank;
-      const next = findNextHigherBase(me, above, term);
+      const next = findNextHigherElectionBase(me, above, term);
       const refusal = next === null ? null : me.forge.refusal(me.id, term, next);
       if (next === null || refusal === null) return;
       shown = next.rank;
@@ -210,14 +210,14 @@ const drip: AttackKind = {
  * Never votes. The traitor refuses every RequestVote with the highest available certificate, even one that does not
  * outrank the candidate's base.
  */
-const refuseAll: AttackKind = {
+const refuseAll: AttackDescriptor = {
   name: 'refuse-all',
   tries: 'refuses every candidate with the highest certificate it can make, and never votes (E3)',
   make: (me) => {
     const serves = me.random.chance(1, 2);
     const requests = onVoteRequests(({ signed: { signer, statement } }) => {
       const { term } = statement;
-      const highest = findHighestBase(me, term);
+      const highest = findHighestElectionBase(me, term);
       const refusal = highest === null ? null : me.forge.refusal(me.id, term, highest);
       if (highest === null || refusal === null) return;
       const { rank } = highest;
@@ -234,7 +234,7 @@ const refuseAll: AttackKind = {
   },
 };
 
-export const VALID_CERTIFICATE_ATTACKS: readonly AttackKind[] = [
+export const VALID_CERTIFICATE_ATTACKS: readonly AttackDescriptor[] = [
   withheld,
   belowBase,
   drip,

@@ -10,9 +10,9 @@ import type { VoteBundle } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
-import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
@@ -20,7 +20,7 @@ import { interceptFetches, TraitorLeader } from './false-leader.ts';
 const DEPTH = 12;
 
 /** Bases that a candidate of `term` can prove: the genesis, overheard certificates, and assembled ones. */
-export function provableBases(me: Traitor, term: number): readonly RankedBase[] {
+export function provableElectionBases(me: Traitor, term: number): readonly RankedElectionBase[] {
   const shown = me.coordinator.overheard.certificates.slice(-40).map(electionBaseOf);
   const all = [me.forge.genesisBase, ...shown, ...assembleBases(me, term)];
   const usable = all.filter(({ rank }) => rank.term < term);
@@ -33,7 +33,7 @@ export function provableBases(me: Traitor, term: number): readonly RankedBase[] 
  * Builds bases from the overheard Responses of the latest term before `term`, plus the traitors' own Responses. Honest
  * nodes may not know the resulting certificates.
  */
-function assembleBases(me: Traitor, term: number): readonly RankedBase[] {
+function assembleBases(me: Traitor, term: number): readonly RankedElectionBase[] {
   const { overheard, traitors, honest } = me.coordinator;
   const before = overheard.responses.filter(({ statement }) => statement.term < term);
   const last = Math.max(...before.map(({ statement }) => statement.term));
@@ -50,7 +50,7 @@ function assembleBases(me: Traitor, term: number): readonly RankedBase[] {
   });
 }
 
-export function headerOfBase(me: Traitor, base: RankedBase): OverheardHeader {
+export function headerOfElectionBase(me: Traitor, base: RankedElectionBase): ObservedEntryHeader {
   if (base.certificate === null) return me.coordinator.genesis.entry;
   return {
     header: certifiedHeader(base.certificate),
@@ -58,7 +58,7 @@ export function headerOfBase(me: Traitor, base: RankedBase): OverheardHeader {
   };
 }
 
-function baseIn({ signed, certificate }: RequestVote): RankedBase {
+function baseIn({ signed, certificate }: RequestVote): RankedElectionBase {
   const { baseRank, base } = signed.statement;
   return { rank: baseRank, position: base, certificate };
 }
@@ -69,7 +69,7 @@ function baseIn({ signed, certificate }: RequestVote): RankedBase {
  */
 interface Candidacy {
   readonly term: number;
-  readonly others: readonly RankedBase[];
+  readonly others: readonly RankedElectionBase[];
   leader: TraitorLeader | null;
   sides: ReadonlySet<NodeId>;
   redrawAtMs: number;
@@ -104,7 +104,7 @@ class OtherBases implements Attack {
     if (this.#now?.term === term) return this.#now;
     const me = this.#me;
     const own = baseIn(request);
-    const bases = provableBases(me, term).filter(
+    const bases = provableElectionBases(me, term).filter(
       ({ rank, position }) =>
         position.hash !== own.position.hash &&
         (!this.#variant.onlyLower || compareRank(rank, own.rank) < 0),
@@ -161,7 +161,7 @@ class OtherBases implements Attack {
       this.#me.log(`leads term ${term} from another base, ${base.rank.term}.${base.rank.index}`);
       return new TraitorLeader(this.#me, {
         term,
-        base: headerOfBase(this.#me, base),
+        base: headerOfElectionBase(this.#me, base),
         bundle,
         sequence: 0,
       });
@@ -248,14 +248,14 @@ class OffBase implements Attack {
   }
 }
 
-const offBase: AttackKind = {
+const offBase: AttackDescriptor = {
   name: 'off-base',
   tries:
     'begins its term below the base on which it was elected (E4, N2: the first entry is right above the base)',
   make: (me) => new OffBase(me),
 };
 
-export const ELECTION_BASE_ATTACKS: readonly AttackKind[] = [
+export const ELECTION_BASE_ATTACKS: readonly AttackDescriptor[] = [
   ...VARIANTS.map((variant) => ({
     name: variant.name,
     tries: variant.tries,

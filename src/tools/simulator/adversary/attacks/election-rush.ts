@@ -1,17 +1,21 @@
 /** Traitors that campaign in terms that no quorum asked for, or lead without being elected (E1, S2, E4). */
 import { electionBaseOf } from '../../../../consensus/model/certificate.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
-import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
+import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 import { forgeVoteBundle, forgeSuspicionCertificate } from './certificates-false.ts';
-import { provableBases, isReplicationMessage, headerOfBase } from './election-bases.ts';
+import {
+  provableElectionBases,
+  isReplicationMessage,
+  headerOfElectionBase,
+} from './election-bases.ts';
 import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
 /** The pause between attempts, which is needed because receivers close the link after each invalid message. */
 const RUSH_EVERY_MS = { min: 300, max: 2_000 };
 
-function highestBase(me: Traitor, term: number): RankedBase {
+function highestBase(me: Traitor, term: number): RankedElectionBase {
   const known = me.coordinator.overheard.highestCertificate(term);
   return known === null || me.random.chance(1, 4) ? me.forge.genesisBase : electionBaseOf(known);
 }
@@ -31,7 +35,7 @@ function rushedTerm(me: Traitor): number {
  */
 class RushIn implements Attack {
   readonly #me: Traitor;
-  readonly #asked = new Map<number, RankedBase>();
+  readonly #asked = new Map<number, RankedElectionBase>();
   #nextMs = 0;
   #leader: TraitorLeader | null = null;
 
@@ -67,7 +71,7 @@ class RushIn implements Attack {
       if (bundle === null) continue;
       me.log(`leads term ${term} after rushing in`);
       this.#asked.delete(term);
-      const from = { term, base: headerOfBase(me, base), bundle, sequence: 0 };
+      const from = { term, base: headerOfElectionBase(me, base), bundle, sequence: 0 };
       this.#leader = new TraitorLeader(me, { ...from, ordersNothing: true });
       return;
     }
@@ -84,7 +88,7 @@ class RushIn implements Attack {
   }
 }
 
-const rushIn: AttackKind = {
+const rushIn: AttackDescriptor = {
   name: 'rush-in',
   tries:
     'asks for votes in terms that no quorum wants, its own or not (S2: a quorum opens a term; E1)',
@@ -113,14 +117,14 @@ class Unelected implements Attack {
     this.#nextMs = me.nowMs + me.random.between(RUSH_EVERY_MS.min, RUSH_EVERY_MS.max);
     const { term: now } = me.status;
     const term = me.coordinator.candidateOf(now) === me.id ? now : rushedTerm(me);
-    const base = me.random.pick(provableBases(me, term));
+    const base = me.random.pick(provableElectionBases(me, term));
     const old = me.coordinator.overheard.bundles.at(-1) ?? null;
     const made = forgeVoteBundle(me, term, base);
     const bundle = me.random.pick([null, old, made, made]);
     const requests = me.coordinator.overheard.requests.slice(-1);
     this.#leader = new TraitorLeader(me, {
       term,
-      base: headerOfBase(me, base),
+      base: headerOfElectionBase(me, base),
       bundle,
       sequence: 0,
     });
@@ -134,11 +138,11 @@ class Unelected implements Attack {
   }
 }
 
-const unelected: AttackKind = {
+const unelected: AttackDescriptor = {
   name: 'unelected',
   tries:
     "leads terms without a bundle, with one that is too small, or with another term's (E4, E5, N2)",
   make: (me) => new Unelected(me),
 };
 
-export const PREMATURE_ELECTION_ATTACKS: readonly AttackKind[] = [rushIn, unelected];
+export const PREMATURE_ELECTION_ATTACKS: readonly AttackDescriptor[] = [rushIn, unelected];

@@ -2,16 +2,16 @@
  * Attacks by a leader at the end of an epoch. The leader proposes different next configurations to different voters, or
  * a configuration without a valid reason.
  */
-import { configurationAfterJoint } from '../../../../consensus/model/change.ts';
+import { leaveJointConfiguration } from '../../../../consensus/model/change.ts';
 import { applyVoterReplacement } from '../../../../consensus/model/voter-replacement.ts';
 import { compareBySigner } from '../../../../consensus/model/certificate.ts';
 import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
 import { endsEpoch } from '../../../../consensus/model/entry.ts';
-import type { ReadyStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { AttackKind } from '../attack.ts';
+import type { ReadyToVoteStatement, Signed } from '../../../../consensus/model/statement.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import type { EntryRewrite } from './leader-chain.ts';
-import { EquivocationAttack, singleForkPlan } from './leader-equivocation.ts';
+import { EquivocationAttack, singleForkEquivocation } from './leader-equivocation.ts';
 import { TraitorLeader } from './false-leader.ts';
 import { buildFalseEvidence } from './suspicion-evidence.ts';
 
@@ -30,7 +30,7 @@ function signed(me: Traitor): readonly ConfigurationContent[] {
 }
 
 /** A random subset of this epoch's overheard Ready statements, at most one for each signer. */
-function readies(me: Traitor): readonly Signed<ReadyStatement>[] {
+function readies(me: Traitor): readonly Signed<ReadyToVoteStatement>[] {
   const ofEpoch = me.coordinator.overheard.readies.filter(
     ({ statement }) => statement.epoch === me.coordinator.epoch,
   );
@@ -49,7 +49,7 @@ function fromStaleStatements(me: Traitor): readonly ConfigurationContent[] {
   const silent = overheard.silents.filter(({ statement }) => statement.epoch === present.epoch);
   const step = {
     kind: 'configuration',
-    configuration: configurationAfterJoint(present, me.id),
+    configuration: leaveJointConfiguration(present, me.id),
   } as const;
   const steps: ConfigurationContent[] = [{ ...step, reason: { type: 'ready', ready } }];
   if (fresh === undefined || silent.length === 0) return steps;
@@ -92,28 +92,32 @@ function replaceWithEpochEnd(
 }
 
 /** Sends a random subset of the voters a fork, which starts at the first entry that `rewrite` replaces. */
-function twoEnds(rewrite: EntryRewrite): AttackKind['make'] {
+function twoEnds(rewrite: EntryRewrite): AttackDescriptor['make'] {
   return (one) =>
     new EquivocationAttack(one, (me) => {
       const victims = me.coordinator.honest.filter(() => me.random.chance(1, 2));
-      return singleForkPlan(me, victims, { what: 'another end of the epoch', common: 1, rewrite });
+      return singleForkEquivocation(me, victims, {
+        what: 'another end of the epoch',
+        common: 1,
+        rewrite,
+      });
     });
 }
 
-const twoSuccessors: AttackKind = {
+const twoSuccessors: AttackDescriptor = {
   name: 'two-successors',
   tries:
     'shows voters different configurations, each signed by administrators (G2, N2: one chain per term)',
   make: twoEnds(replaceWithEpochEnd(signed, true)),
 };
 
-const noReason: AttackKind = {
+const noReason: AttackDescriptor = {
   name: 'no-reason',
   tries: 'ends an epoch with an old change, or with statements gathered one by one (G3, G7, G9)',
   make: twoEnds(replaceWithEpochEnd((of) => [...signed(of), ...fromStaleStatements(of)], false)),
 };
 
-const falseConviction: AttackKind = {
+const falseConviction: AttackDescriptor = {
   name: 'false-conviction',
   tries: 'gives the vote of an honest node to a standby, because of false evidence (G10)',
   make: (one) =>
@@ -124,11 +128,11 @@ const falseConviction: AttackKind = {
         common: 1,
         rewrite: replaceWithEpochEnd(fromFalseEvidence, false),
       };
-      return singleForkPlan(me, me.coordinator.honest, plan);
+      return singleForkEquivocation(me, me.coordinator.honest, plan);
     }),
 };
 
-const beyondEnd: AttackKind = {
+const beyondEnd: AttackDescriptor = {
   name: 'beyond-end',
   tries: 'orders requests, or another configuration, above the end of its epoch (G2)',
   make: (me) => {
@@ -154,7 +158,7 @@ const beyondEnd: AttackKind = {
   },
 };
 
-export const EPOCH_END_ATTACKS: readonly AttackKind[] = [
+export const EPOCH_END_ATTACKS: readonly AttackDescriptor[] = [
   twoSuccessors,
   noReason,
   beyondEnd,

@@ -1,18 +1,18 @@
 /** False statements about which nodes are ready or dead, and about epochs (G5, G7, G9). */
 import type { CoreInput } from '../../../../consensus/core.ts';
 import type { Epoch, LogIndex, Term } from '../../../../consensus/model/ids.ts';
-import type { PeerMessage, ReadyMessage } from '../../../../consensus/model/message.ts';
+import type { PeerMessage, ReadyToVoteMessage } from '../../../../consensus/model/message.ts';
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 import { EPOCH_END_ATTACKS } from './epochs-leader.ts';
-import { formerKeyAttack } from './former-key.ts';
+import { rotatedKeyAttack } from './former-key.ts';
 
 const EVERY_MS = 200;
 
 /** Returns a copy of the traitor's Ready with one randomly falsified field and a new signature. */
-function misstated(me: Traitor, { signed }: ReadyMessage): ReadyMessage {
+function misstated(me: Traitor, { signed }: ReadyToVoteMessage): ReadyToVoteMessage {
   const { statement } = signed;
   const changes = me.random.pick([
     { committed: (statement.committed + 100_000) as LogIndex },
@@ -23,7 +23,7 @@ function misstated(me: Traitor, { signed }: ReadyMessage): ReadyMessage {
   return { kind: 'ready', signed: me.signer.sign({ ...statement, ...changes }) };
 }
 
-const falseReady: AttackKind = {
+const falseReady: AttackDescriptor = {
   name: 'false-ready',
   tries:
     'says that it is ready with entries, links or a clock that it has not (G7: times, a quorum of the target)',
@@ -37,7 +37,7 @@ const falseReady: AttackKind = {
   }),
 };
 
-const neverReady: AttackKind = {
+const neverReady: AttackDescriptor = {
   name: 'never-ready',
   tries:
     'joins, and never says that it is ready (G1, G7: a joint epoch may last, and is turned back)',
@@ -48,7 +48,7 @@ const neverReady: AttackKind = {
   }),
 };
 
-const falseSilent: AttackKind = {
+const falseSilent: AttackDescriptor = {
   name: 'false-silent',
   tries: 'says of every voter that nothing comes from it (G9: a quorum must hear nothing)',
   make: () => ({
@@ -84,7 +84,7 @@ function messagesOfEpoch(me: Traitor, epoch: Epoch): readonly PeerMessage[] {
   ];
 }
 
-const oldEpochs: AttackKind = {
+const oldEpochs: AttackDescriptor = {
   name: 'old-epochs',
   tries:
     'goes on voting in epochs that are over, with the keys of then (G2, G6: they commit nothing more)',
@@ -106,7 +106,7 @@ const oldEpochs: AttackKind = {
  */
 const HIDDEN_KINDS: readonly string[] = ['forward-change', 'ready', 'silent'];
 
-const ignoreChanges: AttackKind = {
+const ignoreChanges: AttackDescriptor = {
   name: 'ignore-changes',
   tries:
     'leads, and neither orders changes nor takes the step to voters that are ready (G3, S1, G7)',
@@ -118,12 +118,12 @@ const ignoreChanges: AttackKind = {
   }),
 };
 
-export const RECONFIGURATION_ATTACKS: readonly AttackKind[] = [
+export const RECONFIGURATION_ATTACKS: readonly AttackDescriptor[] = [
   falseReady,
   neverReady,
   falseSilent,
   oldEpochs,
   ignoreChanges,
   ...EPOCH_END_ATTACKS,
-  formerKeyAttack,
+  rotatedKeyAttack,
 ];

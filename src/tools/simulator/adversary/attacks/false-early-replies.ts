@@ -8,7 +8,7 @@ import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import {
   EARLY_REPLIES_QUERY,
   decodeEarlyReply,
-  sessionNonce,
+  nonceOfSession,
   encodeEarlyReply,
   type EarlyReply,
 } from '../../../../wire/early-reply.ts';
@@ -43,7 +43,7 @@ export function sendFalseEarlyReplies(
   const reply = { term, index, requestDigest: digest, results: resultsAt(index) };
   for (const one of me.coordinator.allTraitors)
     if (one.isUp)
-      one.reply(client, signed(one, sessionNonce(session), me.coordinator.epoch, reply));
+      one.reply(client, signed(one, nonceOfSession(session), me.coordinator.epoch, reply));
 }
 
 /**

@@ -12,13 +12,13 @@ import type {
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { IncomingMessage, SenderId } from '../attack.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { forgeFetchResponse } from './leader-chain.ts';
 
 export interface TraitorLeaderOptions {
   readonly term: number;
-  readonly base: OverheardHeader;
+  readonly base: ObservedEntryHeader;
   /** The vote bundle for the `term` entry that opens the term. If null, the leader omits that entry. */
   readonly bundle: VoteBundle | null;
   /** The sequence number of the last AppendEntries that the traitor's core signed in this term. */
@@ -39,7 +39,7 @@ export class TraitorLeader {
   readonly #statements = new Map<Hash, Signed<AppendEntriesStatement>>();
   readonly #entries = new Map<Hash, Entry>();
   readonly #ordersNothing: boolean;
-  #tip: OverheardHeader;
+  #tip: ObservedEntryHeader;
   #first: AppendEntries | null = null;
   #sequence: number;
   #lastMs = -HEARTBEAT_MS;

@@ -14,10 +14,10 @@ import type { KeyValueResult } from '../../../../key-value/result.ts';
 import { decodeResult, encodeResult } from '../../../../key-value/result.ts';
 import type { Revision } from '../../../../key-value/value.ts';
 import { errorResult } from '../../../../machine/error-result.ts';
-import { BUILT_IN_QUERY_CODE } from '../../../../machine/host-query.ts';
+import { BUILT_IN_QUERY_CODE } from '../../../../machine/built-in-query.ts';
 import { encodeResults } from '../../../../wire/client.ts';
 import { replyLeafHash } from '../../../../wire/shared-reply.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { sendFalseEarlyReplies, falsifyEarlyReply } from './false-early-replies.ts';
 
@@ -77,7 +77,7 @@ function lieShared(me: Traitor, truth: SharedReply): SharedReply {
  * Sends made-up results before a request is executed, and wrong results afterwards. Sometimes a client gets a reply
  * that was meant for another request.
  */
-const lie: AttackKind = {
+const lie: AttackDescriptor = {
   name: 'lie',
   tries:
     'tells clients wrong results, indexes and terms, for requests executed, prepared or not (C3, C7)',
@@ -213,7 +213,7 @@ function replyFromAllTraitors(me: Traitor, request: ClientRequest, found: Uint8A
 }
 
 /** Executes requests normally, but sends the clients made-up results. */
-export const wrongResultsAttack: AttackKind['make'] = (me) => ({
+export const wrongResultsAttack: AttackDescriptor['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];
     const { client, first } = message.request.statement;
@@ -226,7 +226,7 @@ export const wrongResultsAttack: AttackKind['make'] = (me) => ({
 });
 
 /** Flips a bit in each reply to a batched query. Clients must notice when they compare it with other nodes' replies. */
-export const wrongReadsAttack: AttackKind['make'] = (me) => ({
+export const wrongReadsAttack: AttackDescriptor['make'] = (me) => ({
   onReply: (message, client) => {
     if (message.kind !== 'read-reply' || message.result[0] !== BUILT_IN_QUERY_CODE.all)
       return [message];
@@ -241,7 +241,7 @@ export const wrongReadsAttack: AttackKind['make'] = (me) => ({
 });
 
 /** Acknowledges requests to their clients, and drops them. */
-export const falseAcknowledgementAttack: AttackKind['make'] = (me) => ({
+export const falseAcknowledgementAttack: AttackDescriptor['make'] = (me) => ({
   onReceive: (message) => {
     if (message.kind !== 'client-request') return [message];
     const { client, first } = message.request.statement;
@@ -251,4 +251,4 @@ export const falseAcknowledgementAttack: AttackKind['make'] = (me) => ({
   },
 });
 
-export const FALSE_REPLY_ATTACKS: readonly AttackKind[] = [lie];
+export const FALSE_REPLY_ATTACKS: readonly AttackDescriptor[] = [lie];

@@ -6,14 +6,14 @@ import { certifiedPosition } from '../../../../consensus/model/certificate.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import type { Hash, LogIndex, NodeId } from '../../../../consensus/model/ids.ts';
-import type { EntriesBody, FetchEntriesBody } from '../../../../consensus/model/message.ts';
+import type { FetchedEntriesBody, FetchEntriesBody } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
-import type { AttackKind } from '../attack.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { AttackDescriptor } from '../attack.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
-type Answer = Pick<EntriesBody, 'entries' | 'headers'> & Partial<EntriesBody>;
+type Answer = Pick<FetchedEntriesBody, 'entries' | 'headers'> & Partial<FetchedEntriesBody>;
 
 const MADE_UP_ENTRIES = 5;
 
@@ -25,10 +25,10 @@ function junk(me: Traitor, what: string): Hash {
  * Makes up entries of the current term with real requests. The entries follow `parent`, or a nonexistent hash if
  * `parent` is null.
  */
-function madeUp(me: Traitor, from: number, parent: OverheardHeader | null): readonly Entry[] {
+function madeUp(me: Traitor, from: number, parent: ObservedEntryHeader | null): readonly Entry[] {
   const { requests } = me.coordinator.overheard;
   const { header, hash } = parent ?? me.coordinator.genesis.entry;
-  let below: OverheardHeader = {
+  let below: ObservedEntryHeader = {
     header: { ...header, index: (from - 1) as LogIndex },
     hash: parent === null ? junk(me, 'nowhere') : hash,
   };
@@ -45,7 +45,7 @@ function madeUp(me: Traitor, from: number, parent: OverheardHeader | null): read
   return entries;
 }
 
-function newestStatement(me: Traitor): EntriesBody['leader'] {
+function newestStatement(me: Traitor): FetchedEntriesBody['leader'] {
   const { appends } = me.coordinator.overheard;
   return appends.findLast(({ statement }) => statement.term === me.status.term) ?? null;
 }
@@ -73,7 +73,7 @@ function honestAnswer(me: Traitor, { from, head }: FetchEntriesBody, count: numb
 }
 
 function headersFrom(me: Traitor, parent: Entry): readonly EntryHeader[] {
-  const link: OverheardHeader = { header: parent.header, hash: parent.hash };
+  const link: ObservedEntryHeader = { header: parent.header, hash: parent.hash };
   return madeUp(me, parent.header.index + 1, link).map(({ header }) => header);
 }
 
@@ -123,7 +123,7 @@ const COPIES = 3;
 const HINT_EVERY_MS = 250;
 
 /** Gives misleading answers to fetches, and sends Responses for positions that do not exist. */
-const poison: AttackKind = {
+const poison: AttackDescriptor = {
   name: 'poison',
   tries:
     'answers fetches with garbage, other forks, one entry at a time, or proofs of something else (N2, F4, E5)',
@@ -133,7 +133,7 @@ const poison: AttackKind = {
       const made = ANSWERS[what]?.(me, asked) ?? null;
       if (made === null) return;
       me.log(`answers ${to} from ${asked.from} with ${what}`);
-      const body: EntriesBody = { leader: null, commit: null, ...made };
+      const body: FetchedEntriesBody = { leader: null, commit: null, ...made };
       const message = me.forge.body(me.id, { kind: 'entries', body });
       for (let i = me.random.chance(1, 8) ? COPIES : 1; i > 0; i--) me.send(to, message);
     };
@@ -161,7 +161,7 @@ const ASK_EVERY_MS = 100;
 const REQUESTS_PER_BURST = 3;
 
 /** Fetches everything from all nodes, again and again. */
-const fetchFlood: AttackKind = {
+const fetchFlood: AttackDescriptor = {
   name: 'fetch-flood',
   tries:
     'asks every node for entries faster than they are served, and for what does not exist (F5)',
@@ -184,4 +184,4 @@ const fetchFlood: AttackKind = {
   },
 };
 
-export const FETCH_ATTACKS: readonly AttackKind[] = [poison, fetchFlood];
+export const FETCH_ATTACKS: readonly AttackDescriptor[] = [poison, fetchFlood];

@@ -7,11 +7,11 @@ import type {
   ConflictingStatement,
 } from '../../../../consensus/model/equivocation.ts';
 import type { NodeSigner } from '../../../../crypto/sign.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import { throttle } from '../pace.ts';
 import type { Traitor } from '../traitor.ts';
 import type { EntryRewrite } from './leader-chain.ts';
-import { EquivocationAttack, singleForkPlan } from './leader-equivocation.ts';
+import { EquivocationAttack, singleForkEquivocation } from './leader-equivocation.ts';
 
 const EVERY_MS = 200;
 
@@ -55,13 +55,13 @@ const exchanging: EntryRewrite = (entry, parent, me) => {
   return me.forge.entry(parent, term, { kind: 'configuration', configuration, reason }, timestamp);
 };
 
-export const formerKeyAttack: AttackKind = {
+export const rotatedKeyAttack: AttackDescriptor = {
   name: 'former-key',
   tries:
     'convicts an honest voter with a key that it has replaced, and gives its vote to a standby (G10: only the present key counts)',
   make: (thief) => {
     const leader = new EquivocationAttack(thief, (me) =>
-      singleForkPlan(me, me.coordinator.honest, {
+      singleForkEquivocation(me, me.coordinator.honest, {
         what: 'an exchange',
         common: 3,
         rewrite: exchanging,

@@ -9,11 +9,11 @@ import type {
 } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** Returns the fork's version of an entry, following `parent`. Returning `entry` itself keeps it unchanged. */
-export type EntryRewrite = (entry: Entry, parent: OverheardHeader, me: Traitor) => Entry;
+export type EntryRewrite = (entry: Entry, parent: ObservedEntryHeader, me: Traitor) => Entry;
 
 export interface ForkedChainOptions {
   readonly term: number;
@@ -162,7 +162,7 @@ export function forgeFetchResponse(
 }
 
 /** A stand-in for the entry's parent, with just the fields that are needed to build a child. */
-function below({ header }: Entry): OverheardHeader {
+function below({ header }: Entry): ObservedEntryHeader {
   const index = (header.index - 1) as LogIndex;
   return { header: { ...header, index }, hash: header.parent };
 }

@@ -3,7 +3,7 @@ import type { Certificate, CommitCertificate } from '../../../../consensus/model
 import { certifiedHeader } from '../../../../consensus/model/certificate.ts';
 import type { AppendEntries } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** A prepare certificate that claims to be a commit certificate. */
@@ -80,7 +80,7 @@ function claimed(
 const CLAIM_EVERY_MS = 700;
 
 /** Attaches a false certificate only to some messages, because each invalid message closes the link for a while. */
-export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackKind['make'] {
+export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackDescriptor['make'] {
   return (me) => {
     let lastMs = 0;
     let made: { readonly of: AppendEntries; readonly as: AppendEntries } | null = null;
@@ -101,10 +101,10 @@ export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackKin
   };
 }
 
-const claim: AttackKind = {
+const claim: AttackDescriptor = {
   name: 'claim-commit',
   tries: 'shows prepare certificates, too few or old Responses as commit certificates (N5, N6)',
   make: falseCommitAttack(['relabelled', 'premature', 'premature', 'earlier entry', 'too few']),
 };
 
-export const FALSE_COMMIT_ATTACKS: readonly AttackKind[] = [claim];
+export const FALSE_COMMIT_ATTACKS: readonly AttackDescriptor[] = [claim];

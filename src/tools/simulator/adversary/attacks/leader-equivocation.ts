@@ -8,8 +8,8 @@ import type {
 } from '../../../../consensus/model/message.ts';
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
-import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
-import type { OverheardHeader } from '../overheard.ts';
+import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
+import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { ForkedChain, type EntryRewrite } from './leader-chain.ts';
 
@@ -17,7 +17,7 @@ type RewriteKind = 'time' | 'order' | 'others';
 
 /** Rewrites an entry with a later timestamp, and optionally with reordered or different requests. */
 function rewriteAs(flavour: RewriteKind, laterMs: number): EntryRewrite {
-  return (entry: Entry, parent: OverheardHeader, me: Traitor): Entry => {
+  return (entry: Entry, parent: ObservedEntryHeader, me: Traitor): Entry => {
     const { header, content } = entry;
     const timestamp = Math.max(header.timestamp + laterMs, parent.header.timestamp);
     if (content.kind === 'malformed') return entry;
@@ -79,7 +79,7 @@ function planIn(style: EquivocationStyle, me: Traitor): EquivocationPlan {
 }
 
 /** Returns a plan that keeps the given voters on one fork for the whole term. */
-export function singleForkPlan(
+export function singleForkEquivocation(
   { coordinator }: Traitor,
   victims: readonly NodeId[],
   { what, common, rewrite }: { what: string; common: number; rewrite: EntryRewrite },
@@ -258,11 +258,11 @@ function drawPreparedRecipients(
 }
 
 /** Like the attack `equivocate`, but with a fixed style. */
-export function makeEquivocationAttack(style: EquivocationStyle): AttackKind['make'] {
+export function makeEquivocationAttack(style: EquivocationStyle): AttackDescriptor['make'] {
   return (me) => new EquivocationAttack(me, () => planIn(style, me));
 }
 
-const equivocate: AttackKind = {
+const equivocate: AttackDescriptor = {
   name: 'equivocate',
   tries:
     'leads two or three chains in one term, each for different voters (N2: one chain per term; V1)',
@@ -275,7 +275,7 @@ const equivocate: AttackKind = {
  */
 const REWRITE_MS = 400;
 
-const rewrite: AttackKind = {
+const rewrite: AttackDescriptor = {
   name: 'rewrite',
   tries: 'shows all voters one chain, and later another of the same term (N2, E5; V1)',
   make: makeEquivocationAttack({
@@ -288,4 +288,4 @@ const rewrite: AttackKind = {
   }),
 };
 
-export const EQUIVOCATION_ATTACKS: readonly AttackKind[] = [equivocate, rewrite];
+export const EQUIVOCATION_ATTACKS: readonly AttackDescriptor[] = [equivocate, rewrite];

@@ -4,7 +4,7 @@ import { limits } from '../../../../base/limits.ts';
 import type { EntryContent } from '../../../../consensus/model/entry.ts';
 import type { LogIndex } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../consensus/model/message.ts';
-import type { Attack, AttackKind, IncomingMessage, SenderId } from '../attack.ts';
+import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
@@ -60,7 +60,7 @@ class Flood implements Attack {
   }
 }
 
-const flood: AttackKind = {
+const flood: AttackDescriptor = {
   name: 'flood',
   tries:
     'proposes hundreds of entries above what is committed (N1, N5, D5: followers stop accepting in time)',
@@ -72,7 +72,7 @@ const PHANTOM_EVERY_MS = 400;
 /**
  * Sends heartbeats that name nonexistent heads, slightly or very far ahead. A fetch for such a head never completes.
  */
-const phantom: AttackKind = {
+const phantom: AttackDescriptor = {
   name: 'phantom',
   tries:
     'signs heads that no node has, near and far (N2, D5: the held entries still make progress; V1)',
@@ -95,4 +95,4 @@ const phantom: AttackKind = {
   },
 };
 
-export const LEADER_FLOOD_ATTACKS: readonly AttackKind[] = [flood, phantom];
+export const LEADER_FLOOD_ATTACKS: readonly AttackDescriptor[] = [flood, phantom];

@@ -1,7 +1,7 @@
 /** Leaders that keep their leadership but ignore all clients, a single client, or some voters (S1). */
 import type { ClientId, NodeId } from '../../../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../../../consensus/model/quorum.ts';
-import type { AttackKind, IncomingMessage } from '../attack.ts';
+import type { AttackDescriptor, IncomingMessage } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 function leads(me: Traitor): boolean {
@@ -12,7 +12,9 @@ function leads(me: Traitor): boolean {
  * Delays requests by a fraction of the request timeout, as extended by the backoff of S3. The attack `starve` covers
  * longer delays.
  */
-export function delayRequestsAttack(drawPerMille: (me: Traitor) => number): AttackKind['make'] {
+export function delayRequestsAttack(
+  drawPerMille: (me: Traitor) => number,
+): AttackDescriptor['make'] {
   return (me) => {
     const { requestTimeoutMs } = me.coordinator.configuration.parameters;
     const perMille = drawPerMille(me);
@@ -36,7 +38,7 @@ export function delayRequestsAttack(drawPerMille: (me: Traitor) => number): Atta
   };
 }
 
-const stall: AttackKind = {
+const stall: AttackDescriptor = {
   name: 'stall',
   tries:
     'orders nothing until just before the request timeout, and sends heartbeats all the time (S1, S3)',
@@ -46,7 +48,9 @@ const stall: AttackKind = {
 type StarveMode = 'heartbeats' | 'nothing';
 
 /** Leads without ordering any request. In some terms, the leader also withholds its heartbeats. */
-export function orderNothingAttack(drawMode: (me: Traitor) => StarveMode): AttackKind['make'] {
+export function orderNothingAttack(
+  drawMode: (me: Traitor) => StarveMode,
+): AttackDescriptor['make'] {
   return (me) => {
     let term = 0;
     let mode: StarveMode = 'heartbeats';
@@ -71,7 +75,7 @@ export function orderNothingAttack(drawMode: (me: Traitor) => StarveMode): Attac
   };
 }
 
-const starve: AttackKind = {
+const starve: AttackDescriptor = {
   name: 'starve',
   tries: 'wins its terms and orders nothing, with heartbeats or without (S1 stalled, silent)',
   make: orderNothingAttack((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
@@ -87,7 +91,7 @@ function withoutClient(message: IncomingMessage, client: ClientId): readonly Inc
 }
 
 /** Never orders one client's requests, and serves all others. */
-export function censorAttack(choose: (me: Traitor) => ClientId): AttackKind['make'] {
+export function censorAttack(choose: (me: Traitor) => ClientId): AttackDescriptor['make'] {
   return (me) => {
     const client = choose(me);
     return {
@@ -100,7 +104,7 @@ export function censorAttack(choose: (me: Traitor) => ClientId): AttackKind['mak
   };
 }
 
-const censor: AttackKind = {
+const censor: AttackDescriptor = {
   name: 'censor',
   tries:
     "never orders one client's requests (S1: each voter times the requests of its own clients)",
@@ -108,7 +112,7 @@ const censor: AttackKind = {
 };
 
 /** As leader, sends nothing to up to f honest voters. The remaining voters still form a quorum. */
-function ignoreVotersAttack(drawCount: (me: Traitor) => number): AttackKind['make'] {
+function ignoreVotersAttack(drawCount: (me: Traitor) => number): AttackDescriptor['make'] {
   return (me) => {
     let term = -1;
     let out: ReadonlySet<NodeId> = new Set();
@@ -138,13 +142,13 @@ function faultsIn({ coordinator }: Traitor): number {
   return Math.max(1, faultsTolerated(coordinator.order.length));
 }
 
-const dark: AttackKind = {
+const dark: AttackDescriptor = {
   name: 'dark',
   tries:
     'leads, and sends nothing to up to f honest voters (N2, S1 joined: they fetch from others)',
   make: ignoreVotersAttack((me) => me.random.between(1, faultsIn(me))),
 };
 
-export const excludeVotersAttack: AttackKind['make'] = ignoreVotersAttack(faultsIn);
+export const excludeVotersAttack: AttackDescriptor['make'] = ignoreVotersAttack(faultsIn);
 
-export const NEGLIGENT_LEADER_ATTACKS: readonly AttackKind[] = [stall, starve, censor, dark];
+export const NEGLIGENT_LEADER_ATTACKS: readonly AttackDescriptor[] = [stall, starve, censor, dark];

@@ -10,12 +10,15 @@ import {
   etcdAnswerWriter,
   type EtcdAnswer,
 } from '../../../../etcd/machine/query.ts';
-import { decodeCustomMachineResult, encodeCustomMachineResult } from '../../../../machine/frame.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineResult,
+} from '../../../../machine/custom-encoding.ts';
 import {
   decodeBuiltInQueryResult,
   encodeBuiltInQueryResult,
-} from '../../../../machine/host-query.ts';
-import type { AttackKind } from '../attack.ts';
+} from '../../../../machine/built-in-query.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** How far a false reply raises the revision. No run reaches this many revisions. */
@@ -76,7 +79,7 @@ function readReplyAttack(
   name: string,
   tries: string,
   make: (me: Traitor) => (message: ReadReply, client: ClientId) => ReadReply | null,
-): AttackKind {
+): AttackDescriptor {
   return {
     name,
     tries,
@@ -116,7 +119,7 @@ function copySlowestReply(
   };
 }
 
-export const READ_REPLY_ATTACKS: readonly AttackKind[] = [
+export const READ_REPLY_ATTACKS: readonly AttackDescriptor[] = [
   readReplyAttack(
     'read-ahead',
     'names a revision in its answers that is too high (W19)',

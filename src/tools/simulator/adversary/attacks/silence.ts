@@ -1,9 +1,9 @@
 /** Attacks that omit messages. */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 
 /** Sends nothing, like a crashed node, although its links stay up (S1 `silent`). */
-const silent: AttackKind = {
+const silent: AttackDescriptor = {
   name: 'silent',
   tries: 'sends nothing at all (S1 silent; quorums without it)',
   make: () => ({
@@ -15,7 +15,7 @@ const silent: AttackKind = {
 };
 
 /** Sends only to some peers, which change after a while. */
-const selective: AttackKind = {
+const selective: AttackDescriptor = {
   name: 'selective',
   tries: 'sends to some peers only (N2: the others fetch; S1 joined)',
   make: (me) => {
@@ -37,7 +37,7 @@ const selective: AttackKind = {
   },
 };
 
-const mute: AttackKind = {
+const mute: AttackDescriptor = {
   name: 'mute',
   tries: 'never sends one or two kinds of messages (votes, Responses, fetch answers …)',
   make: (me) => {
@@ -55,4 +55,4 @@ const mute: AttackKind = {
   },
 };
 
-export const OMISSION_ATTACKS: readonly AttackKind[] = [silent, selective, mute];
+export const OMISSION_ATTACKS: readonly AttackDescriptor[] = [silent, selective, mute];

@@ -3,7 +3,7 @@ import { utf8 } from '../../../../base/bytes.ts';
 import { checkpointOf } from '../../../../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
 import type { SnapshotFrame } from '../../../../wire/snapshot.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
@@ -19,7 +19,7 @@ function corruptBytes(me: Traitor, bytes: Uint8Array): Uint8Array {
   return changed;
 }
 
-const wrongParts: AttackKind = {
+const wrongParts: AttackDescriptor = {
   name: 'wrong-parts',
   tries: 'serves parts of a state that are cut short, altered or empty (K5: digests name them)',
   needsNoVote: true,
@@ -32,7 +32,7 @@ const wrongParts: AttackKind = {
   }),
 };
 
-function withholding(kind: 'part' | 'checkpoint'): AttackKind['make'] {
+function withholding(kind: 'part' | 'checkpoint'): AttackDescriptor['make'] {
   return () => ({
     onSendSnapshot: (message, to, me) => {
       if (message.kind !== kind) return [message];
@@ -42,7 +42,7 @@ function withholding(kind: 'part' | 'checkpoint'): AttackKind['make'] {
   });
 }
 
-const noParts: AttackKind = {
+const noParts: AttackDescriptor = {
   name: 'no-parts',
   tries: 'answers no request for a part (K6: the others are asked)',
   needsNoVote: true,
@@ -60,7 +60,7 @@ function misstated(me: Traitor, { signed: { statement } }: Checkpoint): Checkpoi
   return { kind: 'checkpoint', signed: me.signer.sign({ ...statement, ...changes }) };
 }
 
-const falseStates: AttackKind = {
+const falseStates: AttackDescriptor = {
   name: 'false-states',
   tries:
     'signs other states than its own, for each peer another, or that it has no log (K2: a quorum)',
@@ -73,14 +73,14 @@ const falseStates: AttackKind = {
   }),
 };
 
-const noCheckpoints: AttackKind = {
+const noCheckpoints: AttackDescriptor = {
   name: 'no-checkpoints',
   tries: 'sends no checkpoints, neither its own nor those of others (K2: a quorum without it)',
   needsNoVote: true,
   make: withholding('checkpoint'),
 };
 
-const noCheckpointEntries: AttackKind = {
+const noCheckpointEntries: AttackDescriptor = {
   name: 'no-checkpoint-entries',
   tries: 'leads well, but orders no checkpoint entry, so that no log is truncated (K3, S1)',
   make: () => ({
@@ -106,7 +106,7 @@ function misoffered(me: Traitor, offer: Offer): Offer {
   return { ...offer, keepsFrom: (commit.index + 1_000) as LogIndex, ...changes };
 }
 
-const falseOffers: AttackKind = {
+const falseOffers: AttackDescriptor = {
   name: 'false-offers',
   tries: 'offers states that it does not serve or that no entry names (K6: headers prove an offer)',
   needsNoVote: true,
@@ -122,7 +122,7 @@ const falseOffers: AttackKind = {
 
 const ASK_EVERY_MS = 100;
 
-const partFlood: AttackKind = {
+const partFlood: AttackDescriptor = {
   name: 'part-flood',
   tries: 'requests the same state from all nodes, over and over (K5, L2)',
   needsNoVote: true,
@@ -142,7 +142,7 @@ const partFlood: AttackKind = {
   },
 };
 
-export const SNAPSHOT_EXCHANGE_ATTACKS: readonly AttackKind[] = [
+export const SNAPSHOT_EXCHANGE_ATTACKS: readonly AttackDescriptor[] = [
   wrongParts,
   noParts,
   falseStates,

@@ -11,7 +11,7 @@ import type {
   ResponseStatement,
   Signed,
 } from '../../../../consensus/model/statement.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
@@ -89,7 +89,7 @@ function misquoted(me: Traitor): PeerMessage | null {
   return me.forge.body(me.id, { kind: 'entries', body });
 }
 
-const falseEvidence: AttackKind = {
+const falseEvidence: AttackDescriptor = {
   name: 'false-evidence',
   tries: 'accuses honest nodes with genuine statements that contradict nothing (V1, V3, M1)',
   make: (me) => {
@@ -112,4 +112,4 @@ const falseEvidence: AttackKind = {
   },
 };
 
-export const FALSE_EVIDENCE_ATTACKS: readonly AttackKind[] = [falseEvidence];
+export const FALSE_EVIDENCE_ATTACKS: readonly AttackDescriptor[] = [falseEvidence];

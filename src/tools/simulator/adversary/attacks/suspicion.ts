@@ -2,7 +2,7 @@
 import { limits } from '../../../../base/limits.ts';
 import type { SuspectReason } from '../../../../consensus/model/statement.ts';
 import { SUSPECT_REASONS } from '../../../../consensus/model/statement.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
@@ -15,7 +15,7 @@ function absurdTerm(me: Traitor): number {
 }
 
 /** Keeps asking for the next term, with random reasons, and sometimes for an absurd term. */
-const wantTerms: AttackKind = {
+const wantTerms: AttackDescriptor = {
   name: 'want-terms',
   tries:
     'asks for one term after another for every reason, joins every suspicion, and demands absurd terms (S1, S2)',
@@ -45,4 +45,4 @@ const wantTerms: AttackKind = {
   },
 };
 
-export const SUSPICION_ATTACKS: readonly AttackKind[] = [wantTerms];
+export const SUSPICION_ATTACKS: readonly AttackDescriptor[] = [wantTerms];

@@ -5,8 +5,8 @@ import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
-import type { AttackKind } from '../attack.ts';
-import type { RankedBase } from '../forge.ts';
+import type { AttackDescriptor } from '../attack.ts';
+import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** The positions in an AppendEntries, or in an honest node's Response. */
@@ -26,7 +26,7 @@ type Audience = 'all' | 'chain' | 'one';
  * completes any quorum that lacks one voter. If only one node gets the Response, that node holds a certificate that no
  * other node knows.
  */
-const echo: AttackKind = {
+const echo: AttackDescriptor = {
   name: 'echo',
   tries:
     'claims to have accepted and prepared whatever any node names (N4: quorums share f+1 voters)',
@@ -86,7 +86,7 @@ function otherHash(me: Traitor, { index, hash }: Position): Hash {
  * Signs Responses for two different entries at one index. Two peers first get one Response each. Later each peer gets
  * both, and can convict the traitor.
  */
-const contradict: AttackKind = {
+const contradict: AttackDescriptor = {
   name: 'contradict',
   tries:
     'signs two Responses for one index, finally to the same peers (V1: convicted, and never counted twice)',
@@ -128,7 +128,7 @@ const VOTE_EVERY_MS = 50;
 const REPEATS = 3;
 
 /** Picks a random base for a vote: the genesis, or the entry of an overheard certificate. */
-function anyBase(me: Traitor, belowTerm: number): RankedBase {
+function anyBase(me: Traitor, belowTerm: number): RankedElectionBase {
   const { overheard } = me.coordinator;
   const known = overheard.certificates.filter(({ headers }) => (headers[0]?.term ?? 0) < belowTerm);
   return known.length === 0 || me.random.chance(1, 3)
@@ -137,7 +137,7 @@ function anyBase(me: Traitor, belowTerm: number): RankedBase {
 }
 
 /** Votes for every candidate and base, again and again, and in terms that have not begun. */
-const voteAll: AttackKind = {
+const voteAll: AttackDescriptor = {
   name: 'vote-all',
   tries:
     'votes for every candidate and any base, many times over (E3: votes count by signer, for their base)',
@@ -145,7 +145,7 @@ const voteAll: AttackKind = {
     const votedMs = new Map<number, number>();
     const voteFor = ({ signed: { signer, statement } }: RequestVote): void => {
       const { term, baseRank, base } = statement;
-      const asked: RankedBase = { rank: baseRank, position: base, certificate: null };
+      const asked: RankedElectionBase = { rank: baseRank, position: base, certificate: null };
       me.log(`votes for ${signer} in term ${term}, and for the next`);
       for (let i = 0; i < REPEATS; i++) me.send(signer, me.forge.vote(me.id, term, asked));
       me.send('all', me.forge.vote(me.id, term, anyBase(me, term)));
@@ -166,4 +166,4 @@ const voteAll: AttackKind = {
   },
 };
 
-export const VOTER_ATTACKS: readonly AttackKind[] = [echo, contradict, voteAll];
+export const VOTER_ATTACKS: readonly AttackDescriptor[] = [echo, contradict, voteAll];

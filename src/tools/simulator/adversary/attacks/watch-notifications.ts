@@ -1,7 +1,7 @@
 /** Attacks on clients that watch keys (C9): false change notifications, and withheld ones. */
 import type { ReadReply } from '../../../../consensus/model/message.ts';
 import { decodeWatchNotification, encodeWatchNotification } from '../../../../wire/watch-query.ts';
-import type { AttackKind } from '../attack.ts';
+import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** The indexes of all queries in a subscription. Simulated subscriptions have at most eight queries. */
@@ -23,7 +23,7 @@ function falseNotification(me: Traitor, { signed }: ReadReply): ReadReply {
   };
 }
 
-export const WATCH_NOTIFICATION_ATTACKS: readonly AttackKind[] = [
+export const WATCH_NOTIFICATION_ATTACKS: readonly AttackDescriptor[] = [
   {
     name: 'wake',
     tries: 'tells clients again and again that what they watch has changed (C9)',

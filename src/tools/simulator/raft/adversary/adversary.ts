@@ -1,24 +1,24 @@
 /** The traitors of a run of plain Raft. */
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
-import type { ByzantineWrapper } from '../../adversary/byzantine-host.ts';
+import type { ByzantineWrapper } from '../../adversary/byzantine-node.ts';
 import type { SimNetwork, ProcessAddress } from '../../network.ts';
 import { nodeIdOfAddress } from '../../network.ts';
 import type { SimAdversary, SimContext } from '../../protocol.ts';
 import { getRaftAttackByName } from './catalogue.ts';
-import { OverheardRaftTraffic } from './overheard.ts';
+import { ObservedRaftTraffic } from './observed-traffic.ts';
 import { RaftTraitor, tryDecodeRaftMessage } from './traitor.ts';
 
 export class RaftAdversary implements SimAdversary {
   readonly ids: ReadonlySet<NodeId>;
   readonly #sim: SimContext;
-  readonly #overheard: OverheardRaftTraffic;
+  readonly #overheard: ObservedRaftTraffic;
   readonly #traitors: ReadonlyMap<NodeId, RaftTraitor>;
 
   constructor(sim: SimContext) {
     const { plan, nodeIds, genesis, context, scheduler, traitorRandom: random, trace } = sim;
     this.#sim = sim;
-    this.#overheard = new OverheardRaftTraffic(genesis.entry);
+    this.#overheard = new ObservedRaftTraffic(genesis.entry);
     this.#traitors = new Map(
       plan.traitors.map(({ node, attacks }) => {
         const id = nodeIds[node] as NodeId;

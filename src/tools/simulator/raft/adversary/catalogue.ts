@@ -8,9 +8,9 @@ import { RAFT_FLOOD_ATTACKS } from './attacks/floods.ts';
 import { RAFT_TAKEOVER_ATTACKS } from './attacks/leaders.ts';
 import { RAFT_LEADER_ATTACKS } from './attacks/abusive-leaders.ts';
 import { RAFT_VOTER_ATTACKS } from './attacks/voters.ts';
-import type { RaftAttackKind } from './traitor.ts';
+import type { RaftAttackDescriptor } from './traitor.ts';
 
-export const RAFT_ATTACKS: readonly RaftAttackKind[] = [
+export const RAFT_ATTACKS: readonly RaftAttackDescriptor[] = [
   ...RAFT_TAKEOVER_ATTACKS,
   ...RAFT_LEADER_ATTACKS,
   ...RAFT_VOTER_ATTACKS,
@@ -21,7 +21,7 @@ export const RAFT_ATTACKS: readonly RaftAttackKind[] = [
 const BY_NAME = new Map(RAFT_ATTACKS.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === RAFT_ATTACKS.length, 'an attack has a name of its own, or it never runs');
 
-export function getRaftAttackByName(name: string): RaftAttackKind {
+export function getRaftAttackByName(name: string): RaftAttackDescriptor {
   const kind = BY_NAME.get(name);
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${RAFT_ATTACKS.map((one) => one.name).join(', ')}`);

@@ -4,7 +4,7 @@ import { utf8 } from '../../../../base/bytes.ts';
 import type { Entry } from '../../../../consensus/model/entry.ts';
 import { createEntry } from '../../../../consensus/model/entry.ts';
 import type { ClientId, LogIndex, NodeId, Term } from '../../../../consensus/model/ids.ts';
-import { noByzantineFaults, quorumSize } from '../../../../consensus/model/quorum.ts';
+import { crashOnlyFaultModel, quorumSize } from '../../../../consensus/model/quorum.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import type { RaftEntryId } from '../../../../consensus/raft/log.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
@@ -16,25 +16,25 @@ import type { Genesis } from '../../../../wire/genesis.ts';
 import { encodeEntryContent } from '../../../../wire/payload.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../../../wire/raft.ts';
 import { encodeCommands, makeRequest } from '../../../../wire/request.ts';
-import type { TriggeredAttack, AttackKind } from '../../adversary/attack.ts';
-import { ByzantineHost } from '../../adversary/byzantine-host.ts';
-import type { AttackScheduler } from '../../adversary/byzantine-host.ts';
-import type { OverheardRaftTraffic } from './overheard.ts';
+import type { TriggeredAttack, AttackDescriptor } from '../../adversary/attack.ts';
+import { ByzantineNode } from '../../adversary/byzantine-node.ts';
+import type { AttackScheduler } from '../../adversary/byzantine-node.ts';
+import type { ObservedRaftTraffic } from './observed-traffic.ts';
 
-export type RaftAttackKind = AttackKind<RaftMessage, RaftTraitor>;
+export type RaftAttackDescriptor = AttackDescriptor<RaftMessage, RaftTraitor>;
 
 export interface RaftTraitorDeps {
   readonly genesis: Genesis;
   readonly context: WireContext;
-  readonly overheard: OverheardRaftTraffic;
+  readonly overheard: ObservedRaftTraffic;
   readonly scheduler: AttackScheduler;
   readonly random: Random;
   readonly trace: (what: string) => void;
 }
 
-export class RaftTraitor extends ByzantineHost<RaftMessage, RaftTraitor> {
+export class RaftTraitor extends ByzantineNode<RaftMessage, RaftTraitor> {
   readonly genesis: Genesis;
-  readonly overheard: OverheardRaftTraffic;
+  readonly overheard: ObservedRaftTraffic;
   readonly peers: readonly NodeId[];
   readonly clients: readonly ClientId[];
   readonly majority: number;
@@ -56,7 +56,7 @@ export class RaftTraitor extends ByzantineHost<RaftMessage, RaftTraitor> {
     this.context = deps.context;
     this.peers = members.map((member) => member.id).filter((other) => other !== id);
     this.clients = clients.map((client) => client.id);
-    this.majority = quorumSize(members.length, noByzantineFaults);
+    this.majority = quorumSize(members.length, crashOnlyFaultModel);
     this.arm(attacks);
   }
 

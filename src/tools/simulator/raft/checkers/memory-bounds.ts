@@ -4,7 +4,7 @@ import { ENTRY_CACHE_LIMITS } from '../../../../consensus/raft/log.ts';
 import { limits } from '../../../../base/limits.ts';
 import type { MemoryBounds } from '../../checkers/memory.ts';
 import type { MemoryBoundOptions } from '../../checkers/memory-bounds.ts';
-import { hostQueueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts';
+import { replicaQueueBounds, REQUEST_BYTES_MIN } from '../../checkers/memory-bounds.ts';
 
 /**
  * The most entries above the commit index: the window of an honest leader, and the entries of one further
@@ -46,7 +46,7 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       loads: voters,
     },
     values: { payload: limits.batchBytesMax, signature: 64 },
-    queues: hostQueueBounds(options),
+    queues: replicaQueueBounds(options),
     fixed: ['configuration', 'deps'],
   };
 }

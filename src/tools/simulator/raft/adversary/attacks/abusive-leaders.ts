@@ -13,7 +13,7 @@ import { encodeEntryContent } from '../../../../../wire/payload.ts';
 import type { IncomingMessage } from '../../../adversary/attack.ts';
 import { falsifyResult } from '../../../adversary/attacks/false-replies.ts';
 import { RatePacer } from '../../../adversary/pace.ts';
-import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+import type { RaftAttackDescriptor, RaftTraitor } from '../traitor.ts';
 import { raftFalseReplyAttack, forgeRaftReply } from './clients.ts';
 import type { RaftAttack } from './leadership.ts';
 import { isTraitorLeading, attackAsRaftLeader, fakeReceivedInput } from './leadership.ts';
@@ -156,7 +156,7 @@ function anotherVersion(me: RaftTraitor, entry: Entry): Entry {
 }
 
 /** Sends every second follower values that differ from those that the clients wrote. */
-const doubleTalk: RaftAttackKind = {
+const doubleTalk: RaftAttackDescriptor = {
   name: 'double-talk',
   tries:
     'leads, and sends half of its followers other values than clients wrote (5.3 compares index and term alone)',
@@ -173,7 +173,7 @@ const doubleTalk: RaftAttackKind = {
   }),
 };
 
-export const RAFT_LEADER_ATTACKS: readonly RaftAttackKind[] = [doubleTalk];
+export const RAFT_LEADER_ATTACKS: readonly RaftAttackDescriptor[] = [doubleTalk];
 
 function rememberNumbers(me: RaftTraitor, request: ClientRequest): void {
   me.overheard.learn(me.id, me.id, { kind: 'forward', requests: [request] });

@@ -5,13 +5,13 @@ import type { ClientRequest } from '../../../../../consensus/model/request.ts';
 import { EMPTY_SIGNATURE } from '../../../../../crypto/sign.ts';
 import { encodeResults } from '../../../../../wire/client.ts';
 import { falseReplyStatement, inventResults } from '../../../adversary/attacks/false-replies.ts';
-import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+import type { RaftAttackDescriptor, RaftTraitor } from '../traitor.ts';
 
 /** The number of counter keys that the attack increments. Honest clients use the same keys. */
 const COUNTERS = 4;
 
 /** Forwards made-up requests to the leader, which orders them because it cannot check who made them. */
-const forger: RaftAttackKind = {
+const forger: RaftAttackDescriptor = {
   name: 'forger',
   tries:
     'forwards requests in the name of clients that never made them (C1: requests are not signed)',
@@ -38,7 +38,7 @@ export function forgeRaftReply(me: RaftTraitor, request: ClientRequest): ClientR
 }
 
 /** Acknowledges requests and drops them. A client of plain Raft trusts the node that it asked. */
-export const raftFalseReplyAttack: RaftAttackKind = {
+export const raftFalseReplyAttack: RaftAttackDescriptor = {
   name: 'false-word',
   tries:
     'tells clients that their writes are done, and discards them (C3: a single answer is trusted)',
@@ -53,4 +53,4 @@ export const raftFalseReplyAttack: RaftAttackKind = {
   }),
 };
 
-export const RAFT_CLIENT_ATTACKS: readonly RaftAttackKind[] = [forger, raftFalseReplyAttack];
+export const RAFT_CLIENT_ATTACKS: readonly RaftAttackDescriptor[] = [forger, raftFalseReplyAttack];

@@ -5,7 +5,7 @@
 import { limits } from '../../../../../base/limits.ts';
 import type { LogIndex, Term } from '../../../../../consensus/model/ids.ts';
 import { RatePacer } from '../../../adversary/pace.ts';
-import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+import type { RaftAttackDescriptor, RaftTraitor } from '../traitor.ts';
 
 const CANDIDACIES_PER_SECOND = 50;
 const TRANSFERS_PER_SECOND = 10;
@@ -27,7 +27,7 @@ function askForVotes(me: RaftTraitor, term: number): void {
  * Forces endless elections by marking each vote request as a leadership transfer, which bypasses Raft's Pre-Vote and
  * CheckQuorum.
  */
-const voteFlood: RaftAttackKind = {
+const voteFlood: RaftAttackDescriptor = {
   name: 'vote-flood',
   tries:
     'asks for votes in one term after another, as in a leadership transfer, so that no node refuses (4.2.3 trusts it)',
@@ -41,7 +41,7 @@ const voteFlood: RaftAttackKind = {
   },
 };
 
-const incite: RaftAttackKind = {
+const incite: RaftAttackDescriptor = {
   name: 'incite',
   tries:
     'tells the others to campaign, as a leader does when it hands over, many times a second (3.10 trusts it)',
@@ -58,7 +58,7 @@ const incite: RaftAttackKind = {
   },
 };
 
-const farTerms: RaftAttackKind = {
+const farTerms: RaftAttackDescriptor = {
   name: 'far-terms',
   tries:
     'uses the highest term that a frame can contain, so that no leader can open a higher one (5.1)',
@@ -72,4 +72,4 @@ const farTerms: RaftAttackKind = {
   },
 };
 
-export const RAFT_FLOOD_ATTACKS: readonly RaftAttackKind[] = [voteFlood, incite, farTerms];
+export const RAFT_FLOOD_ATTACKS: readonly RaftAttackDescriptor[] = [voteFlood, incite, farTerms];

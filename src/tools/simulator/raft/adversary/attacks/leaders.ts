@@ -1,6 +1,6 @@
 /** Traitors that seize the leadership. Followers trust their entries and their commit index. */
 import type { LogIndex, NodeId } from '../../../../../consensus/model/ids.ts';
-import type { RaftAttackKind } from '../traitor.ts';
+import type { RaftAttackDescriptor } from '../traitor.ts';
 import { RaftFraudulentElection, sendEntriesAsCommitted } from './fraudulent-election.ts';
 import { raftEquivocateAttack } from './false-leaders.ts';
 
@@ -11,7 +11,7 @@ const PAUSE_MS = 400;
  * Waits until an entry is about to be committed, wins the votes of nodes that have not learned of the commit, and
  * overwrites the entry.
  */
-const usurp: RaftAttackKind = {
+const usurp: RaftAttackDescriptor = {
   name: 'usurp',
   tries: 'campaigns with a made-up log, and overwrites what was just committed (5.4.1 trusts it)',
   make: (me) => {
@@ -44,11 +44,11 @@ const usurp: RaftAttackKind = {
   },
 };
 
-const twoFaced: RaftAttackKind = {
+const twoFaced: RaftAttackDescriptor = {
   name: 'two-faced',
   tries:
     'leads with a made-up log, and sends every follower different entries of the same index and term',
   make: raftEquivocateAttack,
 };
 
-export const RAFT_TAKEOVER_ATTACKS: readonly RaftAttackKind[] = [usurp, twoFaced];
+export const RAFT_TAKEOVER_ATTACKS: readonly RaftAttackDescriptor[] = [usurp, twoFaced];

@@ -9,7 +9,7 @@ import type {
   RaftRequestVote,
 } from '../../../../../consensus/raft/message.ts';
 import type { IncomingMessage, SenderId } from '../../../adversary/attack.ts';
-import type { RaftAttackKind, RaftTraitor } from '../traitor.ts';
+import type { RaftAttackDescriptor, RaftTraitor } from '../traitor.ts';
 
 function grant(me: RaftTraitor, to: NodeId, { term, isPreVote }: RaftRequestVote): void {
   me.log(`votes for ${to} in term ${term}`);
@@ -44,7 +44,7 @@ function isCampaign(message: RaftMessage): boolean {
   return message.kind === 'request-vote';
 }
 
-const yesMan: RaftAttackKind = {
+const yesMan: RaftAttackDescriptor = {
   name: 'yes-man',
   tries: 'claims to hold every entry and keeps none, and votes for every candidate, however often',
   make: (me) => ({
@@ -65,7 +65,7 @@ const AGAIN_MS = 60;
  * leader still commits it, because the traitor falsely acknowledges it. The traitor's vote then elects a node that
  * lacks the entry.
  */
-const kingmaker: RaftAttackKind = {
+const kingmaker: RaftAttackDescriptor = {
   name: 'kingmaker',
   tries: 'claims to hold what it was sent, and then votes for a leader that never received it',
   make: (me) => {
@@ -98,4 +98,4 @@ const kingmaker: RaftAttackKind = {
   },
 };
 
-export const RAFT_VOTER_ATTACKS: readonly RaftAttackKind[] = [yesMan, kingmaker];
+export const RAFT_VOTER_ATTACKS: readonly RaftAttackDescriptor[] = [yesMan, kingmaker];

@@ -1,0 +1,218 @@
+/**
+ * B4: from the logs of stopped nodes, chooses a chain of entries that provably contains every committed entry. It
+ * chooses a chain that ends in the highest term, because a quorum elected that term's leader on a base that includes
+ * all earlier commits (section 6 of protocol.md). Among such chains it prefers the highest certificate, and then the
+ * longest chain.
+ */
+import type { Certificate } from '../consensus/model/certificate.ts';
+import { certifiedPosition, certificateRankOf } from '../consensus/model/certificate.ts';
+import type { Configuration } from '../consensus/model/configuration.ts';
+import { configurationOfEntry, endsEpoch, positionOf } from '../consensus/model/entry.ts';
+import { hashHeader } from '../consensus/model/header.ts';
+import type { Entry, HashedHeader } from '../consensus/model/entry.ts';
+import { compareEpochTerm } from '../consensus/model/ids.ts';
+import type { LogIndex } from '../consensus/model/ids.ts';
+import { compareRank } from '../consensus/model/position.ts';
+import type { Position, CertificateRank } from '../consensus/model/position.ts';
+import { checkCertificate } from '../crypto/certificates.ts';
+import { countAcceptableEntries } from '../crypto/entries.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import { Keyring } from '../crypto/keyring.ts';
+import { SignatureChecker } from '../crypto/signatures.ts';
+import { selectEntryChain } from '../storage/log-entries.ts';
+import { BackupError } from './backup-error.ts';
+import { invalidProofError } from './proven-snapshot.ts';
+import type { BackupVerifyContext } from './proven-snapshot.ts';
+import { readLogEntries } from './offline-log.ts';
+import type { OfflineLog } from './offline-log.ts';
+
+/** A log prefix that a node held, in which every entry is valid. */
+export interface VerifiedLogPrefix {
+  readonly log: OfflineLog;
+  /** The entries above `log.recovered.committed`. */
+  readonly tail: readonly Entry[];
+  readonly last: HashedHeader;
+  /** The entry after `last`, if that entry was excluded because its timestamp is in the future. */
+  readonly ahead?: Entry | undefined;
+}
+
+export interface RecoveryChain extends VerifiedLogPrefix {
+  readonly epochs: EpochHistory;
+  /** The last configuration on the chain, whether it was committed or not. */
+  readonly configuration: Configuration;
+  /** The last entry that a quorum is known to have committed. */
+  readonly certified: LogIndex;
+  /** The best chain of each other node. */
+  readonly others: readonly VerifiedLogPrefix[];
+}
+
+/**
+ * Checks the timestamps of entries against the local time `nowMs`, as a voter would (N2).
+ * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
+ */
+export async function chooseRecoveryChain(
+  logs: readonly OfflineLog[],
+  verifier: BackupVerifyContext,
+  nowMs: number = Date.now(),
+): Promise<RecoveryChain> {
+  const [{ epochs }] = logs.toSorted(
+    (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
+  ) as [OfflineLog];
+  const { configuration, current } = epochs;
+  const keyring = new Keyring({ configuration, genesis: current });
+  const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
+  // Only logs of the newest epoch are compared, because a log of an earlier epoch has no entries beyond that epoch's
+  // end.
+  const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
+  const certificates = present.flatMap((log) => certificatesOf(log, signatures));
+  const ranked: RankedChain[] = [];
+  for (const chain of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
+    let { rank } = keyring.genesis;
+    for (const one of certificates)
+      if (
+        compareRank(certificateRankOf(one), rank) > 0 &&
+        (await containsPosition(chain, certifiedPosition(one), verifier))
+      )
+        rank = certificateRankOf(one);
+    ranked.push({ chain, rank });
+  }
+  const [best, ...others] = ranked.sort(compareChains).map(({ chain }) => chain);
+  if (best === undefined) throw new Error('each log has a chain');
+  const committed = [
+    positionOf(current),
+    ...present.flatMap(({ snapshot }) => snapshot ?? []),
+    ...certificates.filter(({ phase }) => phase === 'commit').map(certifiedPosition),
+  ];
+  // The chosen chain must contain every committed position, and every position certified in its own term.
+  const ofTerm = certificates.filter(
+    (one) => compareEpochTerm(certificateRankOf(one), best.last.header) === 0,
+  );
+  for (const position of [...committed, ...ofTerm.map(certifiedPosition)])
+    if (!(await containsPosition(best, position, verifier))) throw forkError(best, position);
+  const certified = Math.max(...committed.map(({ index }) => index)) as LogIndex;
+  const ending = best.tail.findLast(endsEpoch);
+  return {
+    ...best,
+    epochs,
+    configuration: ending === undefined ? configuration : configurationOfEntry(ending),
+    certified,
+    others: others.filter(
+      ({ log }, i) => log !== best.log && others.findIndex((each) => each.log === log) === i,
+    ),
+  };
+}
+
+interface RankedChain {
+  readonly chain: VerifiedLogPrefix;
+  readonly rank: CertificateRank;
+}
+
+function compareChains(a: RankedChain, b: RankedChain): number {
+  const [one, other] = [a.chain.last.header, b.chain.last.header];
+  return compareEpochTerm(other, one) || compareRank(b.rank, a.rank) || other.index - one.index;
+}
+
+function certificatesOf(
+  { path, recovered: { commit, prepared } }: OfflineLog,
+  signatures: SignatureChecker,
+): readonly Certificate[] {
+  const certificates = [commit, prepared].filter((one) => one !== null);
+  for (const one of certificates) {
+    const fault = checkCertificate(one, signatures);
+    if (fault !== null)
+      throw invalidProofError(
+        path,
+        `a certificate for entry ${certificateRankOf(one).index} is invalid`,
+      );
+  }
+  return certificates;
+}
+
+/**
+ * Returns the branches of a log, each truncated before its first invalid entry, because a faulty node can write
+ * anything into its own log.
+ */
+function chainsOf(
+  log: OfflineLog,
+  signatures: SignatureChecker,
+  nowMs: number,
+): readonly VerifiedLogPrefix[] {
+  const { committed, recent, tail, prepared } = log.recovered;
+  const below = recent.at(-1);
+  if (below === undefined) throw new Error('a log begins with an entry');
+  const stored = new Map(tail.map((entry) => [entry.hash, entry]));
+  const parents = new Set(tail.map(({ header }) => header.parent));
+  const heads = tail.filter(({ hash }) => !parents.has(hash));
+  const chains = heads.map((head) =>
+    selectEntryChain(stored, positionOf(head), committed.index + 1),
+  );
+  const latestMs = nowMs + signatures.keyring.configuration.parameters.clockDriftMs;
+  return [...chains, []].map((chain) => {
+    const isAccepted = chain.some(({ hash }) => hash === prepared?.hash);
+    const accepted =
+      prepared !== null && isAccepted ? certificateRankOf(prepared).index : (0 as LogIndex);
+    const acceptable = chain.slice(
+      0,
+      countAcceptableEntries(chain, below.header, accepted, signatures),
+    );
+    const ahead = findFutureEntry(acceptable, below, accepted, latestMs);
+    const valid = ahead === undefined ? acceptable : acceptable.slice(0, acceptable.indexOf(ahead));
+    return { log, tail: valid, last: valid.at(-1) ?? below, ahead };
+  });
+}
+
+/**
+ * N2: finds the first entry whose timestamp is later than `latestMs`. Skips the entries that a quorum has accepted:
+ * entries up to the index `accepted`, and entries before the last one that opens a term.
+ */
+function findFutureEntry(
+  entries: readonly Entry[],
+  below: HashedHeader,
+  accepted: LogIndex,
+  latestMs: number,
+): Entry | undefined {
+  const opening = entries.findLast(({ header }) => header.kind === 'term')?.header.index ?? 0;
+  return entries.find(
+    ({ header: { index, timestamp } }, at) =>
+      index > Math.max(accepted, opening - 1) &&
+      timestamp > Math.max(latestMs, (entries[at - 1] ?? below).header.timestamp),
+  );
+}
+
+/** The entry at `index`, which must not lie beyond the end of the chain; undefined if the log begins above it. */
+export async function chainEntryAt(
+  { log, tail }: VerifiedLogPrefix,
+  index: LogIndex,
+  { context }: BackupVerifyContext,
+): Promise<HashedHeader | undefined> {
+  const { recent, committed } = log.recovered;
+  const first = log.base?.header;
+  // K4: the log keeps the header of the last deleted entry.
+  if (first?.index === index) return { header: first, hash: hashHeader(first, context.digest) };
+  const known = [...recent, ...tail].find(({ header }) => header.index === index);
+  return known ?? (await readLogEntries(log, index, committed, context))[0];
+}
+
+/**
+ * Whether a chain contains a position. A position below the log's first entry counts as contained, because compaction
+ * deletes only committed entries.
+ */
+async function containsPosition(
+  chain: VerifiedLogPrefix,
+  { index, hash }: Position,
+  verifier: BackupVerifyContext,
+): Promise<boolean> {
+  if (index > chain.last.header.index) return false;
+  if (index < (chain.log.base?.header.index ?? 0)) return true;
+  return (await chainEntryAt(chain, index, verifier))?.hash === hash;
+}
+
+function forkError({ log, last }: VerifiedLogPrefix, { index, hash }: Position): BackupError {
+  const { header } = last;
+  return new BackupError(
+    'forked',
+    log.path,
+    `ends with entry ${header.index} of term ${header.term}, ${last.hash}, which does not follow entry ${index}, ${hash}, ` +
+      'though a quorum has signed that one. So more nodes have lied than the cluster tolerates, and people must decide which log is right',
+  );
+}

@@ -1,0 +1,139 @@
+/** Creates the files of a cluster atomically: the genesis document, the data directories and the client keys. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { utf8 } from '../../base/bytes.ts';
+import { mayAccess, singleKeyRange, permittedPrefixes } from '../../base/role.ts';
+import { shellQuote } from '../../base/text.ts';
+import { ensureEtcdClientCert } from '../../network/certificates/self-signed.ts';
+import { isLoopback, parseUserAddress } from '../../network/user-address.ts';
+import {
+  DirectoryNotEmptyError,
+  createDirectoryAtomically,
+} from '../../platform/make-directory.ts';
+import { generateCluster, writeClusterFiles } from '../../storage/cluster-files.ts';
+import type { GeneratedCluster } from '../../storage/cluster-files.ts';
+import { clientKeyFile } from '../../storage/key-files.ts';
+import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
+import { CliError } from '../cli-error.ts';
+import { ETCD_PORT } from '../flags.ts';
+import { toCliErrorIfKnown } from '../known-error.ts';
+import { keyPrefixWarnings } from '../output/configuration.ts';
+import { joinLines } from '../output/text.ts';
+import type { CliRuntime } from '../runtime.ts';
+import { GENESIS_FILE, displayPath } from './files.ts';
+import type { ClusterPlan } from './plan.ts';
+
+export const ALL_KEYS_ON_ONE_HOST_WARNING =
+  'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
+
+/**
+ * Creates the cluster in `directory`, which must be empty or not exist. The files are first written to a staging
+ * directory, to which `extend` may add more. `finish` runs just before they are moved to `directory`.
+ *
+ * @throws CliError `usage` if the plan makes no valid genesis, `environment` if the directory cannot be written
+ */
+export async function createClusterFiles(
+  { cwd, err }: CliRuntime,
+  directory: string,
+  plan: ClusterPlan,
+  extend?: (staging: string, cluster: GeneratedCluster) => Promise<void>,
+  finish?: () => Promise<void>,
+): Promise<Genesis> {
+  const planned = generateCluster(plan, Date.now());
+  if (!planned.ok)
+    throw new CliError('usage', `these options do not make a valid cluster: ${planned.reason}`);
+  const { cluster } = planned;
+  const shown = displayPath(directory, cwd);
+  try {
+    await createDirectoryAtomically(directory, GENESIS_FILE, async (staging) => {
+      await writeClusterFiles(staging, cluster);
+      await extend?.(staging, cluster);
+      if (plan.trustDomain !== undefined) {
+        // Loaded on demand, because most clusters have no certificates.
+        const { issueMissingTlsCerts: makeCertificates } = await import('./certificates.ts');
+        const { clients } = cluster.genesis.document;
+        await makeCertificates(staging, plan.trustDomain, plan.voters, clients);
+      }
+      if (plan.encrypted === true && plan.service === 'etcd')
+        for (const { member, secretKey } of cluster.clients)
+          await ensureEtcdClientCert(staging, member.name, secretKey);
+      await finish?.();
+    });
+  } catch (error) {
+    if (error instanceof DirectoryNotEmptyError) {
+      const isCluster = existsSync(path.join(directory, GENESIS_FILE));
+      const what = isCluster ? 'holds a cluster already' : 'is not empty';
+      throw new CliError('environment', `${shown} ${what}; nothing is overwritten`, {
+        code: 'directory-exists',
+        hint: 'name another directory, or remove this one yourself',
+        cause: error,
+      });
+    }
+    const known = toCliErrorIfKnown(error, `make a cluster in ${shown}`);
+    const isDirectoryError = known instanceof CliError && known.exit === 'environment';
+    if (!isDirectoryError || known.hint !== undefined) throw known;
+    throw known.withDetails({
+      hint: 'name another directory, or check its permissions and free space',
+    });
+  }
+  await err.write(joinLines(keyPrefixWarnings(null, cluster.genesis.configuration)));
+  return cluster.genesis;
+}
+
+/**
+ * Chooses a client and a key for an example `put`. The client's key file must be in `directory`, and its role must
+ * allow the write. Returns null if there is no such client.
+ */
+export function findClientForExamplePut(
+  directory: string,
+  clients: GenesisDocument['clients'],
+): { readonly name: string; readonly key: string } | null {
+  const here = clients.filter(({ name }) => existsSync(clientKeyFile(directory, name)));
+  const greeting = 'greeting';
+  const free = here.find(({ role }) => mayAccess(role, 'write', singleKeyRange(utf8(greeting))));
+  if (free !== undefined) return { name: free.name, key: greeting };
+  const [bound] = here.flatMap(({ name, role }) =>
+    permittedPrefixes(role, 'write').map((prefix) => ({ name, key: prefix + greeting })),
+  );
+  return bound ?? null;
+}
+
+/** The commands that start the new nodes and write a first value, ready to paste. */
+export function clusterStartInstructions(
+  directory: string,
+  cwd: string,
+  { service, clients, voters }: GenesisDocument,
+): readonly string[] {
+  const isEtcd = service === 'etcd';
+  const shown = displayPath(directory, cwd);
+  const writer = isEtcd ? null : findClientForExamplePut(directory, clients);
+  // The computer on which each node runs. All loopback addresses count as the same computer.
+  const machines = voters.map(({ address }) => {
+    const { host } = parseUserAddress(address);
+    return isLoopback(host) ? 'this' : host;
+  });
+  return [
+    'start each node, on its machine:',
+    ...voters.map(({ id, address }, at) => {
+      const home = shellQuote(path.join(shown, id));
+      // Counts the earlier nodes on the same computer, so that each node gets its own etcd port.
+      const before = machines.slice(0, at).filter((each) => each === machines[at]).length;
+      // W1: a node without its own client cannot serve the etcd API, and would refuse to start with `--etcd`.
+      const isServing = isEtcd && clients.some(({ name }) => name === id);
+      const port = isServing ? ` --etcd ${ETCD_PORT + before}` : '';
+      return `  tangaroa start ${home}${port}    # ${address}`;
+    }),
+    ...(isEtcd
+      ? [
+          'then:',
+          `  etcdctl put greeting 'kia ora'    # or any other etcd client, on the machine of a node`,
+        ]
+      : []),
+    ...(writer === null
+      ? []
+      : [
+          'then:',
+          `  tangaroa put ${shellQuote(writer.key)} 'kia ora' --cluster ${shellQuote(shown)} --key ${writer.name}`,
+        ]),
+  ];
+}

@@ -1,0 +1,252 @@
+/** The types of the arguments of each public function, method and constructor. */
+import * as is from '../base/shape.ts';
+import type { ShapeCheck, FieldShapes } from '../base/shape.ts';
+import type { EvidenceBody } from '../consensus/model/equivocation.ts';
+import { encodeEvidence } from '../wire/evidence.ts';
+import {
+  EDIT_ARGUMENT_CHECK,
+  EPOCHS_ARGUMENT_CHECK,
+  EXPIRY_OPTION_SHAPES,
+  GENESIS_ARGUMENT_CHECK,
+  NODE_OPTIONS_CHECK,
+  RESTORE_OPTIONS_SHAPE,
+  TEST_CLUSTER_OPTIONS_SHAPE,
+  TRANSACTION_SHAPE,
+} from './argument-shapes.ts';
+
+/** About 35 years. Platform timers overflow beyond this. */
+const TIMEOUT_MAX_MS = 2 ** 40;
+
+const TIMEOUT = is.checkFromPredicate(
+  'a positive number of milliseconds',
+  (value) => typeof value === 'number' && value > 0 && value <= TIMEOUT_MAX_MS,
+);
+
+/** A duration cannot be negative, since the timestamps of a log never decrease. */
+const DURATION = is.checkFromPredicate(
+  'a number of milliseconds from 0 on',
+  (value) => typeof value === 'number' && value >= 0 && value <= TIMEOUT_MAX_MS,
+);
+
+/** `Infinity` means no bound. */
+const BOUND = is.checkFromPredicate(
+  'a number from 1 on',
+  (value) => typeof value === 'number' && value >= 1,
+);
+
+function methods(...names: readonly string[]): ShapeCheck {
+  return is.objectWith(Object.fromEntries(names.map((name) => [name, is.callable])));
+}
+
+const SIGNAL = is.nullable(
+  is.allOf(is.objectWith({ aborted: is.flag }), methods('addEventListener', 'removeEventListener')),
+);
+const CALL = { 'timeoutMs?': TIMEOUT, signal: SIGNAL };
+const RECEIPT = { receipt: is.nullable(is.flag) };
+const PROVABLE = { ...CALL, ...RECEIPT };
+const READ = {
+  ...CALL,
+  'consistency?': is.oneOf(['linearizable', 'local']),
+  /** `node` applies only to local reads, because the whole cluster answers a linearizable one. */
+  node: is.nullable(is.text),
+};
+const PAGE = { ...READ, limit: is.nullable(is.number) };
+// A null `end` is allowed: the scan then continues to the last key.
+const RANGE = { 'prefix?': is.bytes, 'start?': is.bytes, end: is.nullable(is.bytes) };
+
+const RANGE_WATCHED = is.compileShape({ prefix: is.bytes });
+const WATCHED: ShapeCheck = (value) => {
+  if (is.typeTagOf(value) === 'Object') return RANGE_WATCHED(value);
+  const problem = is.bytes(value);
+  return problem && `${problem}; to watch many keys, pass { prefix }`;
+};
+
+const SUBMIT = { ...CALL, ignoreOldNodes: is.nullable(is.flag) };
+const CHANGE = {
+  edit: EDIT_ARGUMENT_CHECK,
+  'options?': { ...SUBMIT, allowFaults: is.nullable(is.number) },
+};
+const SIGNED_CHANGE = { texts: is.stringOr([is.text]), 'options?': CALL };
+
+const SEALER = methods('seal', 'open');
+
+const CLIENT = {
+  genesis: GENESIS_ARGUMENT_CHECK,
+  secretKey: is.secretKey,
+  timeoutMs: is.nullable(TIMEOUT),
+  queueCommandsMax: is.nullable(BOUND),
+  queueBytesMax: is.nullable(BOUND),
+  'epochs?': EPOCHS_ARGUMENT_CHECK,
+  'sealer?': SEALER,
+  // These two fields are accepted and ignored, so that callers can spread the result of `readKeyFile` into the options.
+  kind: is.anything,
+  name: is.anything,
+};
+
+/** The options of Node's `tls` module. */
+const TLS = is.nullable({ 'ca?': is.bytes, 'cert?': is.bytes, 'key?': is.bytes });
+
+/** The part of a client's dependencies that suffices to verify evidence. */
+const CRYPTOGRAPHY = { digest: is.callable, ed25519: methods('verify', 'sign', 'publicKey') };
+const CLIENT_DEPS = {
+  ...CRYPTOGRAPHY,
+  transport: is.callable,
+  clock: methods('monotonicMs', 'wallMs', 'every', 'defer'),
+  randomBytes: is.callable,
+  'makeTrust?': is.callable,
+  'onCounted?': is.callable,
+};
+const PROOF = {
+  genesis: GENESIS_ARGUMENT_CHECK,
+  deps: is.objectWith(CRYPTOGRAPHY),
+  'epochs?': EPOCHS_ARGUMENT_CHECK,
+};
+
+const GLOBALS = is.allOf(
+  is.objectWith({
+    WebSocket: is.checkFromPredicate(
+      'a class (Node has one from version 22 on; the package tangaroa needs none)',
+      (value) => typeof value === 'function',
+    ),
+    crypto: methods('getRandomValues'),
+    performance: methods('now'),
+    Date: methods('now'),
+  }),
+  methods('queueMicrotask', 'setInterval', 'clearInterval'),
+);
+const WEB_SOCKET = { 'scheme?': is.oneOf(['ws', 'wss']) };
+
+const PATH = is.stringOr(
+  is.checkFromPredicate(
+    'a file URL',
+    (value) =>
+      is.typeTagOf(value) === 'URL' && (value as { protocol: string }).protocol === 'file:',
+  ),
+);
+
+const MISSING_NODE = is.objectWith({ node: is.text, address: is.text, reason: is.text });
+
+const START = { 'log?': is.callable, stop: SIGNAL };
+
+const SOURCES = is.allOf(
+  [is.text],
+  is.checkFromPredicate(
+    'at least one directory',
+    (value) => (value as readonly unknown[]).length > 0,
+  ),
+);
+
+/** The shapes of each public call's arguments, in parameter order. */
+const CALL_ARGUMENTS: Readonly<Record<string, FieldShapes>> = {
+  TangaroaClient: { options: CLIENT, deps: CLIENT_DEPS },
+  put: {
+    key: is.bytes,
+    value: is.storableValue,
+    'options?': { ...PROVABLE, ...EXPIRY_OPTION_SHAPES },
+  },
+  get: { key: is.bytes, 'options?': { ...READ, ...RECEIPT } },
+  delete: { key: is.bytes, 'options?': PROVABLE },
+  increment: { key: is.bytes, 'by?': is.bigint, 'options?': PROVABLE },
+  transaction: { transaction: TRANSACTION_SHAPE, 'options?': PROVABLE },
+  scan: { 'range?': RANGE, 'options?': { ...PAGE, pageSize: is.nullable(is.number) } },
+  scanPage: { 'range?': RANGE, 'options?': { ...PAGE, ...RECEIPT } },
+  watch: { key: WATCHED, 'options?': CALL },
+  propose: { command: is.bytes, 'options?': PROVABLE },
+  read: { query: is.bytes, 'options?': { ...READ, ...RECEIPT } },
+  status: { node: is.text, 'options?': CALL },
+  statusAll: { 'options?': { ...CALL, waitForAll: is.nullable(is.flag) } },
+  evidence: { 'options?': CALL },
+  configuration: { 'options?': CALL },
+  change: CHANGE,
+  nextKey: { node: is.text, 'options?': CALL },
+  followChange: { 'options?': CALL },
+  prepareChange: CHANGE,
+  readChange: SIGNED_CHANGE,
+  signChange: SIGNED_CHANGE,
+  submitChange: { ...SIGNED_CHANGE, 'options?': SUBMIT },
+  close: {},
+  TangaroaError: {
+    code: is.text,
+    message: is.text,
+    detail: is.objectWith({
+      outcome: is.oneOf(['applied', 'not-applied', 'unknown']),
+      retryable: is.flag,
+      'missing?': [MISSING_NODE],
+    }),
+  },
+  describeMissing: { missing: [MISSING_NODE] },
+  revisionIndex: { revision: is.bigint },
+  revisionOrder: { revision: is.bigint },
+  EvidenceChecker: { ...PROOF, 'epochs?': is.callable },
+  'EvidenceChecker.line': { text: is.text },
+  'EvidenceChecker.body': {
+    body: is.checkFromUnsafePredicate(
+      'the body of proven evidence',
+      (body: EvidenceBody) => encodeEvidence(body).length > 0,
+    ),
+  },
+  verifyEvidence: { line: is.text, ...PROOF },
+  verifyReceipt: {
+    text: is.text,
+    ...PROOF,
+    deps: is.objectWith({ ...CRYPTOGRAPHY, 'clock?': methods('wallMs'), 'sealer?': SEALER }),
+    'demands?': { 'key?': is.bytes, 'minIndex?': is.bigint, 'maxAgeMs?': is.number },
+  },
+  parseEpochs: {
+    text: is.text,
+    genesis: GENESIS_ARGUMENT_CHECK,
+    deps: is.objectWith(CRYPTOGRAPHY),
+  },
+  formatEpochs: { epochs: EPOCHS_ARGUMENT_CHECK },
+  parseGenesis: { text: is.text, digest: is.callable },
+  parseKeyFile: { text: is.text, digest: is.callable },
+  portableDigest: { bytes: is.rawBytes },
+  'portableEd25519.verify': {
+    signature: is.rawBytes,
+    message: is.rawBytes,
+    publicKey: is.rawBytes,
+  },
+  'portableEd25519.sign': { message: is.rawBytes, secretKey32: is.secretKey },
+  'portableEd25519.publicKey': { secretKey32: is.secretKey },
+  browserDeps: { globals: GLOBALS, 'options?': WEB_SOCKET },
+  webSocketTransport: { WebSocket: is.callable, 'options?': WEB_SOCKET },
+  transport: {
+    address: is.text,
+    events: methods('opened', 'received', 'closed'),
+    'node?': is.text,
+    'isEncrypted?': is.flag,
+  },
+  readCluster: { directory: is.text, 'client?': is.text },
+  restore: { sources: SOURCES, options: RESTORE_OPTIONS_SHAPE },
+  startNode: { options: NODE_OPTIONS_CHECK, 'deps?': START },
+  'RunningNode.read': { query: is.bytes },
+  'RunningNode.watch': { listener: is.callable },
+  'TestCluster.advance': { ms: DURATION },
+  'TestCluster.restart': { id: is.text },
+  startTestCluster: { 'options?': TEST_CLUSTER_OPTIONS_SHAPE, 'deps?': START },
+  openClient: { options: { ...CLIENT, tls: TLS } },
+  nodeClientDeps: { tls: TLS },
+  KeyFileError: { code: is.text, path: is.text, message: is.text, cause: is.anything },
+  readKeyFile: { location: PATH, kind: is.oneOf(['node', 'client']) },
+};
+
+const CALLS = new Map(
+  Object.entries(CALL_ARGUMENTS).map(([call, shapes]) => [call, is.compileFieldShapes(shapes)]),
+);
+
+/**
+ * Describes the first invalid argument of a call; null if all are valid. `call` is a key of `CALL_ARGUMENTS`. `given`
+ * is the call's `arguments` object, so that surplus arguments are detected as well.
+ */
+export function findInvalidArgument(call: string, given: ArrayLike<unknown>): string | null {
+  const checks = CALLS.get(call) as readonly (readonly [string, ShapeCheck])[];
+  let at = 0;
+  for (const [name, check] of checks) {
+    const problem = check(given[at++]);
+    if (problem !== null) return `${call}: ${name}${problem}`;
+  }
+  for (; at < given.length; at++)
+    if (given[at] !== undefined)
+      return `${call}: argument ${at + 1} is one too many: it takes ${checks.map(([name]) => name).join(', ') || 'none'}`;
+  return null;
+}

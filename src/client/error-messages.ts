@@ -1,0 +1,141 @@
+/**
+ * Builds the client's errors. Each says what happened, what to do about it, and what is known about the operation's
+ * effect.
+ */
+import { limits } from '../base/limits.ts';
+import { formatList, sanitizeRemoteText, sanitize, STATE_DIVERGENCE_CAUSES } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import type { RefusalCode } from '../consensus/model/message.ts';
+import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
+import { TangaroaError } from './errors.ts';
+import type { ErrorOutcome, Rejection, TangaroaErrorCode, TangaroaErrorDetail } from './errors.ts';
+
+const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
+  applied: 'It was applied.',
+  'not-applied': 'Nothing was applied.',
+  unknown: 'It was sent, so it may have been applied: read before you try again.',
+};
+
+export function clientError(
+  code: TangaroaErrorCode,
+  message: string,
+  detail: Partial<TangaroaErrorDetail> = {},
+): TangaroaError {
+  const { outcome = 'not-applied', retryable = false } = detail;
+  const isSafe = outcome === 'not-applied' && retryable;
+  const effect = isSafe ? 'Nothing was applied; it is safe to try again.' : EFFECT[outcome];
+  return new TangaroaError(code, `${message}. ${effect}`, { ...detail, outcome, retryable });
+}
+
+/** The error for a command that `nodes` executed with different results. At least one of these nodes is honest. */
+export function resultsDivergedError(
+  nodes: readonly NodeId[],
+  outcome: ErrorOutcome,
+): TangaroaError {
+  const message = `${formatList(nodes)} executed it and answered differently: ${STATE_DIVERGENCE_CAUSES}`;
+  return clientError('diverged', message, { outcome });
+}
+
+/** C2: the outcome is unknown, because the write may have been executed before the nodes evicted its session. */
+export function sessionEvictedError(): TangaroaError {
+  const message =
+    'the nodes no longer know the session of this request, since many other processes use the same client key: give ' +
+    'some of them another one';
+  return clientError('too-old', message, { outcome: 'unknown' });
+}
+
+const REFUSAL_ERRORS = {
+  forbidden: ['forbidden', "this client's role does not allow it"],
+  'not-sealed': [
+    'not-sealed',
+    'the cluster accepts only sealed values for this key, and this process has no sealing key',
+  ],
+  'unknown-client': ['unknown-client', 'the nodes do not list this client'],
+  'too-large': ['value-too-large', 'the request is too large'],
+  'invalid-request': [
+    'incompatible',
+    'the nodes cannot use what this client sends: use one version of tangaroa everywhere',
+  ],
+  'not-a-counter': [
+    'wrong-type',
+    'the value is bytes, not a counter: put a counter there first (a bigint; on the command line put --counter)',
+  ],
+  'counter-overflow': ['wrong-type', 'the counter would leave signed 64 bits'],
+  'result-too-large': [
+    'value-too-large',
+    `the answer is larger than one may be (${limits.resultBytesMax} bytes for a request), so nothing was done: ask for less at once`,
+  ],
+  'too-many-operations': [
+    'command-failed',
+    `more steps than a command (${limits.commandStepsMax}) or a request (${limits.operationsPerRequestMax} operations) may take: split it into smaller commands`,
+  ],
+  busy: ['overloaded', 'the nodes are busy'],
+  'command-failed': [
+    'command-failed',
+    'the machine threw an error, and the log of each node says which',
+  ],
+  'query-timeout': [
+    'command-failed',
+    `the query did not end within ${limits.queryMsMax / 1_000} s, and was canceled: let it wait for nothing but its state, and ask for less at once`,
+  ],
+  'invalid-command': ['incompatible', 'the machine of these nodes knows no such command'],
+  'invalid-query': ['incompatible', 'the machine of these nodes answers no such query'],
+} as const satisfies Partial<
+  Record<RefusalCode | ResultCode, readonly [TangaroaErrorCode, string]>
+>;
+
+/** The error for a request that f+1 nodes refuse. At least one of them is honest, so retrying cannot help. */
+export function permanentRefusalError(
+  refusal: Exclude<RefusalCode, 'overloaded' | 'stopping'>,
+  detail: string,
+): TangaroaError {
+  const [code, reason] = REFUSAL_ERRORS[refusal];
+  return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`);
+}
+
+export function commandNotExecutedError({ code, operation }: ErrorResult): TangaroaError {
+  if (!(code in REFUSAL_ERRORS)) return incompatibleVersionError('not-applied');
+  const [ours, reason] = REFUSAL_ERRORS[code as keyof typeof REFUSAL_ERRORS];
+  const where = operation === null ? '' : `operation ${operation} of the transaction: `;
+  return clientError(ours, `${where}${reason}`, { retryable: code === 'busy' });
+}
+
+/** C2: this error is not retryable, because the state machine gives the same answer if the command is sent again. */
+export function commandRejectedError({ code, text }: Rejection): TangaroaError {
+  const why = text === '' ? '' : `: ${sanitize(text)}`;
+  return clientError('rejected', `the machine rejected it: ${sanitize(code)}${why}`, {
+    rejection: { code, text },
+  });
+}
+
+export function incompatibleVersionError(outcome: ErrorOutcome): TangaroaError {
+  return clientError(
+    'incompatible',
+    'the nodes agree on an answer that this client cannot read: use one version of tangaroa everywhere',
+    { outcome },
+  );
+}
+
+/** R2: what is known about an executed operation whose receipt is missing. */
+export type MissingReceiptDetail = Pick<
+  TangaroaErrorDetail,
+  'outcome' | 'retryable' | 'answer' | 'missing'
+>;
+
+export function noReceiptError(reason: string, detail: MissingReceiptDetail): TangaroaError {
+  const advice =
+    ': this receipt cannot be obtained later, but a receipt of a `get` proves the value at that time';
+  return clientError('no-receipt', reason + (detail.outcome === 'applied' ? advice : ''), detail);
+}
+
+export function queueFullError(waiting: number): TangaroaError {
+  return clientError(
+    'overloaded',
+    `${waiting} operations wait in this client already: await some before asking for more`,
+    { retryable: true },
+  );
+}
+
+export function clientClosedError(outcome: ErrorOutcome): TangaroaError {
+  return clientError('closed', 'the client was closed', { outcome });
+}

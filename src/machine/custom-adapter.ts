@@ -1,0 +1,157 @@
+/**
+ * Adapts a custom state machine to `RawMachine`. An error that the state machine throws undoes the command and becomes
+ * the command's result (A2). Only a disk error stops a node.
+ */
+import { limits } from '../base/limits.ts';
+import { isBasicClientRole } from '../base/role.ts';
+import { isError } from '../base/text.ts';
+import type { Bytes, Context, Machine, Rejected } from './api.ts';
+import { CustomMachineStore, requireBytes } from './custom-store.ts';
+import { encodeError, errorResult } from './error-result.ts';
+import {
+  decodeCustomMachineCommand,
+  encodeCustomMachineResult,
+  CUSTOM_MACHINE_TAG_BYTES,
+  type CustomMachineResult,
+} from './custom-encoding.ts';
+import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
+import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
+
+/** Reports errors to the node's log. Clients do not get these texts, because they may differ from node to node. */
+export type MachineErrorReporter = (code: 'command-failed' | 'late-access', error: Error) => void;
+
+type Answer = Bytes | void;
+
+class CustomMachineAdapter implements RawMachine {
+  readonly raw = true;
+  readonly name: string;
+  readonly #machine: Machine;
+  readonly #report: MachineErrorReporter;
+  readonly #limit: QueryTimeLimit | null;
+
+  constructor(machine: Machine, report: MachineErrorReporter, limit: QueryTimeLimit | null) {
+    this.#limit = limit;
+    this.name = machine.name;
+    this.#machine = machine;
+    this.#report = report;
+  }
+
+  async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
+    const decoded = decodeCustomMachineCommand(command);
+    if (!decoded.ok) return encodeError('invalid-command');
+    const { type, body } = decoded.value;
+    if (type === 'query') return this.#ask(body, context, this.#limit);
+    const { id, role } = context.client;
+    // P2: a role that is limited to key prefixes is refused, because the node cannot know what a custom state machine's
+    // keys mean.
+    if (!isBasicClientRole(role)) return encodeError('forbidden');
+    const store = new CustomMachineStore(context, context.state, this.#onLate);
+    const own: Context = {
+      state: store,
+      index: context.index,
+      now: context.now,
+      client: { id, role },
+      get written() {
+        return context.written;
+      },
+      get room() {
+        return queryContextOf(context).room;
+      },
+    };
+    const result = await this.#run(context, store, () =>
+      this.#machine.apply(new Uint8Array(body), own),
+    );
+    if (result.type !== 'answer') context.undo();
+    return encodeCustomMachineResult(result);
+  }
+
+  async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
+    const decoded = decodeCustomMachineCommand(query);
+    if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
+    // No time limit is passed, because the executor already enforces one for queries that bypass the log.
+    return this.#ask(decoded.value.body, context, null);
+  }
+
+  async #ask(
+    body: Uint8Array,
+    context: RawQueryContext,
+    limit: QueryTimeLimit | null,
+  ): Promise<Uint8Array> {
+    const machine = this.#machine;
+    if (machine.query === undefined) return encodeError('invalid-query');
+    if (!isBasicClientRole(context.client.role)) return encodeError('forbidden');
+    const reader = new CustomMachineStore(context, null, this.#onLate);
+    const answer = (): Answer | Promise<Answer> => {
+      const asked = machine.query?.(new Uint8Array(body), reader, queryContextOf(context));
+      if (limit === null) return asked;
+      // A6: time spent waiting for the disk does not count against the limit. Otherwise a node with a slow disk would
+      // time out, and store a different result than its peers.
+      return withQueryTimeout(Promise.resolve(asked), limit, () => !reader.isReading);
+    };
+    const result = await this.#run(context, reader, answer);
+    if (result.type === 'error' && result.code === 'forbidden')
+      this.#report('command-failed', new Error('a query only reads: write in apply'));
+    return encodeCustomMachineResult(result);
+  }
+
+  async #run(
+    { budget }: RawQueryContext,
+    store: CustomMachineStore,
+    work: () => Answer | Promise<Answer>,
+  ): Promise<CustomMachineResult> {
+    // A command starts only if the entry has enough reads left for the largest command. So its success does not depend
+    // on the other commands of its entry.
+    if (budget.reads < limits.commandStepsMax) return errorResult('busy');
+    const refusal = budget.begin(1, 0);
+    if (refusal !== null) return errorResult(refusal);
+    let failure: { readonly error: unknown } | null = null;
+    let bytes: Uint8Array = new Uint8Array();
+    try {
+      const answer = await work();
+      if (answer !== undefined) bytes = requireBytes(answer, 'an answer');
+    } catch (error) {
+      failure = { error };
+    }
+    const code = store.end();
+    if (failure?.error instanceof QueryTimeout) {
+      await store.cancel();
+      return errorResult('query-timeout');
+    }
+    if (code === 'too-many-operations') {
+      const text = `a command took more than ${limits.commandStepsMax} steps: split it into smaller commands`;
+      this.#report('command-failed', new Error(text));
+    }
+    if (code !== null) return errorResult(code);
+    return failure === null ? { type: 'answer', bytes } : this.#resultOfError(failure.error);
+  }
+
+  #resultOfError(error: unknown): CustomMachineResult {
+    try {
+      // Compared by name, because a program may have loaded the library twice.
+      if (isError(error) && error.name === 'Rejected')
+        return { type: 'rejected', code: String((error as Rejected).code), text: error.message };
+      this.#report('command-failed', isError(error) ? error : new Error(String(error)));
+    } catch {
+      // The state machine threw a value whose properties cannot be read, so nothing is logged.
+    }
+    return errorResult('command-failed');
+  }
+
+  readonly #onLate = (): void => {
+    const text = `${this.name} used its state after its answer, without effect: await everything that it starts`;
+    this.#report('late-access', new Error(text));
+  };
+}
+
+function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
+  return { room: Math.max(0, budget.room() - CUSTOM_MACHINE_TAG_BYTES) };
+}
+
+/** Adapts a custom state machine. `limit` is the time limit of queries that go through the log; null for no limit. */
+export function toRawMachine(
+  machine: Machine,
+  report: MachineErrorReporter,
+  limit: QueryTimeLimit | null = null,
+): RawMachine {
+  return new CustomMachineAdapter(machine, report, limit);
+}

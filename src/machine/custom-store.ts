@@ -1,0 +1,180 @@
+/**
+ * The store that a custom state machine sees. It enforces the limits (A3), and closes when the command ends. It records
+ * any error that aborts the command, so that the command fails even if the state machine catches the error.
+ */
+import { hasLoneSurrogate, prefixRange, utf8 } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
+import type { Bytes, Row, Store } from './api.ts';
+import type { ResultCode } from './error-result.ts';
+import { ReadBudgetError, type RawQueryContext, type RawStore } from './raw.ts';
+
+/** Writing this many bytes counts as a step. */
+const STEP_BYTES = 1_024;
+
+/**
+ * Converts a text to UTF-8, and passes bytes through.
+ * @throws TypeError for any other value, which an untyped JavaScript program may pass
+ */
+export function requireBytes(given: Bytes, what: string): Uint8Array {
+  if (typeof given === 'string') {
+    if (hasLoneSurrogate(given)) throw new TypeError(`${what} has half a surrogate pair`);
+    return utf8(given);
+  }
+  // Unlike `instanceof`, this recognizes arrays of other realms.
+  if (Object.prototype.toString.call(given) === '[object Uint8Array]') return given;
+  throw new TypeError(`${what} must be a text or a Uint8Array, not ${typeof given}`);
+}
+
+function toKey(given: Bytes): Uint8Array {
+  const key = requireBytes(given, 'a key');
+  if (key.length <= limits.keyBytesMax) return key;
+  throw new RangeError(`a key of ${key.length} bytes, where ${limits.keyBytesMax} are allowed`);
+}
+
+/** The write methods of the store; null for a query. */
+type Writable = Pick<RawStore, 'put' | 'delete'> | null;
+
+export class CustomMachineStore implements Store {
+  readonly #context: RawQueryContext;
+  readonly #writable: Writable;
+  readonly #onLate: () => void;
+  readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
+  #scansReading = 0;
+  #steps = 0;
+  #hasEnded = false;
+  #abortCode: ResultCode | null = null;
+  #failure: { readonly error: unknown } | null = null;
+
+  /** `onLate` is called if the state machine uses the store after its command has ended. Such a use has no effect. */
+  constructor(context: RawQueryContext, writable: Writable, onLate: () => void) {
+    this.#context = context;
+    this.#writable = writable;
+    this.#onLate = onLate;
+  }
+
+  get(key: Bytes): Uint8Array | null {
+    const at = toKey(key);
+    if (!this.#step(1)) return null;
+    try {
+      const record = this.#context.state.get(at);
+      // The record is copied, so that the state machine cannot change the state by modifying the array.
+      return record === null ? null : new Uint8Array(record);
+    } catch (error) {
+      throw this.#failed(error);
+    }
+  }
+
+  scan(start: Bytes, end: Bytes | null = null): AsyncIterable<Row> {
+    return this.#scan(toKey(start), end === null ? null : toKey(end));
+  }
+
+  list(prefix: Bytes): AsyncIterable<Row> {
+    const { start, end } = prefixRange(toKey(prefix));
+    return this.#scan(start, end);
+  }
+
+  put(key: Bytes, value: Bytes): void {
+    const [at, bytes] = [toKey(key), requireBytes(value, 'a value')];
+    if (bytes.length > limits.valueBytesMax)
+      throw new RangeError(
+        `a value of ${bytes.length} bytes, where ${limits.valueBytesMax} are allowed`,
+      );
+    const steps = 1 + Math.floor((at.length + bytes.length) / STEP_BYTES);
+    if (this.#step(steps)) this.#writer().put(at, new Uint8Array(bytes));
+  }
+
+  delete(key: Bytes): void {
+    const at = toKey(key);
+    if (this.#step(1)) this.#writer().delete(at);
+  }
+
+  /**
+   * Ends the command. Returns null, or the error that replaces its result.
+   *
+   * @throws the error of the database, if there was one
+   */
+  end(): ResultCode | null {
+    this.#hasEnded = true;
+    if (this.#failure !== null) throw this.#failure.error;
+    return this.#abortCode;
+  }
+
+  /** Whether a scan waits for the database. */
+  get isReading(): boolean {
+    return this.#scansReading > 0;
+  }
+
+  /**
+   * A6: closes the scans of a canceled query, and charges the query the maximum number of steps. Its real number of
+   * steps differs between nodes, so later commands of the entry would get different budgets.
+   */
+  async cancel(): Promise<void> {
+    this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
+    await Promise.all(this.#scans.map((rows) => rows.return()));
+  }
+
+  #scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<Row> {
+    const rows = this.#rows(start, end);
+    this.#scans.push(rows);
+    return rows;
+  }
+
+  async *#rows(start: Uint8Array, end: Uint8Array | null): AsyncGenerator<Row, void, undefined> {
+    if (!this.#step(this.#context.scanReads)) return;
+    this.#scansReading++;
+    try {
+      for await (const [key, value] of this.#context.state.scan(start, end)) {
+        // `#step` is not called here, because the scan has already charged the row to the budget.
+        if (this.#isLate()) return;
+        if (++this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
+        this.#scansReading--;
+        try {
+          yield [new Uint8Array(key), new Uint8Array(value)];
+        } finally {
+          this.#scansReading++;
+        }
+      }
+    } catch (error) {
+      if (this.#isLate()) return;
+      if (error instanceof ReadBudgetError) this.#stop('too-many-operations');
+      throw this.#abortCode === null ? this.#failed(error) : error;
+    } finally {
+      this.#scansReading--;
+    }
+  }
+
+  /** Counts steps. Returns false if the command has ended and must not do any more. */
+  #step(count: number): boolean {
+    if (this.#isLate()) return false;
+    this.#steps += count;
+    if (this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
+    const refusal = this.#context.budget.begin(0, count);
+    if (refusal !== null) this.#stop(refusal);
+    return true;
+  }
+
+  /**
+   * Whether the command has already ended; if so, reports the late call. Callers must not throw in that case, because
+   * the unhandled error would crash every node.
+   */
+  #isLate(): boolean {
+    if (this.#hasEnded) this.#onLate();
+    return this.#hasEnded;
+  }
+
+  #writer(): NonNullable<Writable> {
+    // C1: readers may not write.
+    if (this.#writable === null || this.#context.client.role === 'reader') this.#stop('forbidden');
+    return this.#writable;
+  }
+
+  #stop(code: ResultCode): never {
+    this.#abortCode ??= code;
+    throw new Error(`the command is undone: ${code}`);
+  }
+
+  #failed(error: unknown): unknown {
+    this.#failure ??= { error };
+    return error;
+  }
+}

@@ -1,0 +1,66 @@
+/** Creates the host of a node, real or simulated, and the components that outlive its replicas. */
+import { ReplicaHost } from '../replica/host.ts';
+import type { ReplicaHostDeps } from '../replica/host.ts';
+import type { SnapshotManager } from '../replica/snapshots/snapshots.ts';
+import { NodeCatchUp } from './catch-up.ts';
+import type { ReplicaHostComponentDeps } from './host-deps.ts';
+import { LostEntryFetcher } from './missing-entries.ts';
+import { RemovalDetector } from './removal-detector.ts';
+import type { NodeSnapshots } from './snapshots.ts';
+
+export interface CreateReplicaHostDeps extends ReplicaHostComponentDeps {
+  /** The node's snapshots; null in plain Raft, which takes none. */
+  readonly kept: NodeSnapshots | null;
+}
+
+export async function createReplicaHost(
+  deps: CreateReplicaHostDeps,
+): Promise<{ readonly host: ReplicaHost; readonly snapshots: SnapshotManager | null }> {
+  const { data, loaded, machine, links, newest, kept, snapshotLinks = links } = deps;
+  const { clock, log, context, ed25519, signer, onInstalled } = deps;
+  const hostDeps = { links: snapshotLinks, newest, host: () => host, catchUp: () => catchUp };
+  const snapshots = (await kept?.createManager(loaded, hostDeps)) ?? null;
+  const whyRemoved: ReplicaHostDeps['whyRemoved'] = (settled) => deps.whyRemoved(newest, settled);
+  const isRaft = data.genesis.document.protocol === 'raft';
+  const entries = isRaft
+    ? null
+    : new LostEntryFetcher({ store: loaded.store, newest, links, signer, context, clock, log });
+  const states = kept && snapshots && { kept, snapshots };
+  const catchUp = new NodeCatchUp({
+    data,
+    loaded,
+    machine,
+    newest,
+    entries,
+    states,
+    clock,
+    log,
+    onInstalled,
+  });
+  const host: ReplicaHost = new ReplicaHost({
+    machine,
+    links,
+    log,
+    makeReplica: deps.makeReplica,
+    mayRead: deps.mayRead,
+    whileAbsent: deps.whileAbsent,
+    onSettled: deps.onSettled,
+    epochs: loaded.epochs,
+    catchUp,
+    whyRemoved,
+    ...(snapshots && {
+      snapshots,
+      removal: new RemovalDetector({
+        newest,
+        links,
+        signer,
+        context,
+        ed25519,
+        clock,
+        snapshots,
+        whyRemoved,
+      }),
+    }),
+  });
+  return { host, snapshots };
+}

@@ -1,0 +1,95 @@
+/** Starts the etcd servers and etcd clients of a run. */
+import { EtcdResponseChecker } from '../checkers/etcd-answers.ts';
+import { EtcdHistoryChecker } from '../checkers/etcd-history.ts';
+import { HEALED_NETWORK_DELAY_MS } from '../features.ts';
+import type { EtcdWorkload } from '../runtime.ts';
+import type { SimCluster } from '../cluster.ts';
+import type { SimEtcdServer } from './endpoint.ts';
+import { EtcdLeaseHolder } from './lease-holder.ts';
+import type { SimEtcdClientDeps } from './checked-call.ts';
+import { EtcdWorkloadClient } from './workload-client.ts';
+import { makeCommandDecrypter, simulatedSealer } from './sealing.ts';
+import { SimNodeEtcdServer, openSimGateway } from './servers.ts';
+import { EtcdWatchClient } from './watcher.ts';
+
+const WATCHERS = 2;
+const HOLDERS = 1;
+
+export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
+  const { plan, scheduler, random, checkers, trace } = world;
+  const { etcd } = plan;
+  // If the network stays slow, many calls time out and leases take long to expire. Such runs skip the lease holders and
+  // the final calls.
+  const isSlow = plan.healedDelayMsMax > HEALED_NETWORK_DELAY_MS;
+  if (etcd === null) return null;
+  const sealer = etcd.seals ? simulatedSealer() : null;
+  const open = sealer === null ? undefined : makeCommandDecrypter(sealer);
+  const history = new EtcdHistoryChecker(() => scheduler.nowMs, open);
+  checkers.add(history);
+  const answers = new EtcdResponseChecker(history, (who, what) =>
+    trace.add(scheduler.nowMs, who, what),
+  );
+  const nodes = etcd.servers.map((id) => new SimNodeEtcdServer(id, world, sealer));
+  const gateways = Array.from({ length: etcd.gateways }, (_, i) =>
+    openSimGateway(`gateway-${i + 1}`, world, sealer),
+  );
+  const servers = (): readonly SimEtcdServer[] => [
+    ...nodes.flatMap(({ endpoint }) => endpoint ?? []),
+    ...gateways,
+  ];
+  // When a node's process ends, call `servers()` for its side effect: it closes that node's etcd server.
+  checkers.add({ name: history.name, ended: () => void servers() });
+  const deps = (): SimEtcdClientDeps => ({
+    answers,
+    servers,
+    random: random.fork(),
+    sleep: (ms) => new Promise((resolve) => scheduler.after(ms, resolve)),
+  });
+  const programs = Array.from(
+    { length: etcd.programs },
+    (_, i) => new EtcdWorkloadClient(`etcd${i + 1}`, { ...etcd, insists: !isSlow }, deps()),
+  );
+  const holders = Array.from(
+    { length: isSlow ? 0 : HOLDERS },
+    (_, i) => new EtcdLeaseHolder(`lease${i + 1}`, BigInt(i + 1) << 32n, deps()),
+  );
+  const watchers = Array.from(
+    { length: WATCHERS },
+    (_, i) => new EtcdWatchClient(`watch${i + 1}`, deps()),
+  );
+  const busy = new Set<string>();
+  return {
+    get answered() {
+      return programs.reduce((sum, { answered }) => sum + answered, 0);
+    },
+    get missing() {
+      const { revision, leases } = history.model;
+      const lagging = watchers.filter((one) => one.receivedRevision < revision);
+      return [
+        ...[...busy].map((name) => `${name} waits for an answer`),
+        ...lagging.map(
+          (one) => `${one.name} has received revision ${one.receivedRevision} of ${revision}`,
+        ),
+        ...[...leases].map(([lease, { ttl }]) => `the lease ${lease} of ${ttl} s lives on`),
+      ];
+    },
+    resume: () => {
+      const fail = (error: unknown): void =>
+        scheduler.after(0, () => {
+          throw error;
+        });
+      for (const one of [...programs, ...holders]) {
+        busy.add(one.name);
+        one.run().then(() => void busy.delete(one.name), fail);
+      }
+      for (const one of watchers) one.run().catch(fail);
+      // Stop the lease holders early, so that the last leases expire while the other clients still work.
+      scheduler.after(plan.stormMs, () => {
+        for (const one of holders) one.pause();
+      });
+    },
+    pause: () => {
+      for (const one of programs) one.pause();
+    },
+  };
+}

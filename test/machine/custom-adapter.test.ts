@@ -1,0 +1,307 @@
+/** Tests users' state machines: their exceptions, their limits, and what they see. */
+import { expect, test, vi } from 'vitest';
+import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
+import { limits } from '../../src/base/limits.ts';
+import { Rejected, type Context, type Machine } from '../../src/machine/api.ts';
+import { toRawMachine, type MachineErrorReporter } from '../../src/machine/custom-adapter.ts';
+import {
+  decodeCustomMachineResult,
+  encodeCustomMachineCommand,
+} from '../../src/machine/custom-encoding.ts';
+import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
+import { FaultyDatabase } from './faulty-database.ts';
+import { ALICE, applyNext, BOB, entryAt, memoryDatabase, open, request } from './support.ts';
+
+const shown = (bytes: Uint8Array | undefined): string => {
+  const decoded = decodeCustomMachineResult(bytes ?? new Uint8Array());
+  if (!decoded.ok) return decoded.reason;
+  const result = decoded.value;
+  if (result.type === 'answer') return `${fromUtf8(result.bytes)}`;
+  return result.type === 'error' ? result.code : `rejected ${result.code} ${result.text}`;
+};
+
+const text = (bytes: Uint8Array | null): string => (bytes === null ? '' : `${fromUtf8(bytes)}`);
+
+/** A state machine that runs functions by name. A command is a name and an argument. */
+class Rig {
+  readonly reported: string[] = [];
+  readonly database = new FaultyDatabase(memoryDatabase());
+  machine!: ReplicatedStateMachine;
+  #next = 0n;
+
+  static async of(
+    functions: Readonly<Record<string, (context: Context, argument: string) => unknown>>,
+    query?: Machine['query'],
+  ): Promise<Rig> {
+    const rig = new Rig();
+    const report: MachineErrorReporter = (code, error) =>
+      rig.reported.push(`${code}: ${error.message}`);
+    const apply = (command: Uint8Array, context: Context): never => {
+      const [name = '', argument = ''] = text(command).split(' ');
+      return functions[name]?.(context, argument) as never;
+    };
+    const machine = { name: 'test', apply, ...(query === undefined ? {} : { query }) };
+    rig.machine = await open(rig.database, toRawMachine(machine, report));
+    return rig;
+  }
+
+  async run(commands: readonly string[], role = 'writer', type = 'command' as 'command' | 'query') {
+    const raw = commands.map((command) => encodeCustomMachineCommand(type, utf8(command)));
+    const first = this.#next + 1n;
+    this.#next += BigInt(commands.length);
+    const sent = request({ first, acknowledged: first - 1n, raw, role });
+    const [outcome] = await applyNext(this.machine, sent);
+    return outcome?.results?.map(shown);
+  }
+
+  async ask(query: string, role = 'reader'): Promise<string> {
+    const encoded = encodeCustomMachineCommand('query', utf8(query));
+    return shown((await this.machine.query(encoded, { id: BOB, role })).result);
+  }
+}
+
+const all = async ({ state }: Pick<Context, 'state'>): Promise<string> => {
+  const rows: string[] = [];
+  for await (const [key, value] of state.scan('')) rows.push(`${text(key)}=${text(value)}`);
+  return rows.join();
+};
+
+test('a command reads and writes records, as texts or bytes, and sees its own writes', async () => {
+  const rig = await Rig.of({
+    set: ({ state }, to) => {
+      state.put('a', to);
+      state.put(Uint8Array.of(98), utf8(to));
+      return state.get('a');
+    },
+    drop: ({ state }) => state.delete('a'),
+    all,
+    list: async ({ state }, prefix) => {
+      const keys: string[] = [];
+      for await (const [key] of state.list(prefix)) keys.push(text(key));
+      return keys.join();
+    },
+  });
+  expect(await rig.run(['set 1', 'all', 'list a', 'drop', 'all', 'set ß'])).toEqual([
+    ...['1', 'a=1,b=1', 'a', '', 'b=1', 'ß'],
+  ]);
+  expect(await rig.run(['all'])).toEqual(['a=ß,b=ß']);
+});
+
+test('the context contains client, time and index, the same on every node', async () => {
+  const rig = await Rig.of({
+    who: ({ index, now, client }) => `${index} ${now} ${client.role} ${client.id === ALICE}`,
+    room: ({ room }) => `${room > 1_000_000}`,
+  });
+  const { timestamp } = entryAt(1, []);
+  expect(await rig.run(['who', 'room'], 'admin')).toEqual([`1 ${timestamp} admin true`, 'true']);
+});
+
+test('A2: a command that throws is undone as a whole, but not those before and after it', async () => {
+  const rig = await Rig.of({
+    set: ({ state }, to) => state.put(to, '1'),
+    reject: async (context) => {
+      await all(context);
+      context.state.put('lost', '1');
+      context.state.delete('a');
+      throw new Rejected('full', 'no room');
+    },
+    fail: ({ state }) => {
+      state.put('lost', '1');
+      throw new Error('a bug');
+    },
+    strange: () => {
+      throw Object.create(null);
+    },
+    all,
+  });
+  const commands = ['set a', 'reject', 'set b', 'fail', 'strange', 'all'];
+  expect(await rig.run(commands)).toEqual([
+    ...['', 'rejected full no room', '', 'command-failed', 'command-failed', 'a=1,b=1'],
+  ]);
+  expect(rig.reported).toEqual(['command-failed: a bug']);
+});
+
+test('A2: a failing disk stops the state machine, even if a command catches the error', async () => {
+  const rig = await Rig.of({
+    careless: ({ state }) => {
+      try {
+        return state.get('a');
+      } catch {
+        return 'fine';
+      }
+    },
+  });
+  vi.spyOn(rig.database, 'getSync').mockImplementation(() => {
+    throw new Error('disk gone');
+  });
+  await expect(rig.run(['careless'])).rejects.toThrow('disk gone');
+  await expect(rig.run(['careless'])).rejects.toThrow('failed before');
+});
+
+test('C1: readers change nothing, whatever the state machine does, and unknown clients run nothing', async () => {
+  const rig = await Rig.of({
+    get: ({ state }) => text(state.get('a')),
+    set: ({ state }) => {
+      try {
+        state.put('a', '1');
+      } catch {
+        return 'fine';
+      }
+      return 'written';
+    },
+  });
+  expect(await rig.run(['get', 'set', 'get'], 'reader')).toEqual(['', 'forbidden', '']);
+  expect(await rig.run(['get'], 'none')).toEqual(['forbidden']);
+  expect(await rig.run(['set', 'get'])).toEqual(['written', '1']);
+});
+
+test('A3: a command may make a limited number of steps, even if it catches errors, and an entry begins no command without the budget for them', async () => {
+  const most = limits.commandStepsMax;
+  const rig = await Rig.of({
+    get: ({ state }, count) => {
+      for (let i = 0; i < Number(count); i++) state.get('a');
+    },
+    greedy: ({ state }) => {
+      for (let i = 0; ; i++)
+        try {
+          state.get('a');
+        } catch {
+          if (i > 2 * most) return 'fine';
+        }
+    },
+    write: ({ state }, count) => state.put('a', new Uint8Array(Number(count))),
+    big: ({ state }) => {
+      for (let i = 0; i < 5; i++) state.put('a', new Uint8Array(1_000_000));
+    },
+  });
+  const fitting = limits.entryReadsMax / most;
+  expect(await rig.run([`get ${most}`, `get ${most + 1}`, 'greedy'])).toEqual([
+    ...['', 'too-many-operations', 'too-many-operations'],
+  ]);
+  expect(rig.reported).toEqual(
+    Array(2).fill(
+      'command-failed: a command took more than 4096 steps: split it into smaller commands',
+    ),
+  );
+  const heavy = Array.from({ length: fitting + 2 }, () => `get ${most}`);
+  const results = (await rig.run(heavy)) ?? [];
+  expect(results.slice(0, fitting).join('')).toBe('');
+  expect(results.slice(fitting)).toEqual(['busy', 'busy']);
+  expect(await rig.run(['write 1000000', 'write 1048577', 'big'])).toEqual([
+    ...['', 'command-failed', 'too-many-operations'],
+  ]);
+});
+
+test('A3: the rows of a scan count as steps, too', async () => {
+  const rig = await Rig.of({
+    fill: ({ state }, from) => {
+      for (let i = 0; i < 3_000; i++) state.put(`${from}${i}`, '');
+    },
+    count: async ({ state }) => {
+      let rows = 0;
+      try {
+        for await (const _ of state.scan('')) rows++;
+      } catch {
+        return 'fine';
+      }
+      return `${rows}`;
+    },
+  });
+  expect(await rig.run(['fill a', 'count'])).toEqual(['', '3000']);
+  expect(await rig.run(['fill b', 'count'])).toEqual(['', 'too-many-operations']);
+});
+
+test('A3: a too large answer is an error, and its command is undone', async () => {
+  const rig = await Rig.of({
+    large: ({ state }) => {
+      state.put('a', '1');
+      return new Uint8Array(limits.resultBytesMax);
+    },
+    all,
+  });
+  expect(await rig.run(['large', 'all'])).toEqual(['result-too-large', '']);
+});
+
+test('an invalid value or command is an error with a reason', async () => {
+  const rig = await Rig.of({
+    number: () => 5,
+    key: ({ state }) => state.put(7 as never, ''),
+    half: ({ state }) => state.put('\ud800', ''),
+    long: ({ state }) => state.get(new Uint8Array(limits.keyBytesMax + 1)),
+  });
+  expect(new Set(await rig.run(['number', 'key', 'half', 'long']))).toEqual(
+    new Set(['command-failed']),
+  );
+  expect(rig.reported).toEqual([
+    'command-failed: an answer must be a text or a Uint8Array, not number',
+    'command-failed: a key must be a text or a Uint8Array, not number',
+    'command-failed: a key has half a surrogate pair',
+    `command-failed: a key of ${limits.keyBytesMax + 1} bytes, where ${limits.keyBytesMax} are allowed`,
+  ]);
+  const [outcome] = await applyNext(
+    rig.machine,
+    request({ first: 99n, acknowledged: 98n, raw: [Uint8Array.of(2, 0, 1, 97), new Uint8Array()] }),
+  );
+  expect(outcome?.results?.map(shown)).toEqual(['invalid-command', 'invalid-command']);
+});
+
+test('a state machine cannot change the state by changing bytes that it has passed or received', async () => {
+  const rig = await Rig.of({
+    set: ({ state }) => {
+      const value = utf8('old');
+      state.put('a', value);
+      value.fill(0);
+    },
+    spoil: async ({ state }) => {
+      state.get('a')?.fill(0);
+      for await (const row of state.scan('')) for (const bytes of row) bytes.fill(0);
+    },
+    all,
+  });
+  expect(await rig.run(['set', 'spoil', 'all'])).toEqual(['', '', 'a=old']);
+});
+
+test('a command that keeps running after its answer has no effect, and is reported', async () => {
+  let late: Promise<unknown> = Promise.resolve();
+  const rig = await Rig.of({
+    slow: ({ state }) => {
+      late = (async () => {
+        const rows = state.scan('');
+        await new Promise(setImmediate);
+        state.put('late', '1');
+        for await (const _ of rows) state.put('later', '1');
+        return state.get('a');
+      })();
+    },
+    all,
+  });
+  await rig.run(['slow']);
+  expect(await late).toBeNull();
+  expect(await rig.run(['all'])).toEqual(['']);
+  expect(rig.reported[0]).toContain('late-access: test used its state after its answer');
+});
+
+test('a query sees one state, however long it takes, on a node or in the log, and writes nothing', async () => {
+  let goOn: () => void = () => undefined;
+  const rig = await Rig.of({ set: ({ state }, to) => state.put('a', to) }, async (query, state) => {
+    if (text(query) === 'wait') await new Promise<void>((resolve) => (goOn = resolve));
+    if (text(query) === 'write') (state as Context['state']).put('a', 'lost');
+    if (text(query) === 'unknown') throw new Rejected('unknown', text(query));
+    return `${text(state.get('a'))} ${await all({ state: state as Context['state'] })}`;
+  });
+  await rig.run(['set 1']);
+  const slow = rig.ask('wait');
+  await rig.run(['set 2']);
+  goOn();
+  expect(await slow).toBe('1 a=1');
+  expect(await rig.ask('now')).toBe('2 a=2');
+  expect(await rig.ask('unknown')).toBe('rejected unknown unknown');
+  expect(await rig.ask('now', 'none')).toBe('forbidden');
+  expect(await rig.run(['now', 'write', 'now'], 'writer', 'query')).toEqual([
+    ...['2 a=2', 'forbidden', '2 a=2'],
+  ]);
+  expect(rig.reported).toEqual(['command-failed: a query only reads: write in apply']);
+  const mute = await Rig.of({});
+  expect(await mute.ask('now')).toBe('invalid-query');
+  expect(await mute.run(['now'], 'writer', 'query')).toEqual(['invalid-query']);
+});
