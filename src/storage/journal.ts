@@ -8,8 +8,9 @@ const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;
 /** The fragment types with which a record can begin. */
 const [FULL, FIRST] = [1, 2];
-/** A write begins with its sequence number. */
+/** A write begins with its sequence number, and the count of its records. */
 export const SEQUENCE_NUMBER_BYTES = 8;
+const COUNT_BYTES = 4;
 const SEQUENCE_MAX = 2n ** 55n;
 
 export interface JournalCheckResult {
@@ -28,34 +29,84 @@ export interface JournalCheckResult {
  * a later write count as damage, because they had been synced.
  */
 export function checkLevelDbJournal(bytes: Uint8Array): JournalCheckResult {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   let unreadable: number | null = null;
   let isDamaged = false;
   const badSequences: number[] = [];
+  for (const fragment of fragmentsOf(bytes)) {
+    const { start, end, isFirst } = fragment;
+    const isIntact = matchesChecksum(bytes, fragment);
+    const hasSequence = isFirst && start + SEQUENCE_NUMBER_BYTES <= end;
+    if (hasSequence && view.getBigUint64(start, true) > SEQUENCE_MAX) {
+      badSequences.push(start);
+      isDamaged ||= isIntact;
+    }
+    if (!isIntact) unreadable ??= start - HEADER_BYTES;
+    else if (unreadable !== null && isFirst) {
+      isDamaged = true;
+      unreadable = null;
+    }
+  }
+  return { isDamaged, end: unreadable ?? bytes.length, badSequences };
+}
+
+/**
+ * Corrects damaged sequence numbers in place, and returns whether there were any. LevelDB's repair would apply such a
+ * write out of order, or abort because two writes have the same number. The right number is that of the next write,
+ * minus the count of this write's records. It is kept only if the checksum confirms it.
+ */
+export function restoreSequenceNumbers(bytes: Uint8Array): boolean {
+  const view = viewOf(bytes);
+  const writes = [...fragmentsOf(bytes)].filter(
+    ({ start, end, isFirst }) => isFirst && start + SEQUENCE_NUMBER_BYTES + COUNT_BYTES <= end,
+  );
+  let next: bigint | null = null;
+  let isChanged = false;
+  for (const write of writes.reverse()) {
+    const { start } = write;
+    if (next !== null && !matchesChecksum(bytes, write)) {
+      const stored = view.getBigUint64(start, true);
+      const count = view.getUint32(start + SEQUENCE_NUMBER_BYTES, true);
+      view.setBigUint64(start, next - BigInt(count), true);
+      if (matchesChecksum(bytes, write)) isChanged = true;
+      else view.setBigUint64(start, stored, true);
+    }
+    next = view.getBigUint64(start, true);
+  }
+  return isChanged;
+}
+
+/** The part of a record that lies in one block. `start` and `end` are the offsets of its content. */
+export interface JournalFragment {
+  readonly start: number;
+  readonly end: number;
+  readonly isFirst: boolean;
+  /** Whether its header claims more bytes than the block has left. */
+  readonly isCut: boolean;
+}
+
+export function* fragmentsOf(bytes: Uint8Array): Generator<JournalFragment, void, undefined> {
+  const view = viewOf(bytes);
   for (let block = 0; block < bytes.length; block += BLOCK_BYTES) {
     const blockEnd = Math.min(block + BLOCK_BYTES, bytes.length);
     for (let at = block; at + HEADER_BYTES <= blockEnd;) {
       const start = at + HEADER_BYTES;
       const end = start + view.getUint16(at + 4, true);
-      const isIntact =
-        end <= blockEnd &&
-        view.getUint32(at, true) === maskedCrc32c(bytes.subarray(start - 1, end));
       const type = view.getUint8(start - 1);
       const isFirst = type === FULL || type === FIRST;
-      const hasSequence = isFirst && start + SEQUENCE_NUMBER_BYTES <= Math.min(end, blockEnd);
-      if (hasSequence && view.getBigUint64(start, true) > SEQUENCE_MAX) {
-        badSequences.push(start);
-        isDamaged ||= isIntact;
-      }
-      if (!isIntact) unreadable ??= at;
-      else if (unreadable !== null && isFirst) {
-        isDamaged = true;
-        unreadable = null;
-      }
+      yield { start, end: Math.min(end, blockEnd), isFirst, isCut: end > blockEnd };
       at = end;
     }
   }
-  return { isDamaged, end: unreadable ?? bytes.length, badSequences };
+}
+
+function matchesChecksum(bytes: Uint8Array, { start, end, isCut }: JournalFragment): boolean {
+  const stored = viewOf(bytes).getUint32(start - HEADER_BYTES, true);
+  return !isCut && stored === maskedCrc32c(bytes.subarray(start - 1, end));
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** The checksum as LevelDB stores it (util/crc32c.h). */

@@ -15,6 +15,7 @@ import process from 'node:process';
 import { describe, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { writeDamageMarker, openNodeDatabase } from '../../src/storage/databases.ts';
+import { readLogValue } from '../../src/storage/log-database.ts';
 import { useTempDirectory } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
@@ -74,6 +75,29 @@ test('a write with a damaged sequence number does not make LevelDB abort', async
   // The highest byte of the first sequence number.
   writeFileSync(journal, readFileSync(journal).fill(1, 14, 15));
   expect(await live(null)).toEqual(['first', 'second']);
+});
+
+test.each([
+  { what: 'is impossibly high', writes: [2], byte: 7, value: 1 },
+  { what: 'is impossibly high twice', writes: [1, 2], byte: 7, value: 1 },
+  { what: 'is above the later ones', writes: [1], byte: 3, value: 1 },
+  { what: 'is that of the write before', writes: [2], byte: 0, value: 2 },
+])('the newest value survives if a sequence number $what', async ({ writes, byte, value }) => {
+  const { database } = await openNodeDatabase(directory, 'log');
+  for (const [i, key] of ['a', 'a', 'a', 'b'].entries())
+    await put(database, utf8(key), utf8(`${i}`));
+  await database.close();
+  const log = join(directory, 'log');
+  const journal = join(
+    log,
+    readdirSync(log).find((name) => name.endsWith('.log'))!,
+  );
+  const bytes = readFileSync(journal);
+  // The four writes are equally long, and each sequence number follows a header of 7 bytes.
+  for (const write of writes) bytes[(write * bytes.length) / 4 + 7 + byte] = value;
+  writeFileSync(journal, bytes);
+  await using repaired = (await openNodeDatabase(directory, 'log')).database;
+  expect(await readLogValue(repaired, utf8('a'))).toEqual(utf8('2'));
 });
 
 describe('the process that repairs', () => {
