@@ -11,7 +11,11 @@ const [FULL, FIRST] = [1, 2];
 /** A write begins with its sequence number, and the count of its records. */
 export const SEQUENCE_NUMBER_BYTES = 8;
 const COUNT_BYTES = 4;
-const SEQUENCE_MAX = 2n ** 55n;
+/**
+ * LevelDB's limit, minus room for later writes. Intact writes may come close to it, because a repair continues from the
+ * highest number in any table, even a damaged one.
+ */
+const SEQUENCE_MAX = 2n ** 56n - 2n ** 40n;
 
 export interface JournalCheckResult {
   readonly isDamaged: boolean;

@@ -100,6 +100,27 @@ test.each([
   expect(await readLogValue(repaired, utf8('a'))).toEqual(utf8('2'));
 });
 
+test('writes stay readable after a repair has adopted a high sequence number from a table', async () => {
+  await live('first');
+  await live(null);
+  const log = join(directory, 'log');
+  const table = join(
+    log,
+    readdirSync(log).find((name) => name.endsWith('.ldb'))!,
+  );
+  const bytes = readFileSync(table);
+  // The highest bit of the sequence number, which ends just before the value.
+  bytes[bytes.indexOf('value') - 1] = 0x80;
+  writeFileSync(table, bytes);
+  await writeDamageMarker(log, 'a record is not what was written');
+  {
+    await using repaired = (await openNodeDatabase(directory, 'log')).database;
+    for (const value of ['old', 'new']) await put(repaired, utf8('a'), utf8(value));
+  }
+  await using database = (await openNodeDatabase(directory, 'log')).database;
+  expect(await readLogValue(database, utf8('a'))).toEqual(utf8('new'));
+});
+
 describe('the process that repairs', () => {
   test('loses no table if it is killed', async () => {
     const log = await makeTables();
