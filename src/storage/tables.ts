@@ -117,7 +117,7 @@ function compareKeys(a: Buffer, b: Buffer): number {
   );
 }
 
-function unlessOutOfRange<T>(read: () => T): T | null {
+export function unlessOutOfRange<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
@@ -146,7 +146,7 @@ function unsnappy(compressed: Buffer): Buffer {
 }
 
 /** Reads LevelDB's little-endian numbers. @throws RangeError beyond the end */
-class Cursor {
+export class Cursor {
   readonly #bytes: Buffer;
   #at = 0;
 

@@ -1,6 +1,6 @@
 /** D6: tests that a damaged table cannot keep a node in a loop of crashes. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, linkSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
@@ -92,6 +92,25 @@ test('a table with a malformed index is set aside', async () => {
   // The number of restart points.
   change(table, -54, 0x55);
   expect(await afterCrashes()).toEqual({ records: 0, isDamaged: true });
+});
+
+test.each([
+  ['has a gap from a power failure', (table: Buffer) => table.fill(0, 100, 400)],
+  [
+    "ends in a value with LevelDB's magic number",
+    (table: Buffer) => Buffer.concat([table.subarray(0, 100), table.subarray(-8)]),
+  ],
+])('an unfinished table that %s is no damage', async (_, unfinish) => {
+  const table = await makeTable(3);
+  writeFileSync(join(directory, 'log', '000099.ldb'), unfinish(readFileSync(table)));
+  expect(await afterCrashes()).toEqual({ records: 3, isDamaged: false });
+});
+
+test('without a manifest all tables are checked, because the repair adopts them all', async () => {
+  const table = await makeTable(3);
+  change(table, readFileSync(table).indexOf('a key') - 3, 1);
+  rmSync(join(directory, 'log', 'CURRENT'));
+  expect(await afterCrashes()).toEqual({ records: 2, isDamaged: true });
 });
 
 test('a database that was closed needs no check', async () => {

@@ -1,0 +1,43 @@
+/** Reads LevelDB's manifest: a journal whose records are edits to the set of tables (LevelDB's db/version_edit.cc). */
+import { checkLevelDbJournal, fragmentsOf } from './journal.ts';
+import { Cursor, unlessOutOfRange } from './tables.ts';
+
+const NEW_TABLE = 7;
+/** The fields that follow each tag. */
+const FIELDS: Readonly<Record<number, readonly ('number' | 'bytes')[]>> = {
+  1: ['bytes'],
+  2: ['number'],
+  3: ['number'],
+  4: ['number'],
+  5: ['number', 'bytes'],
+  6: ['number', 'number'],
+  // The level, the table's number, its size, and its first and last key.
+  [NEW_TABLE]: ['number', 'number', 'number', 'bytes', 'bytes'],
+  9: ['number'],
+};
+
+/**
+ * The numbers of all tables that a manifest has ever listed, or null if it is malformed. LevelDB lists a table only
+ * after syncing it, so a crash cannot have left one of these unfinished.
+ */
+export function finishedTableNumbers(manifest: Buffer): ReadonlySet<number> | null {
+  const { end } = checkLevelDbJournal(manifest);
+  const fragments = [...fragmentsOf(manifest.subarray(0, end))];
+  const edits = Buffer.concat(fragments.map((each) => manifest.subarray(each.start, each.end)));
+  return unlessOutOfRange(() => readNewTables(new Cursor(edits)));
+}
+
+/** @throws RangeError */
+function readNewTables(edits: Cursor): ReadonlySet<number> {
+  const tables = new Set<number>();
+  while (!edits.isAtEnd) {
+    const tag = edits.varint();
+    const fields = FIELDS[tag];
+    if (fields === undefined) throw new RangeError('an unknown tag');
+    const [, table] = fields.map((kind) =>
+      kind === 'number' ? edits.varint() : edits.take(edits.varint()),
+    );
+    if (tag === NEW_TABLE) tables.add(table as number);
+  }
+  return tables;
+}
