@@ -1,6 +1,16 @@
 /** D6: tests that a damaged table cannot keep a node in a loop of crashes. */
-import { spawnSync } from 'node:child_process';
-import { existsSync, linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  linkSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
@@ -37,8 +47,8 @@ async function keys(): Promise<readonly Uint8Array[]> {
 async function afterCrashes() {
   writeFileSync(join(directory, 'log', 'UNCLOSED'), '..');
   const { database, damage } = await openNodeDatabase(directory, 'log');
-  await using open = database;
-  return { records: (await keysOf(open)).length, isDamaged: damage !== null };
+  await using opened = database;
+  return { records: (await keysOf(opened)).length, isDamaged: damage !== null };
 }
 
 function change(file: string, at: number, byte: number): void {
@@ -111,6 +121,37 @@ test('without a manifest all tables are checked, because the repair adopts them 
   change(table, readFileSync(table).indexOf('a key') - 3, 1);
   rmSync(join(directory, 'log', 'CURRENT'));
   expect(await afterCrashes()).toEqual({ records: 2, isDamaged: true });
+});
+
+test('a start repairs nothing if another process has opened the log during its check', async () => {
+  const table = await makeTable(3);
+  const [log, aside] = [join(directory, 'log'), join(directory, 'aside')];
+  const damaged = readFileSync(table);
+  damaged[damaged.indexOf('a key') - 3] = 1;
+  {
+    await using database = (await openNodeDatabase(directory, 'log')).database;
+    await put(database, utf8('in the journal'), utf8('v'));
+  }
+  // A pipe in place of the table makes the check wait.
+  renameSync(table, aside);
+  execFileSync('mkfifo', [table]);
+  const start = afterCrashes().catch((error: unknown) => error);
+  await using pipe = await open(table, 'w');
+  renameSync(aside, table);
+  const script = `
+    new (require('classic-level').ClassicLevel)(process.argv[1]).open().then(() => console.log('open'));
+    process.stdin.resume();`;
+  const other = spawn(process.execPath, ['-e', script, log]);
+  try {
+    await once(other.stdout, 'data');
+    await pipe.writeFile(damaged);
+    await pipe.close();
+    expect(await start).toMatchObject({ code: 'data-locked' });
+    expect(readdirSync(log)).not.toContain('lost');
+  } finally {
+    other.kill('SIGKILL');
+    await once(other, 'exit');
+  }
 });
 
 test('a database that was closed needs no check', async () => {
