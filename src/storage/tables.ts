@@ -47,7 +47,9 @@ export async function isolateMalformedBlocks(directory: string, name: string): P
     await mkdir(join(directory, LEVELDB_LOST_DIRECTORY), { recursive: true });
     await rename(path, join(directory, LEVELDB_LOST_DIRECTORY, name));
   } else {
-    for (const { offset, size } of malformed) table[offset + size] = INVALID_TYPE;
+    // A type that is invalid already stays, because a damaged index may point into an intact block.
+    for (const { offset, size } of malformed)
+      if ((table[offset + size] ?? INVALID_TYPE) <= SNAPPY) table[offset + size] = INVALID_TYPE;
     // The file is replaced instead of edited in place, because `audit` and `restore` work on a copy whose tables are
     // hard links to the originals.
     await replaceFile(path, table);

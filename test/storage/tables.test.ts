@@ -154,6 +154,18 @@ test('a start repairs nothing if another process has opened the log during its c
   }
 });
 
+test('a damaged index that points into an intact block does not alter that block', async () => {
+  const table = await makeTable(2);
+  const intact = readFileSync(table);
+  // The first block begins at 0, and its size has two bytes. Make it end in the key of the second block.
+  const second = intact.indexOf('prefix 1001');
+  const sizeAt = intact.lastIndexOf('prefix 1000') + 'prefix 1000'.length + 8 + 1;
+  change(table, sizeAt, 128 + (second % 128));
+  change(table, sizeAt + 1, second >> 7);
+  expect(await afterCrashes()).toEqual({ records: 1, isDamaged: true });
+  expect((await keys()).map(String)).toEqual(['a key with a long prefix 1001']);
+});
+
 test('a database that was closed needs no check', async () => {
   await makeTable(1);
   expect(existsSync(join(directory, 'log', 'UNCLOSED'))).toBe(false);
