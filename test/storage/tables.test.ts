@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -164,6 +164,14 @@ test('a damaged index that points into an intact block does not alter that block
   change(table, sizeAt + 1, second >> 7);
   expect(await afterCrashes()).toEqual({ records: 1, isDamaged: true });
   expect((await keys()).map(String)).toEqual(['a key with a long prefix 1001']);
+});
+
+test('the next start keeps the only table that was set aside, and still names the damage', async () => {
+  const table = await makeTable(1);
+  change(table, -54, 0x55);
+  await afterCrashes();
+  expect(await afterCrashes()).toEqual({ records: 0, isDamaged: true });
+  expect(readdirSync(join(directory, 'log', 'lost'))).toContain(basename(table));
 });
 
 test('a database that was closed needs no check', async () => {
