@@ -3,7 +3,8 @@
  * One flipped bit can cause that if a table has a single record, as it may after a short run of a node.
  */
 import { execFile } from 'node:child_process';
-import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { copyFile, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -26,10 +27,19 @@ export const LEVELDB_LOST_DIRECTORY = 'lost';
 /** Repairs a LevelDB database. Tables in which nothing can be read are moved to `lost/`. */
 export async function repairDatabase(path: string, Level: typeof ClassicLevel): Promise<void> {
   const outcome = await tryRepair(path);
-  if (outcome === 'repaired') return;
   if (outcome === 'aborted') await setAsideUnreadable(path);
   // Repeat the repair in this process, so that a disk failure is thrown as an error with its code.
-  await Level.repair(path);
+  if (outcome !== 'repaired') await Level.repair(path);
+  await syncRewrittenTables(path);
+}
+
+/** LevelDB's repair moves a table with an unreadable block to `lost/`, and does not sync the copy that replaces it. */
+async function syncRewrittenTables(path: string): Promise<void> {
+  for (const name of await readdir(path)) {
+    if (!name.endsWith('.ldb') || !existsSync(join(path, LEVELDB_LOST_DIRECTORY, name))) continue;
+    await using table = await open(join(path, name), 'r+');
+    await table.sync();
+  }
 }
 
 function tryRepair(path: string): Promise<'repaired' | 'failed' | 'aborted'> {

@@ -8,12 +8,14 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import process from 'node:process';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
 import { useTempDirectory } from './fixtures.ts';
@@ -172,6 +174,19 @@ test('the next start keeps the only table that was set aside, and still names th
   await afterCrashes();
   expect(await afterCrashes()).toEqual({ records: 0, isDamaged: true });
   expect(readdirSync(join(directory, 'log', 'lost'))).toContain(basename(table));
+});
+
+test('a table that the repair has rewritten is synced', async () => {
+  const table = await makeTable(3);
+  change(table, readFileSync(table).indexOf('a key') - 3, 1);
+  await using file = await open(table);
+  const synced: number[] = [];
+  const sync = vi.spyOn(Object.getPrototypeOf(file) as FileHandle, 'sync');
+  sync.mockImplementation(async function (this: FileHandle) {
+    synced.push((await this.stat()).ino);
+  });
+  await afterCrashes().finally(() => sync.mockRestore());
+  expect(synced).toContain(statSync(table).ino);
 });
 
 test('a database that was closed needs no check', async () => {
