@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import {
   chmod,
   copyFile,
@@ -10,8 +11,9 @@ import {
   symlink,
   writeFile,
 } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { isSealed } from '../../src/base/sealed-value.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -168,4 +170,16 @@ test('refuses a file that others may read, or that is damaged, and names it', as
   await chmod(path, 0o600);
   await writeFile(path, 'x');
   expect(() => openSealer(directory)).toThrow('Copy it again from another machine');
+});
+
+test('an error that is not from the file system is not taken for a missing folder of keys', () => {
+  const spy = vi.spyOn(fs, 'statSync').mockImplementation(() => {
+    throw new RangeError('a bug');
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(() => openSealer(directory).keyFor(key)).toThrow('a bug');
 });
