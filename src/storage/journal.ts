@@ -37,7 +37,7 @@ export function checkLevelDbJournal(bytes: Uint8Array): JournalCheckResult {
   let unreadable: number | null = null;
   let isDamaged = false;
   const badSequences: number[] = [];
-  for (const fragment of fragmentsOf(bytes)) {
+  for (const fragment of journalFragmentsOf(bytes)) {
     const { start, end, isFirst } = fragment;
     const isIntact = matchesChecksum(bytes, fragment);
     const hasSequence = isFirst && start + SEQUENCE_NUMBER_BYTES <= end;
@@ -61,7 +61,7 @@ export function checkLevelDbJournal(bytes: Uint8Array): JournalCheckResult {
  */
 export function restoreSequenceNumbers(bytes: Uint8Array): boolean {
   const view = viewOf(bytes);
-  const writes = [...fragmentsOf(bytes)].filter(
+  const writes = [...journalFragmentsOf(bytes)].filter(
     ({ start, end, isFirst }) => isFirst && start + SEQUENCE_NUMBER_BYTES + COUNT_BYTES <= end,
   );
   let next: bigint | null = null;
@@ -89,7 +89,9 @@ export interface JournalFragment {
   readonly isCut: boolean;
 }
 
-export function* fragmentsOf(bytes: Uint8Array): Generator<JournalFragment, void, undefined> {
+export function* journalFragmentsOf(
+  bytes: Uint8Array,
+): Generator<JournalFragment, void, undefined> {
   const view = viewOf(bytes);
   for (let block = 0; block < bytes.length; block += BLOCK_BYTES) {
     const blockEnd = Math.min(block + BLOCK_BYTES, bytes.length);

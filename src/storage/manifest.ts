@@ -1,6 +1,6 @@
 /** Reads LevelDB's manifest: a journal whose records are edits to the set of tables (LevelDB's db/version_edit.cc). */
-import { checkLevelDbJournal, fragmentsOf } from './journal.ts';
-import { Cursor, unlessOutOfRange } from './tables.ts';
+import { checkLevelDbJournal, journalFragmentsOf } from './journal.ts';
+import { LevelDbDecoder, nullOnRangeError } from './tables.ts';
 
 const NEW_TABLE = 7;
 /** The fields that follow each tag. */
@@ -22,13 +22,13 @@ const FIELDS: Readonly<Record<number, readonly ('number' | 'bytes')[]>> = {
  */
 export function finishedTableNumbers(manifest: Buffer): ReadonlySet<number> | null {
   const { end } = checkLevelDbJournal(manifest);
-  const fragments = [...fragmentsOf(manifest.subarray(0, end))];
+  const fragments = [...journalFragmentsOf(manifest.subarray(0, end))];
   const edits = Buffer.concat(fragments.map((each) => manifest.subarray(each.start, each.end)));
-  return unlessOutOfRange(() => readNewTables(new Cursor(edits)));
+  return nullOnRangeError(() => readNewTables(new LevelDbDecoder(edits)));
 }
 
 /** @throws RangeError */
-function readNewTables(edits: Cursor): ReadonlySet<number> {
+function readNewTables(edits: LevelDbDecoder): ReadonlySet<number> {
   const tables = new Set<number>();
   while (!edits.isAtEnd) {
     const tag = edits.varint();

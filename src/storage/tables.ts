@@ -41,7 +41,7 @@ export async function isolateMalformedBlocks(directory: string, name: string): P
   // A table without a footer needs no action: LevelDB refuses it, or deletes it if a crash left it unfinished.
   if (magicAt + MAGIC.length < FOOTER_BYTES) return false;
   const footer = table.subarray(magicAt + MAGIC.length - FOOTER_BYTES);
-  const malformed = unlessOutOfRange(() => findMalformedBlocks(table, new Cursor(footer)));
+  const malformed = nullOnRangeError(() => findMalformedBlocks(table, new LevelDbDecoder(footer)));
   if (malformed?.length === 0) return false;
   if (malformed === null) {
     await mkdir(join(directory, LEVELDB_LOST_DIRECTORY), { recursive: true });
@@ -58,15 +58,15 @@ export async function isolateMalformedBlocks(directory: string, name: string): P
 }
 
 /** @throws RangeError if the index is malformed */
-function findMalformedBlocks(table: Buffer, footer: Cursor): readonly BlockHandle[] {
+function findMalformedBlocks(table: Buffer, footer: LevelDbDecoder): readonly BlockHandle[] {
   const [, indexHandle] = [footer.handle(), footer.handle()];
   // Each index entry holds the location of a data block, and a key that separates that block from the next.
   const index = readBlock(table, indexHandle);
   return index.flatMap(({ key, value }, at) => {
-    const block = new Cursor(value).handle();
+    const block = new LevelDbDecoder(value).handle();
     if (block.size > table.length) throw new RangeError('a block is larger than its table');
     if (isIntact(table, block)) return [];
-    const entries = unlessOutOfRange(() => readBlock(table, block)) ?? [];
+    const entries = nullOnRangeError(() => readBlock(table, block)) ?? [];
     const [first, last, before] = [entries[0], entries.at(-1), index[at - 1]];
     const fits =
       first !== undefined &&
@@ -93,14 +93,14 @@ function readBlock(table: Buffer, { offset, size }: BlockHandle): readonly Block
   const stored = table.subarray(offset, offset + size);
   const block = table.readUInt8(offset + size) === SNAPPY ? unsnappy(stored) : stored;
   const restartsAt = block.length - 4 * (block.readUInt32LE(block.length - 4) + 1);
-  const cursor = new Cursor(block.subarray(0, restartsAt));
+  const cursor = new LevelDbDecoder(block.subarray(0, restartsAt));
   const entries: BlockEntry[] = [];
   const wholeKeysAt = new Set([0]);
   while (!cursor.isAtEnd) {
     const at = cursor.offset;
     const before = entries.at(-1)?.key ?? Buffer.alloc(0);
     const [shared, keyBytes, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
-    const key = Buffer.concat([new Cursor(before).take(shared), cursor.take(keyBytes)]);
+    const key = Buffer.concat([new LevelDbDecoder(before).take(shared), cursor.take(keyBytes)]);
     if (key.length < TAG_BYTES || (at > 0 && compareKeys(before, key) >= 0))
       throw new RangeError('a malformed key');
     if (shared === 0) wholeKeysAt.add(at);
@@ -119,7 +119,7 @@ function compareKeys(a: Buffer, b: Buffer): number {
   );
 }
 
-export function unlessOutOfRange<T>(read: () => T): T | null {
+export function nullOnRangeError<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
@@ -130,7 +130,7 @@ export function unlessOutOfRange<T>(read: () => T): T | null {
 
 /** Decompresses a block (Snappy's format_description.txt). */
 function unsnappy(compressed: Buffer): Buffer {
-  const input = new Cursor(compressed);
+  const input = new LevelDbDecoder(compressed);
   const output = Buffer.alloc(Math.min(input.varint(), SNAPPY_RATIO_MAX * compressed.length));
   for (let at = 0; !input.isAtEnd;) {
     const tag = input.uint(1);
@@ -148,7 +148,7 @@ function unsnappy(compressed: Buffer): Buffer {
 }
 
 /** Reads LevelDB's little-endian numbers. @throws RangeError beyond the end */
-export class Cursor {
+export class LevelDbDecoder {
   readonly #bytes: Buffer;
   #at = 0;
 
