@@ -1,6 +1,6 @@
 /**
  * C5, C8: checks each quorum read of the client library, and the honest voters' replies to it, against
- * `specification/rules.ts`. Also checks that a false reply cannot make a read wait.
+ * `specification/read-rules.ts`. Also checks that a false reply cannot make a read wait.
  */
 import type { QuorumReadAnswers } from '../../../client/ports.ts';
 import type { Epoch, NodeId } from '../../../consensus/model/ids.ts';
@@ -8,8 +8,8 @@ import type { ReadRequest, ReadReply } from '../../../consensus/model/message.ts
 import type { StoreRecord } from '../../../consensus/model/record.ts';
 import { decodeMinIndexQuery } from '../../../wire/min-index-query.ts';
 import type { ConfigurationHistory } from '../changes/configuration-history.ts';
-import type { SpecReadReply } from '../specification/rules.ts';
-import { QUORUM_READ_RULES, READ_REPLY_RULE } from '../specification/rules.ts';
+import type { SpecReadReply } from '../specification/read-rules.ts';
+import { QUORUM_READ_RULES, READ_REPLY_RULE } from '../specification/read-rules.ts';
 import type { InvariantChecker } from './checker.ts';
 import { InvariantViolation } from './checker.ts';
 

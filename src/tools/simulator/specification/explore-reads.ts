@@ -6,13 +6,9 @@
  * several replies from a voter, which makes progress in between. A traitor may give any reply, in each epoch in which
  * it votes.
  */
-import type { SpecReadReply, SpecQuorumRead } from './rules.ts';
-import {
-  specFaultsTolerated,
-  specQuorumSize,
-  QUORUM_READ_RULES,
-  READ_REPLY_RULE,
-} from './rules.ts';
+import type { SpecReadReply, SpecQuorumRead } from './read-rules.ts';
+import { QUORUM_READ_RULES, READ_REPLY_RULE } from './read-rules.ts';
+import { specFaultsTolerated, specQuorumSize } from './rules.ts';
 
 const END = 2;
 const WRITE = 3;

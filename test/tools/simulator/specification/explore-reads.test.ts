@@ -4,7 +4,7 @@ import { modelCheckReads } from '../../../../src/tools/simulator/specification/e
 import {
   QUORUM_READ_RULES,
   READ_REPLY_RULE,
-} from '../../../../src/tools/simulator/specification/rules.ts';
+} from '../../../../src/tools/simulator/specification/read-rules.ts';
 
 const CHANGES = [0, 1, 2, 3].map((replaced) => ({ voters: 4, replaced }));
 
