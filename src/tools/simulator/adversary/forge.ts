@@ -2,7 +2,12 @@
  * Creates the traitors' messages, signed with their own keys, and certificates from the real signatures of other nodes.
  */
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
-import type { EntryContent, Entry, VoteBundle } from '../../../consensus/model/entry.ts';
+import type {
+  EntryContent,
+  Entry,
+  VoteBundle,
+  HashedHeader,
+} from '../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../consensus/model/header.ts';
 import { headerKindOf, positionOf } from '../../../consensus/model/entry.ts';
 import { makeEntry } from '../make-entry.ts';
@@ -33,7 +38,6 @@ import type {
   VoteStatement,
 } from '../../../consensus/model/statement.ts';
 import { encodeEntryContent } from '../../../wire/payload.ts';
-import type { ObservedEntryHeader } from './observed-traffic.ts';
 import type { TraitorCoordinator } from './coordination.ts';
 
 /** A base with its rank and certificate, as RequestVotes, Votes and refusals carry it. */
@@ -185,7 +189,7 @@ export class MessageForger {
    */
   certificate<P extends 'prepare' | 'commit'>(
     phase: P,
-    chain: readonly ObservedEntryHeader[],
+    chain: readonly HashedHeader[],
     responses: readonly Signed<ResponseStatement>[],
   ): Certificate<P> | null {
     const first = chain[0];

@@ -1,7 +1,6 @@
 /** Stores the recent messages that the traitors have overheard, indexed for the attacks. */
 import type { Certificate, SuspicionCertificate } from '../../../consensus/model/certificate.ts';
-import type { Entry, VoteBundle } from '../../../consensus/model/entry.ts';
-import type { EntryHeader } from '../../../consensus/model/header.ts';
+import type { Entry, VoteBundle, HashedHeader } from '../../../consensus/model/entry.ts';
 import { certificateRankOf } from '../../../consensus/model/certificate.ts';
 import type { ConfigurationChange } from '../../../consensus/model/change.ts';
 import type { Hash, NodeId } from '../../../consensus/model/ids.ts';
@@ -20,11 +19,6 @@ import type {
 /** For each kind, at least this many of the newest items are remembered. */
 const KEPT = 256;
 
-export interface ObservedEntryHeader {
-  readonly header: EntryHeader;
-  readonly hash: Hash;
-}
-
 export interface ObservedMessage {
   readonly from: NodeId;
   readonly message: PeerMessage;
@@ -32,7 +26,7 @@ export interface ObservedMessage {
 
 export class ObservedTraffic {
   readonly entries: Map<Hash, Entry> = new Map<Hash, Entry>();
-  readonly links: Map<Hash, ObservedEntryHeader> = new Map<Hash, ObservedEntryHeader>();
+  readonly links: Map<Hash, HashedHeader> = new Map<Hash, HashedHeader>();
   readonly appends: Signed<AppendEntriesStatement>[] = [];
   readonly responses: Signed<ResponseStatement>[] = [];
   readonly suspects: Signed<SuspectStatement>[] = [];
@@ -119,8 +113,8 @@ export class ObservedTraffic {
   }
 
   /** The chain from index `from` (inclusive) up to `hash`; null if one of its headers is unknown. */
-  chainTo(hash: Hash, from: number): readonly ObservedEntryHeader[] | null {
-    const chain: ObservedEntryHeader[] = [];
+  chainTo(hash: Hash, from: number): readonly HashedHeader[] | null {
+    const chain: HashedHeader[] = [];
     let link = this.links.get(hash);
     while (link !== undefined && link.header.index >= from) {
       chain.push(link);

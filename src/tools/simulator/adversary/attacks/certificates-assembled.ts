@@ -5,12 +5,12 @@
 import type { Certificate } from '../../../../consensus/model/certificate.ts';
 import { electionBaseOf, certificateRankOf } from '../../../../consensus/model/certificate.ts';
 import { limits } from '../../../../base/limits.ts';
+import type { HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { Position, CertificateRank } from '../../../../consensus/model/position.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
 import type { ResponseStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { RankedElectionBase } from '../forge.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 
 type Response = Signed<ResponseStatement>;
@@ -28,8 +28,8 @@ function honestResponses(me: Traitor, term: number): readonly Response[] {
 }
 
 /** Returns the overheard headers of `term` that lead up to `hash`, oldest first. */
-function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly ObservedEntryHeader[] {
-  const chain: ObservedEntryHeader[] = [];
+function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly HashedHeader[] {
+  const chain: HashedHeader[] = [];
   let link = me.coordinator.overheard.links.get(hash);
   while (link !== undefined && link.header.term === term) {
     chain.push(link);
@@ -41,7 +41,7 @@ function chainOfTerm(me: Traitor, hash: Hash, term: number): readonly ObservedEn
 /** The part of a log that a quorum, with traitors in it, has accepted in a term. */
 interface AcceptedChain {
   /** The entries from the term's first one to the highest one that an honest voter accepted. */
-  readonly chain: readonly ObservedEntryHeader[];
+  readonly chain: readonly HashedHeader[];
   /** The highest index that enough honest voters accepted to form a quorum with the traitors. */
   readonly index: number;
   readonly responses: readonly Response[];
@@ -65,7 +65,7 @@ function findAcceptedChain(me: Traitor, term: number): AcceptedChain | null {
 
 function nthHighest(
   me: Traitor,
-  chain: readonly ObservedEntryHeader[],
+  chain: readonly HashedHeader[],
   responses: readonly Response[],
 ): number | null {
   const first = chain[0]?.header.index;
@@ -85,7 +85,7 @@ function nthHighest(
  */
 function certify(
   me: Traitor,
-  chain: readonly ObservedEntryHeader[],
+  chain: readonly HashedHeader[],
   { index, term, responses }: { index: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
   const first = chain[0];
@@ -147,7 +147,7 @@ export function forgeOldTermCertificate(me: Traitor, term: number): RankedElecti
   const first = reached?.chain[0]?.header.index;
   if (reached === null || first === undefined) return null;
   const index = Math.max(2, first - me.random.between(1, 8));
-  const top = reached.chain.at(-1) as ObservedEntryHeader;
+  const top = reached.chain.at(-1) as HashedHeader;
   const chain = me.coordinator.overheard.chainTo(top.hash, index);
   if (index >= first || chain === null) return null;
   const certificate = certifyBelow(me, chain, { first, term, responses: reached.responses });
@@ -162,10 +162,10 @@ export function forgeOldTermCertificate(me: Traitor, term: number): RankedElecti
 /** Builds the invalid certificate. To complete its quorum, the traitors sign Responses for the term's first entry. */
 function certifyBelow(
   me: Traitor,
-  chain: readonly ObservedEntryHeader[],
+  chain: readonly HashedHeader[],
   { first, term, responses }: { first: number; term: number; responses: readonly Response[] },
 ): Certificate<'prepare'> | null {
-  const own = chain.find(({ header }) => header.index === first) as ObservedEntryHeader;
+  const own = chain.find(({ header }) => header.index === first) as HashedHeader;
   const position: Position = { index: own.header.index, hash: own.hash };
   const names = me.coordinator.traitors.map((id) => me.forge.response(id, term, position).signed);
   const links = chain.slice(0, limits.certificateHeadersMax);

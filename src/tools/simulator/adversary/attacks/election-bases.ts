@@ -6,13 +6,12 @@ import {
   certifiedPosition,
   certifiedHeader,
 } from '../../../../consensus/model/certificate.ts';
-import type { VoteBundle } from '../../../../consensus/model/entry.ts';
+import type { VoteBundle, HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import { compareRank } from '../../../../consensus/model/position.ts';
 import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
 import type { RankedElectionBase } from '../forge.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { interceptFetches, TraitorLeader } from './false-leader.ts';
 
@@ -50,7 +49,7 @@ function assembleBases(me: Traitor, term: number): readonly RankedElectionBase[]
   });
 }
 
-export function headerOfElectionBase(me: Traitor, base: RankedElectionBase): ObservedEntryHeader {
+export function headerOfElectionBase(me: Traitor, base: RankedElectionBase): HashedHeader {
   if (base.certificate === null) return me.coordinator.genesis.entry;
   return {
     header: certifiedHeader(base.certificate),

@@ -4,7 +4,7 @@
  */
 import { utf8 } from '../../../../base/bytes.ts';
 import { headerKindOf } from '../../../../consensus/model/entry.ts';
-import type { EntryContent, Entry } from '../../../../consensus/model/entry.ts';
+import type { EntryContent, Entry, HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import { makeEntry } from '../../make-entry.ts';
 import type { Configuration } from '../../../../consensus/model/configuration.ts';
@@ -14,7 +14,6 @@ import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import type { RequestStatement } from '../../../../consensus/model/statement.ts';
 import { encodeEntryContent } from '../../../../wire/payload.ts';
 import { makeRequest } from '../../../../wire/request.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import type { EntryRewrite } from './leader-chain.ts';
 
@@ -39,12 +38,7 @@ function unsigned(present: Configuration): Extract<EntryContent, { kind: 'config
   };
 }
 
-function withChanges(
-  entry: Entry,
-  parent: ObservedEntryHeader,
-  me: Traitor,
-  changes: Changes,
-): Entry {
+function withChanges(entry: Entry, parent: HashedHeader, me: Traitor, changes: Changes): Entry {
   const { header } = entry;
   const content = changes.content ?? entry.content;
   const payload =
@@ -90,7 +84,7 @@ function withRequests(change: RequestsOf): EntryRewrite {
 }
 
 function withHeader(
-  change: (header: EntryHeader, parent: ObservedEntryHeader) => Partial<EntryHeader>,
+  change: (header: EntryHeader, parent: HashedHeader) => Partial<EntryHeader>,
 ): EntryRewrite {
   return (entry, parent, me) =>
     withChanges(entry, parent, me, { header: change(entry.header, parent) });

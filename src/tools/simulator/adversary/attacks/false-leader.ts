@@ -2,7 +2,12 @@
  * Lets a traitor act as a leader without its honest core, from any base, and with any bundle as the proof of its
  * election.
  */
-import type { EntryContent, Entry, VoteBundle } from '../../../../consensus/model/entry.ts';
+import type {
+  EntryContent,
+  Entry,
+  VoteBundle,
+  HashedHeader,
+} from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type {
   AppendEntries,
@@ -12,13 +17,12 @@ import type {
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { IncomingMessage, SenderId } from '../attack.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { forgeFetchResponse } from './leader-chain.ts';
 
 export interface TraitorLeaderOptions {
   readonly term: number;
-  readonly base: ObservedEntryHeader;
+  readonly base: HashedHeader;
   /** The vote bundle for the `term` entry that opens the term. If null, the leader omits that entry. */
   readonly bundle: VoteBundle | null;
   /** The sequence number of the last AppendEntries that the traitor's core signed in this term. */
@@ -39,7 +43,7 @@ export class TraitorLeader {
   readonly #statements = new Map<Hash, Signed<AppendEntriesStatement>>();
   readonly #entries = new Map<Hash, Entry>();
   readonly #ordersNothing: boolean;
-  #tip: ObservedEntryHeader;
+  #tip: HashedHeader;
   #first: AppendEntries | null = null;
   #sequence: number;
   #lastMs = -HEARTBEAT_MS;

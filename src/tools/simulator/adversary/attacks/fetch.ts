@@ -3,13 +3,12 @@ import { utf8 } from '../../../../base/bytes.ts';
 import { limits } from '../../../../base/limits.ts';
 import type { CommitCertificate } from '../../../../consensus/model/certificate.ts';
 import { certifiedPosition } from '../../../../consensus/model/certificate.ts';
-import type { Entry } from '../../../../consensus/model/entry.ts';
+import type { Entry, HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../../../consensus/model/header.ts';
 import type { Hash, LogIndex, NodeId } from '../../../../consensus/model/ids.ts';
 import type { FetchedEntriesBody, FetchEntriesBody } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AttackDescriptor } from '../attack.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 
@@ -25,10 +24,10 @@ function junk(me: Traitor, what: string): Hash {
  * Makes up entries of the current term with real requests. The entries follow `parent`, or a nonexistent hash if
  * `parent` is null.
  */
-function madeUp(me: Traitor, from: number, parent: ObservedEntryHeader | null): readonly Entry[] {
+function madeUp(me: Traitor, from: number, parent: HashedHeader | null): readonly Entry[] {
   const { requests } = me.coordinator.overheard;
   const { header, hash } = parent ?? me.coordinator.genesis.entry;
-  let below: ObservedEntryHeader = {
+  let below: HashedHeader = {
     header: { ...header, index: (from - 1) as LogIndex },
     hash: parent === null ? junk(me, 'nowhere') : hash,
   };
@@ -73,7 +72,7 @@ function honestAnswer(me: Traitor, { from, head }: FetchEntriesBody, count: numb
 }
 
 function headersFrom(me: Traitor, parent: Entry): readonly EntryHeader[] {
-  const link: ObservedEntryHeader = { header: parent.header, hash: parent.hash };
+  const link: HashedHeader = { header: parent.header, hash: parent.hash };
   return madeUp(me, parent.header.index + 1, link).map(({ header }) => header);
 }
 

@@ -1,5 +1,5 @@
 /** A fork of the log within one term. It has one entry for each entry that the traitor's honest core proposes. */
-import type { Entry } from '../../../../consensus/model/entry.ts';
+import type { Entry, HashedHeader } from '../../../../consensus/model/entry.ts';
 import { positionOf } from '../../../../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../../consensus/model/ids.ts';
 import type {
@@ -9,11 +9,10 @@ import type {
 } from '../../../../consensus/model/message.ts';
 import type { Position } from '../../../../consensus/model/position.ts';
 import type { AppendEntriesStatement, Signed } from '../../../../consensus/model/statement.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** Returns the fork's version of an entry, following `parent`. Returning `entry` itself keeps it unchanged. */
-export type EntryRewrite = (entry: Entry, parent: ObservedEntryHeader, me: Traitor) => Entry;
+export type EntryRewrite = (entry: Entry, parent: HashedHeader, me: Traitor) => Entry;
 
 export interface ForkedChainOptions {
   readonly term: number;
@@ -162,7 +161,7 @@ export function forgeFetchResponse(
 }
 
 /** A stand-in for the entry's parent, with just the fields that are needed to build a child. */
-function below({ header }: Entry): ObservedEntryHeader {
+function below({ header }: Entry): HashedHeader {
   const index = (header.index - 1) as LogIndex;
   return { header: { ...header, index }, hash: header.parent };
 }

@@ -1,5 +1,5 @@
 /** A leader that signs several chains in one term, each for some of the voters (N2, V1). */
-import type { Entry } from '../../../../consensus/model/entry.ts';
+import type { Entry, HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type {
   AppendEntries,
@@ -9,7 +9,6 @@ import type {
 import { NO_POSITION } from '../../../../consensus/model/position.ts';
 import type { ClientRequest } from '../../../../consensus/model/request.ts';
 import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
-import type { ObservedEntryHeader } from '../observed-traffic.ts';
 import type { Traitor } from '../traitor.ts';
 import { ForkedChain, type EntryRewrite } from './leader-chain.ts';
 
@@ -17,7 +16,7 @@ type RewriteKind = 'time' | 'order' | 'others';
 
 /** Rewrites an entry with a later timestamp, and optionally with reordered or different requests. */
 function rewriteAs(flavour: RewriteKind, laterMs: number): EntryRewrite {
-  return (entry: Entry, parent: ObservedEntryHeader, me: Traitor): Entry => {
+  return (entry: Entry, parent: HashedHeader, me: Traitor): Entry => {
     const { header, content } = entry;
     const timestamp = Math.max(header.timestamp + laterMs, parent.header.timestamp);
     if (content.kind === 'malformed') return entry;
