@@ -6,7 +6,8 @@
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, DatabaseReader } from './database.ts';
 import { itemDbRange } from './layout.ts';
-import type { KeyRange } from './raw.ts';
+import type { EntryToExecute } from './machine.ts';
+import type { KeyRange, RawMachine } from './raw.ts';
 
 /**
  * How many scans are prefetched at once. Each holds its first rows in memory, and more scans would delay the log's
@@ -23,6 +24,23 @@ export interface PrefetchedScan {
 
 export interface PlannedScan extends KeyRange {
   readonly commandIndex: number;
+}
+
+/** The scans of an entry, in the order in which its commands run. */
+export function planScans(
+  { requests }: EntryToExecute,
+  machine: RawMachine,
+): readonly PlannedScan[] {
+  const scans: PlannedScan[] = [];
+  if (machine.scanOf === undefined) return scans;
+  let commandIndex = 0;
+  for (const { commands } of requests)
+    for (const command of commands) {
+      const range = machine.scanOf(command);
+      if (range !== null) scans.push({ ...range, commandIndex });
+      commandIndex++;
+    }
+  return scans;
 }
 
 export class ScanPrefetcher {

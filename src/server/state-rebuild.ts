@@ -9,7 +9,7 @@ import { errorText } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
-import { readAppliedPosition } from '../machine/executor.ts';
+import { readAppliedPosition } from '../machine/layout.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { rethrowAsReplicaFailure } from '../replica/failure.ts';
 import type { Clock, CompactableLogStore, Logger } from '../replica/ports.ts';
