@@ -261,8 +261,9 @@ export function onFetchedEntries(
   }
   setNextStart(s, from, positionOf(last));
   if (leader !== null) recordLeaderHeadIfStored(s, leader);
-  // E7: the entries commit only by the certificate to which the answer's headers lead, and not by any other
-  // certificate.
+  // E7: a term can have two competing chains, so a commit certificate for a higher index may belong to the other chain,
+  // and prove nothing about these entries. They commit only if a chain of hashes links them to the certified entry.
+  // `proofs` has only the certificates for which this answer shows that link.
   const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
   if (head === undefined || certificate === undefined) return;
   const linked = usable.findLast(
