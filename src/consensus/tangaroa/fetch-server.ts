@@ -84,8 +84,8 @@ function answerFrom(
 }
 
 /**
- * How many signatures in an entry the receiver will verify. `wire/signature-count.ts` computes the same number for
- * encoded entries.
+ * How many signatures in an entry the receiver will verify. `countEntrySignatures` in `wire/entry.ts` reads the same
+ * number from the encoded payload, whose layout the core does not know.
  */
 function signaturesIn({ content }: Entry): number {
   switch (content.kind) {
