@@ -127,6 +127,9 @@ export type PeerMessage =
   | TransferLeadership
   | ReadyToVoteMessage
   | SilentVoterReport
+  | DigestSignedPeerMessage;
+
+type DigestSignedPeerMessage =
   | FetchEntries
   | FetchedEntriesMessage
   | ForwardMessage
@@ -137,15 +140,7 @@ export type PeerMessage =
 
 type Unsigned<M> = M extends unknown ? Omit<M, 'signed'> : never;
 /** The bodies that a node signs by their digest. */
-export type PeerMessageBody = Unsigned<
-  | FetchEntries
-  | FetchedEntriesMessage
-  | ForwardMessage
-  | ForwardChangeMessage
-  | TermProofMessage
-  | EpochProofMessage
-  | EvidenceMessage
->;
+export type PeerMessageBody = Unsigned<DigestSignedPeerMessage>;
 
 export type DigestSignedBody =
   PeerMessageBody | { readonly kind: 'refusal'; readonly body: RefusalBody };
