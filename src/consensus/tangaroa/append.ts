@@ -8,9 +8,10 @@ import type { Position } from '../model/position.ts';
 import { NO_POSITION, samePosition } from '../model/position.ts';
 import type { Verified } from '../model/verified.ts';
 import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
+import { chargePeerRateLimit } from './peer-rate-limit.ts';
 import { isAwaitingRollbackCheck } from './rollback.ts';
 import type { TangaroaState } from './state.ts';
-import { durablePosition, chargePeerRateLimit } from './state.ts';
+import { durablePosition } from './state.ts';
 import { designatedLeader, resendLastResponse, signResponse } from './term.ts';
 
 /**

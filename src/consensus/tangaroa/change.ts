@@ -10,9 +10,8 @@ import type { ForwardChangeMessage, ReadyToVoteMessage } from '../model/message.
 import { isQuorum } from '../model/quorum.ts';
 import type { Verified } from '../model/verified.ts';
 import { emitSendEffect } from '../effects.ts';
-import { isStatementFresh, statementTimestamp } from './state.ts';
 import type { TangaroaState } from './state.ts';
-import { findVoterReplacement } from './standby.ts';
+import { findVoterReplacement, statementTimestamp, isStatementFresh } from './standby.ts';
 import { designatedLeader } from './term.ts';
 
 /** G3: an administrator asked this node for a change. */

@@ -15,11 +15,11 @@ import type { Position } from '../model/position.ts';
 import { showsLeaderProgress, isResponseTooFarAhead } from './append.ts';
 import { isRelevantFetchAnswer } from './fetch.ts';
 import { hasEnoughEvidence, isUsefulEvidence, revealsEquivocation } from './evidence.ts';
+import { isWithinPeerRateLimit } from './peer-rate-limit.ts';
 import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts';
 import { isRelevantSilenceReport } from './standby.ts';
 import type { TangaroaState } from './state.ts';
 import { isRelevantReadyMessage } from './change.ts';
-import { isWithinPeerRateLimit } from './state.ts';
 import { termRequestedBy } from './suspicion.ts';
 import {
   electionBaseKey,

@@ -12,9 +12,9 @@ import { NO_POSITION } from '../model/position.ts';
 import { isBlockingSet } from '../model/quorum.ts';
 import type { RecoveredState } from '../model/record.ts';
 import type { Verified } from '../model/verified.ts';
+import { isWithinPeerRateLimit, chargePeerRateLimit } from './peer-rate-limit.ts';
 import { ResponseHistory, isLaterResponse } from './response-history.ts';
 import type { TangaroaState } from './state.ts';
-import { isWithinPeerRateLimit, chargePeerRateLimit } from './state.ts';
 import { signResponse } from './term.ts';
 
 /** Returns null if rollback detection is off. */

@@ -9,16 +9,11 @@ import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/mes
 import { faultsTolerated, highestValueOfQuorum } from '../model/quorum.ts';
 import type { Position, CertificateRank } from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
+import { isWithinPeerRateLimit, chargePeerRateLimit } from './peer-rate-limit.ts';
 import type { TangaroaState } from './state.ts';
 import { emitLogEffect, emitSendEffect, emitStoreEffect } from '../effects.ts';
 import { finishSlowLeaderCheck } from './slow-leader.ts';
-import {
-  dropUnneededEntries,
-  isWithinPeerRateLimit,
-  chargePeerRateLimit,
-  TermState,
-  oldestPendingSinceMs,
-} from './state.ts';
+import { dropUnneededEntries, TermState, oldestPendingSinceMs } from './state.ts';
 
 /**
  * E1: the only node that may lead a term, whether or not it has been elected yet. The voters take turns in a fixed
