@@ -137,7 +137,7 @@ export async function openNodeComponents(
     answerNextKey: (requester: RequestingClient) =>
       answerNextKeyQuery(data, requester, { newest, ed25519, log }),
     answerSnapshot: (query: SnapshotQuery, requester: RequestingClient) =>
-      snapshots?.answer(query, requester, options.machine.name),
+      snapshots?.backups.answer(query, requester, options.machine.name),
     onState: (entry: Entry, isForBackup: boolean) => {
       snapshots?.applied(entry, machine.stateDigest as Hash, isForBackup);
       progress.applied(entry.header.term);

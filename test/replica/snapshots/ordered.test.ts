@@ -98,7 +98,7 @@ test('B2: an administrator learns how far a node has read its state, and then wh
   const ask = async () => {
     const query = { type: 'about', index: 17 as LogIndex } as const;
     const asker = { id: 'admin', role: 'admin' };
-    const { result } = (await node?.snapshots.answer(query, asker, 'ours')) ?? {};
+    const { result } = (await node?.snapshots.backups.answer(query, asker, 'ours')) ?? {};
     const about = snapshotInfoCodec.decode(result ?? new Uint8Array());
     return about.ok ? about.value : null;
   };
@@ -123,7 +123,7 @@ test('B2: a node signs the name of a part only for the bytes of that part', asyn
   const [node] = net.nodes;
   const ask = (digest: Hash) => {
     const query = { type: 'piece', digest, from: 0 } as const;
-    return node?.snapshots.answer(query, { id: 'admin', role: 'admin' }, 'ours');
+    return node?.snapshots.backups.answer(query, { id: 'admin', role: 'admin' }, 'ours');
   };
   const [[name, result] = [ZERO_HASH, new Uint8Array()]] = node?.parts.all ?? [];
   expect(await ask(name)).toEqual({ result, digest: name });
