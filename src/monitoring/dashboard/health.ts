@@ -1,7 +1,6 @@
-/** Summarizes the health of the cluster in a headline, a few sentences, and a row of markers. */
-import { formatList, formatUsedSpace } from '../../base/text.ts';
+/** Summarizes the health of the cluster in a headline and a few sentences. */
+import { formatList, formatUsedSpace, isSpaceNearlyFull } from '../../base/text.ts';
 import type { ClusterOverview } from '../health/overview.ts';
-import { htmlElement } from './elements.ts';
 
 export type HealthLevel = 'well' | 'worn' | 'lost';
 
@@ -45,7 +44,7 @@ export function healthHeadline(overview: ClusterOverview): string {
 
 /** Q1: the limits that are nearly full, so that operators are warned before any write is refused. */
 function nearlyFullLimits({ space }: ClusterOverview): ClusterOverview['space'] {
-  return space.filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
+  return space.filter(({ used, bytes }) => isSpaceNearlyFull(used, bytes));
 }
 
 /**
@@ -102,8 +101,6 @@ function sealedTexts({ sealed, lacksKeysFor }: ClusterOverview): readonly string
   ];
 }
 
-/** Q1: the page warns once this fraction of a space limit is used. */
-const NEARLY_FULL = 0.8;
 const NOTICE_MS = 30 * 86_400_000;
 
 function certificateTexts({
@@ -136,21 +133,4 @@ function describeTolerance({ node, reserve, protocol }: ClusterOverview): string
       ? 'One more voter may fail, or lie'
       : `${mayLie} more voters may fail, or lie`;
   return `${stops}, and ${mayLie === 0 ? 'none' : mayLie} may lie`;
-}
-
-/** A marker for each voter, working ones first, and the size of a quorum. */
-export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement {
-  const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
-  const order = ['up', 'silent', 'faulty'];
-  const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
-  const marks = sorted.map(({ id, state }) =>
-    htmlElement('li', { class: `mark ${state}`, title: `${id} is ${state}` }),
-  );
-  const text = `${reserve.healthy} of ${reserve.voters} voters work, ${reserve.quorum} are needed`;
-  return htmlElement(
-    'div',
-    { class: 'voters' },
-    htmlElement('ul', { 'aria-hidden': 'true' }, ...marks),
-    htmlElement('span', {}, text),
-  );
 }

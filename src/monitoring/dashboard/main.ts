@@ -7,12 +7,12 @@ import { updatePlotCursor, installPlotCursor } from './cursor.ts';
 import { htmlElement, elementById, renderIfChanged } from './elements.ts';
 import { renderEvidence } from './evidence.ts';
 import { renderClients, renderEvents } from './events.ts';
-import { renderMembers } from './members.ts';
+import { renderMembers, renderVoters } from './members.ts';
 import { renderPlots } from './plot.ts';
 import type { DashboardHistory } from './leader-periods.ts';
 import { renderLeaderTimeline } from './leader-timeline.ts';
 import { timeAxisFor, formatTimeOfDay } from './time-axis.ts';
-import { healthLevelOf, healthHeadline, describeHealth, renderVoters } from './health.ts';
+import { healthLevelOf, healthHeadline, describeHealth } from './health.ts';
 
 const POLL_MS = 2_000;
 /** A hidden tab still polls, because its title shows the cluster's health. */

@@ -1,4 +1,4 @@
-/** The table of the cluster's nodes. */
+/** The table of the cluster's nodes, and the row of markers for its voters. */
 import { formatAge, groupDigits } from '../../base/text.ts';
 import type { MemberOverview, ClusterOverview } from '../health/overview.ts';
 import { htmlElement } from './elements.ts';
@@ -69,4 +69,21 @@ function renderState({ state, fault }: MemberOverview): readonly (Node | string)
 function formatLastHeard({ heardAgoMs, fault }: MemberOverview): string {
   if (heardAgoMs === null) return 'never';
   return heardAgoMs < RECENT_MS && fault === null ? 'now' : `${formatAge(heardAgoMs)} ago`;
+}
+
+/** A marker for each voter, working ones first, and the size of a quorum. */
+export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement {
+  const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
+  const order = ['up', 'silent', 'faulty'];
+  const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+  const marks = sorted.map(({ id, state }) =>
+    htmlElement('li', { class: `mark ${state}`, title: `${id} is ${state}` }),
+  );
+  const text = `${reserve.healthy} of ${reserve.voters} voters work, ${reserve.quorum} are needed`;
+  return htmlElement(
+    'div',
+    { class: 'voters' },
+    htmlElement('ul', { 'aria-hidden': 'true' }, ...marks),
+    htmlElement('span', {}, text),
+  );
 }

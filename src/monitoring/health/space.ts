@@ -1,6 +1,11 @@
 /** Q1: how much space is used under each limited prefix. */
 import { limits } from '../../base/limits.ts';
-import { shellQuote, formatExactSize, formatUsedSpace } from '../../base/text.ts';
+import {
+  shellQuote,
+  formatExactSize,
+  formatUsedSpace,
+  isSpaceNearlyFull,
+} from '../../base/text.ts';
 import { isSpaceLimitFull, type SpaceLimit } from '../../base/space-limit.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue } from './cluster-view.ts';
@@ -11,8 +16,6 @@ export interface PrefixSpaceUsage extends SpaceLimit {
   readonly used: number;
 }
 
-/** Operators are warned once this fraction of a limit is used, before any write is refused. */
-const NEARLY_FULL = 0.8;
 /**
  * Once this fraction of a limit is used, and a value of the maximum size no longer fits, the limit counts as a possible
  * cause of refused writes.
@@ -30,7 +33,7 @@ export function spaceUsageByPrefix(view: ClusterView): readonly PrefixSpaceUsage
 }
 
 export function findNearlyFullPrefixes(view: ClusterView): readonly PrefixSpaceUsage[] {
-  return spaceUsageByPrefix(view).filter(({ used, bytes }) => used >= NEARLY_FULL * bytes);
+  return spaceUsageByPrefix(view).filter(({ used, bytes }) => isSpaceNearlyFull(used, bytes));
 }
 
 function nameOf({ prefix }: PrefixSpaceUsage): string {
@@ -55,7 +58,8 @@ export function describeFullPrefix(space: PrefixSpaceUsage): string {
 export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): ClusterDiagnosis | null {
   const full = spaceUsageByPrefix(view).filter(
     ({ used, bytes }) =>
-      used >= NEARLY_FULL * bytes || (used >= TIGHT * bytes && bytes - used < limits.valueBytesMax),
+      isSpaceNearlyFull(used, bytes) ||
+      (used >= TIGHT * bytes && bytes - used < limits.valueBytesMax),
   );
   if (full.length === 0) return null;
   const texts = full.map((space) => {
@@ -63,7 +67,7 @@ export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): Clust
     // Doubles the suggested limit until the usage fits comfortably, because the current limit may be far below the
     // usage.
     let suggested = 2 * bytes;
-    while (used >= NEARLY_FULL * suggested) suggested *= 2;
+    while (isSpaceNearlyFull(used, suggested)) suggested *= 2;
     const limit = `${prefix === '' ? '' : `${prefix}=`}${formatExactSize(suggested)}`;
     const way = keepsHistory ? 'Delete keys there and compact' : 'Delete keys there';
     return `${describeFullPrefix(space)}. ${way}, or: tangaroa change set --limit ${shellQuote(limit)}`;
