@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupDigits, shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { describeStateDifferences } from '../../monitoring/health/cluster-view.ts';
+import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
 import { loadClusterFiles, LOGS_DIRECTORY, displayPath } from '../cluster/files.ts';

@@ -9,9 +9,9 @@ import {
   describeNodeFaults,
   confirmedLeaderAndTerm,
   highestConfirmedValue,
-  describeStateDifferences,
 } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
+import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
 import { diagnoseLogClockSkew } from '../../monitoring/health/log-time.ts';
 import { describeEtcdOutage } from '../../monitoring/health/overview.ts';
 import { diagnoseRefusals } from '../../monitoring/health/refused.ts';

@@ -5,7 +5,7 @@ import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
-import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/cluster-view.ts';
+import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/divergence.ts';
 import { EVIDENCE_KIND_NAMES } from '../../monitoring/health/evidence.ts';
 import { shortHex } from '../cluster/members.ts';
 import type { ClusterEvidence } from '../cluster/evidence.ts';

@@ -9,8 +9,6 @@ import type { StatusReport } from '../../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import {
   confirmedCommitIndex,
-  findDivergedNodes,
-  describeDivergence,
   confirmedEpoch,
   describeNodeFaults,
   nodeHealth,
@@ -23,6 +21,7 @@ import {
   highestConfirmedValue,
 } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { findDivergedNodes, describeDivergence } from './divergence.ts';
 
 /** A voter's signature for the waiting entry, or the reason why it is missing. */
 interface VoterSignature {

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import {
   confirmedCommitIndex,
   describeBrokenLinks,
-  findDivergedNodes,
   nodeHealth,
   confirmedLeaderAndTerm,
   remainingFaultTolerance,
 } from '../../../src/monitoring/health/cluster-view.ts';
+import { findDivergedNodes } from '../../../src/monitoring/health/divergence.ts';
 import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
 import { CONFIGURATION, viewOf, NODES } from './reports.ts';
 import type { ReportOverrides } from './reports.ts';
