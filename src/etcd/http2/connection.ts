@@ -10,6 +10,7 @@ import {
   HTTP2_SETTING,
   HTTP2_FRAME_TYPE,
   UINT31_MAX,
+  checkHttp2ControlFrame,
 } from './frames.ts';
 import type { Http2Frame } from './frames.ts';
 import { HpackDecoder, type DecodedHeaderBlock } from './hpack.ts';
@@ -368,41 +369,24 @@ export class Http2Connection {
     else this.#sender.advance();
   }
 
-  #onControlFrame({ type, flags, stream: id, payload }: Http2Frame): void {
+  #onControlFrame(frame: Http2Frame): void {
     this.#spend(1);
+    checkHttp2ControlFrame(frame);
+    const { type, flags, stream: id, payload } = frame;
     const isAck = (flags & HTTP2_FRAME_FLAG.ack) !== 0;
-    const mustHave = (isRight: boolean, code: number): void => {
-      if (!isRight) throw new Http2Failure(code, `a frame of type ${type} is malformed`);
-    };
-    if (type === HTTP2_FRAME_TYPE.priority) {
-      mustHave(id !== 0, HTTP2_ERROR_CODE.protocol);
-      if (payload.length !== 5)
-        throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'no priority', id);
-    } else if (type === HTTP2_FRAME_TYPE.reset) {
-      mustHave(payload.length === 4, HTTP2_ERROR_CODE.frameSize);
+    if (type === HTTP2_FRAME_TYPE.reset) {
       const stream = this.#findStream(id);
       this.#abandoned.delete(id);
       if (stream !== null) this.#close(stream);
     } else if (type === HTTP2_FRAME_TYPE.settings) {
-      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
-      mustHave(
-        payload.length % 6 === 0 && !(isAck && payload.length > 0),
-        HTTP2_ERROR_CODE.frameSize,
-      );
       if (!isAck) this.#onSettings(payload);
     } else if (type === HTTP2_FRAME_TYPE.ping) {
-      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
-      mustHave(payload.length === 8, HTTP2_ERROR_CODE.frameSize);
       // The server's only PING follows its GOAWAY, so this acknowledgement shows that the client has received the
       // GOAWAY.
       if (isAck && this.#isLeaving) this.close();
       if (isAck) return;
       this.#writer.begin(HTTP2_FRAME_TYPE.ping, HTTP2_FRAME_FLAG.ack, 0, payload.length);
       this.#writer.put(payload);
-    } else if (type === HTTP2_FRAME_TYPE.goAway) {
-      mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
-    } else {
-      mustHave(type !== HTTP2_FRAME_TYPE.pushPromise, HTTP2_ERROR_CODE.protocol);
     }
   }
 

@@ -61,6 +61,33 @@ export function unpaddedPayload({ type, flags, payload }: Http2Frame): Buffer {
   return payload.subarray(from, end);
 }
 
+/** Checks the stream id and the length of a client's control frame. An unknown type passes. @throws Http2Failure */
+export function checkHttp2ControlFrame({ type, flags, stream: id, payload }: Http2Frame): void {
+  const mustHave = (isRight: boolean, code: number): void => {
+    if (!isRight) throw new Http2Failure(code, `a frame of type ${type} is malformed`);
+  };
+  if (type === HTTP2_FRAME_TYPE.priority) {
+    mustHave(id !== 0, HTTP2_ERROR_CODE.protocol);
+    if (payload.length !== 5) throw new Http2Failure(HTTP2_ERROR_CODE.frameSize, 'no priority', id);
+  } else if (type === HTTP2_FRAME_TYPE.reset) {
+    mustHave(payload.length === 4, HTTP2_ERROR_CODE.frameSize);
+  } else if (type === HTTP2_FRAME_TYPE.settings) {
+    const isAck = (flags & HTTP2_FRAME_FLAG.ack) !== 0;
+    mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
+    mustHave(
+      payload.length % 6 === 0 && !(isAck && payload.length > 0),
+      HTTP2_ERROR_CODE.frameSize,
+    );
+  } else if (type === HTTP2_FRAME_TYPE.ping) {
+    mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
+    mustHave(payload.length === 8, HTTP2_ERROR_CODE.frameSize);
+  } else if (type === HTTP2_FRAME_TYPE.goAway) {
+    mustHave(id === 0, HTTP2_ERROR_CODE.protocol);
+  } else {
+    mustHave(type !== HTTP2_FRAME_TYPE.pushPromise, HTTP2_ERROR_CODE.protocol);
+  }
+}
+
 /** Splits a peer's bytes into frames, regardless of chunk boundaries. */
 export class Http2FrameReader {
   #partialFrame: Buffer = NO_BYTES;
