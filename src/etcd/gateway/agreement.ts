@@ -11,6 +11,7 @@ import {
   type EtcdAnswer,
   type RangeQuery,
   type RevisionCounters,
+  type EtcdAnswerOfType,
 } from '../machine/query.ts';
 import {
   endOfRevision,
@@ -22,7 +23,6 @@ import {
   decodeVoterAnswers,
   highestProvenValue,
   longestAgreedPrefix,
-  type EtcdAnswerOfType,
   type SingleNodeAnswer,
 } from './claims.ts';
 

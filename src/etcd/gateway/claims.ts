@@ -11,11 +11,6 @@ import {
   type RevisionCounters,
 } from '../machine/query.ts';
 
-export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
-  EtcdAnswer,
-  { readonly type: T }
->;
-
 export class SingleNodeAnswer implements RevisionCounters {
   readonly applied: number;
   readonly bytes: Uint8Array;

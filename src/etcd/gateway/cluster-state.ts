@@ -10,6 +10,7 @@ import {
   type EtcdDataQuery,
   type RangeQuery,
   type RevisionCounters,
+  type EtcdAnswerOfType,
 } from '../machine/query.ts';
 import {
   endOfRevision,
@@ -29,7 +30,7 @@ import {
   agreedWritesById,
   type ProvenRevisionCounters,
 } from './agreement.ts';
-import { agreedRefusal, type EtcdAnswerOfType } from './claims.ts';
+import { agreedRefusal } from './claims.ts';
 
 const TIMEOUT_MS = 7_000;
 /** The maximum number of attempts at a read whose revision keeps being compacted. */

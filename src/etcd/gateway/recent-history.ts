@@ -2,10 +2,10 @@
  * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
  * further queries.
  */
-import type { EtcdAnswer, RevisionCounters } from '../machine/query.ts';
+import type { RevisionCounters, EtcdAnswerOfType } from '../machine/query.ts';
 import { endOfRevision, isEarlierWrite, type KeyWrite, type WriteId } from '../machine/write.ts';
 
-type History = Extract<EtcdAnswer, { readonly type: 'history' }>;
+type History = EtcdAnswerOfType<'history'>;
 
 /** The size of the history that is kept for watches that are a little behind. */
 const BYTES_MAX = 4_194_304;

@@ -123,6 +123,11 @@ export type EtcdAnswer = RevisionCounters &
       }
   );
 
+export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
+  EtcdAnswer,
+  { readonly type: T }
+>;
+
 const QUERY_CODE = {
   nothing: 0,
   state: 1,

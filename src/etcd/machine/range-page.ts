@@ -2,7 +2,7 @@
 import type { RawQueryContext, RawStoreReader } from '../../machine/raw.ts';
 import { findVersionBefore, type PastVersionResult } from './past-versions.ts';
 import { PageBudget } from './page-budget.ts';
-import type { EtcdAnswer, RangeQuery, RevisionCounters } from './query.ts';
+import type { RangeQuery, RevisionCounters, EtcdAnswerOfType } from './query.ts';
 import {
   parseNewestWriteRecordKey,
   NEWEST_WRITE_RECORD,
@@ -14,7 +14,7 @@ import { readNewestWriteOfKey } from './stored-writes.ts';
 import type { KeySelector, KeyWrite, WriteId } from './write.ts';
 
 type Result<T> = T | Promise<T>;
-type RangeAnswer = Extract<EtcdAnswer, { readonly type: 'range' }>;
+type RangeAnswer = EtcdAnswerOfType<'range'>;
 
 /** Where the next page begins. */
 interface PageEnd {

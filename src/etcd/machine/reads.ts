@@ -7,7 +7,7 @@ import type { RawQueryContext } from '../../machine/raw.ts';
 import { RangePageBuilder } from './range-page.ts';
 import { checkLeaseAccess, mayUseLease, readableKeyFilter } from './permission.ts';
 import { PageBudget, ANSWER_OVERHEAD_PER_WRITE } from './page-budget.ts';
-import type { EtcdAnswer, EtcdQuery, RangeQuery, RevisionCounters } from './query.ts';
+import type { EtcdQuery, RangeQuery, RevisionCounters, EtcdAnswerOfType } from './query.ts';
 import {
   leaseAttachmentRange,
   findEtcdRecord,
@@ -25,7 +25,6 @@ import { findNewestWrite, findWriteInHistory } from './stored-writes.ts';
 import { endOfRevision, type KeyWrite } from './write.ts';
 
 type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
-type AnswerOf<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
 /** Rejects a revision in the future, and one below `compacted`, whose history may be incomplete. */
 function checkReadable(revision: number, { revision: newest, compacted }: RevisionCounters): void {
@@ -37,7 +36,7 @@ export function answerRangeQuery(
   query: RangeQuery,
   context: RawQueryContext,
   state: RevisionCounters,
-): Result<AnswerOf<'range'>> {
+): Result<EtcdAnswerOfType<'range'>> {
   const at = query.at ?? endOfRevision(state.revision);
   checkReadable(at.revision - 1, state);
   const { keys } = query;
@@ -57,7 +56,7 @@ export async function answerHistoryQuery(
   { from }: Of<'history'>,
   context: RawQueryContext,
   state: RevisionCounters,
-): Promise<AnswerOf<'history'>> {
+): Promise<EtcdAnswerOfType<'history'>> {
   if (from.revision < state.compacted) throw new Rejected('compacted', String(state.compacted));
   const budget = new PageBudget(context);
   const writes: KeyWrite[] = [];
@@ -83,7 +82,7 @@ export function answerWritesQuery(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
   state: RevisionCounters,
-): AnswerOf<'writes'> {
+): EtcdAnswerOfType<'writes'> {
   const budget = new PageBudget(context);
   const writes: (KeyWrite | null)[] = [];
   const isShown = readableKeyFilter(context.client.role);
@@ -101,9 +100,9 @@ export async function answerLeasesQuery(
   { from }: Of<'leases'>,
   context: RawQueryContext,
   state: RevisionCounters,
-): Promise<AnswerOf<'leases'>> {
+): Promise<EtcdAnswerOfType<'leases'>> {
   const budget = new PageBudget(context);
-  const leases: AnswerOf<'leases'>['leases'][number][] = [];
+  const leases: EtcdAnswerOfType<'leases'>['leases'][number][] = [];
   const first = leaseKey(from);
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
     const lease = parseLeaseKey(at);
@@ -120,7 +119,7 @@ export async function answerLeaseQuery(
   { lease, from }: Of<'lease'>,
   context: RawQueryContext,
   state: RevisionCounters,
-): Promise<AnswerOf<'lease'>> {
+): Promise<EtcdAnswerOfType<'lease'>> {
   const stored = findEtcdRecord(context.state, leaseKey(lease), LEASE_RECORD);
   const found = stored && { lease, ...stored };
   const { role } = context.client;

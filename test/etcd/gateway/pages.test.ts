@@ -7,9 +7,9 @@ import { fromUtf8 } from '../../../src/base/bytes.ts';
 import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
 import {
   decodeEtcdQuery,
-  type EtcdAnswer,
   type EtcdDataQuery,
   type RangeQuery,
+  type EtcdAnswerOfType,
 } from '../../../src/etcd/machine/query.ts';
 import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
 import { QuorumStateReader } from '../../../src/etcd/gateway/cluster-state.ts';
@@ -77,7 +77,7 @@ function readingFrom(nodes: readonly EtcdMachineFixture[], revision: number): Re
       ...wanted,
     };
     for (;;) {
-      const answer = (await state.ask(query, 0)) as Extract<EtcdAnswer, { readonly type: 'range' }>;
+      const answer = (await state.ask(query, 0)) as EtcdAnswerOfType<'range'>;
       names.push(...answer.writes.map(({ key }) => fromUtf8(key)));
       count += answer.count;
       const { next, resume, writes } = answer;

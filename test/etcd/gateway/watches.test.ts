@@ -1,14 +1,14 @@
 /** W12, W19: one voter that lies must not make the watches of a gateway lose events. */
 import { expect, test, vi } from 'vitest';
 import type { QuorumPoller } from '../../../src/client/reads/polls.ts';
-import { decodeEtcdQuery, type EtcdAnswer } from '../../../src/etcd/machine/query.ts';
+import { decodeEtcdQuery, type EtcdAnswerOfType } from '../../../src/etcd/machine/query.ts';
 import type { KeyWrite } from '../../../src/etcd/machine/write.ts';
 import type { EtcdTestStream } from '../api/etcd-client.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
 import { voterResultOf } from './voter-results.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';
 
-type History = Extract<EtcdAnswer, { readonly type: 'history' }>;
+type History = EtcdAnswerOfType<'history'>;
 
 test('a faulty node repeats the answer of a voter that is behind, and names a later revision', async () => {
   await using stage = await EtcdApiFixture.open(null, undefined, (node) => {

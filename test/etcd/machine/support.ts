@@ -21,6 +21,7 @@ import {
   encodeEtcdQuery,
   type EtcdAnswer,
   type EtcdQuery,
+  type EtcdAnswerOfType,
 } from '../../../src/etcd/machine/query.ts';
 import {
   decodeEtcdRecord,
@@ -208,12 +209,12 @@ export class EtcdMachineFixture {
 
   async ask<T extends EtcdAnswer['type']>(
     query: EtcdQuery & { readonly type: T },
-  ): Promise<Extract<EtcdAnswer, { readonly type: T }>> {
+  ): Promise<EtcdAnswerOfType<T>> {
     const result = await this.askRaw(query);
     if (typeof result === 'string') throw new Error(result);
     const answer = decodeEtcdAnswer(result);
     assert(answer.ok, answer.ok ? '' : answer.reason);
-    return answer.value as Extract<EtcdAnswer, { readonly type: T }>;
+    return answer.value as EtcdAnswerOfType<T>;
   }
 
   /** All writes in a range at a revision, read in as many pages as necessary. */
@@ -222,7 +223,7 @@ export class EtcdMachineFixture {
     let from = keys;
     let resume: WriteId | null = null;
     for (;;) {
-      const answer: Extract<EtcdAnswer, { readonly type: 'range' }> = await this.ask({
+      const answer: EtcdAnswerOfType<'range'> = await this.ask({
         type: 'range',
         keys: from,
         at: revision === null ? null : { revision: revision + 1, place: 0 },

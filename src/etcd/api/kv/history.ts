@@ -1,6 +1,7 @@
 /** Reads ranges page by page, at the revision of a `RevisionView` or at an earlier one (W11). */
+import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import type { KeySelector, KeyWrite, WriteId } from '../../machine/write.ts';
-import type { EtcdAnswerTo, RevisionView } from '../state/view.ts';
+import type { RevisionView } from '../state/view.ts';
 import { withRangeStart } from './keys.ts';
 
 /** Queries encode the limit in 32 bits. */
@@ -34,7 +35,7 @@ export async function* readRangePages(
   let resume: WriteId | null = null;
   for (;;) {
     const query = { type: 'range', keys, at, limit, withValues, isCounting, resume } as const;
-    const answer: EtcdAnswerTo<'range'> = await view.ask(query);
+    const answer: EtcdAnswerOfType<'range'> = await view.ask(query);
     const { revision, writes, count, next } = answer;
     limit -= writes.length;
     yield { revision, writes, count };

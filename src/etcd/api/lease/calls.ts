@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { mayAccess, singleKeyRange } from '../../../base/role.ts';
 import { LEASE_TTL_MAX } from '../../machine/command.ts';
+import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import type { EtcdCaller, CallStream } from '../calls.ts';
 import { asEtcdError, etcdError } from '../errors.ts';
@@ -12,7 +13,6 @@ import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { EtcdAnswerTo } from '../state/view.ts';
 import type { ServerClock } from '../state/clock.ts';
 import type { LeaseExpirer } from './expirer.ts';
 import { grantLease } from './permission.ts';
@@ -105,7 +105,7 @@ export class LeaseService {
     if (!withKeys) return left;
     const keys = [...first.keys];
     for (let from = first.next; from !== null;) {
-      const more: EtcdAnswerTo<'lease'> = await view.ask({ ...query, from });
+      const more: EtcdAnswerOfType<'lease'> = await view.ask({ ...query, from });
       for (const key of more.keys) keys.push(key);
       from = more.next;
     }

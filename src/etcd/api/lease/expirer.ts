@@ -4,12 +4,12 @@
  * cannot end a lease early.
  */
 import { mayUseLease } from '../../machine/permission.ts';
-import type { EtcdLease } from '../../machine/query.ts';
+import type { EtcdLease, EtcdAnswerOfType } from '../../machine/query.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { etcdErrorMessage } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { EtcdAnswerTo, ReadFreshness } from '../state/view.ts';
+import type { ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';
 
@@ -82,12 +82,12 @@ export class LeaseExpirer {
   /** Returns all leases, and the revision of their first page. */
   async all(
     freshness: ReadFreshness,
-  ): Promise<Pick<EtcdAnswerTo<'leases'>, 'revision' | 'leases'>> {
+  ): Promise<Pick<EtcdAnswerOfType<'leases'>, 'revision' | 'leases'>> {
     const { state } = this.#deps;
     const { revision, leases, next } = await state.ask({ type: 'leases', from: 0n }, freshness);
     const all = [...leases];
     for (let from = next; from !== null;) {
-      const more: EtcdAnswerTo<'leases'> = await state.ask({ type: 'leases', from }, 'known');
+      const more: EtcdAnswerOfType<'leases'> = await state.ask({ type: 'leases', from }, 'known');
       for (const one of more.leases) all.push(one);
       from = more.next;
     }

@@ -4,7 +4,7 @@
  */
 import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
-import type { EtcdDataQuery } from '../../machine/query.ts';
+import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
 import { Rejected } from '../../../machine/api.ts';
 import { ReadBudgetError } from '../../../machine/raw.ts';
 import type { EtcdCaller } from '../calls.ts';
@@ -15,7 +15,7 @@ import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateTxnBranches } from './sealed-compares.ts';
 import { EtcdValueSealer } from './sealing.ts';
 import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './clock.ts';
-import { RevisionView, type EtcdAnswerTo, type ReadFreshness } from './view.ts';
+import { RevisionView, type ReadFreshness } from './view.ts';
 
 interface ApplyWaiter {
   readonly index: number;
@@ -139,10 +139,12 @@ export class EtcdStateReader {
     query: Q,
     freshness: ReadFreshness,
     caller: Pick<EtcdCaller, 'isOver'> = SERVER,
-  ): Promise<EtcdAnswerTo<Q['type']>> {
+  ): Promise<EtcdAnswerOfType<Q['type']>> {
     const node = this.#node;
     if (query.type === 'judge' && this.sealing.comparesSealedValues(query.transaction))
-      return (await this.#judge(query.transaction, freshness, caller)) as EtcdAnswerTo<Q['type']>;
+      return (await this.#judge(query.transaction, freshness, caller)) as EtcdAnswerOfType<
+        Q['type']
+      >;
     if (freshness === 'newest' && node.newest === undefined) await this.catchUp();
     if (node.applied < this.#written) await this.reach(this.#written);
     const semaphore = this.#semaphoreFor(query);
@@ -151,7 +153,7 @@ export class EtcdStateReader {
       if (semaphore !== null && caller.isOver)
         throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
       const newest = freshness === 'newest' ? node.newest?.(query) : undefined;
-      return this.sealing.open((await (newest ?? node.ask(query))) as EtcdAnswerTo<Q['type']>);
+      return this.sealing.open((await (newest ?? node.ask(query))) as EtcdAnswerOfType<Q['type']>);
     } catch (error) {
       throw refusalOf(error);
     } finally {
@@ -163,7 +165,7 @@ export class EtcdStateReader {
     transaction: EtcdTransaction,
     freshness: ReadFreshness,
     caller: Pick<EtcdCaller, 'isOver'>,
-  ): Promise<EtcdAnswerTo<'judge'>> {
+  ): Promise<EtcdAnswerOfType<'judge'>> {
     const view = this.view(freshness, caller);
     const state = await view.ask({ type: 'state' });
     return { ...state, type: 'judge', ...(await evaluateTxnBranches(view, transaction)) };

@@ -1,12 +1,10 @@
 /** A call's consistent view of the state, at one revision (W11). */
-import type { EtcdAnswer, EtcdDataQuery } from '../../machine/query.ts';
+import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
 import { endOfRevision, minRevisionForWriteId } from '../../machine/write.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { etcdError, isEtcdError, RevisionViewLostError } from '../errors.ts';
 import type { MemoryPool } from '../pool.ts';
 import type { BackendProgress } from '../ports.ts';
-
-export type EtcdAnswerTo<T extends EtcdAnswer['type']> = Extract<EtcdAnswer, { readonly type: T }>;
 
 /** How up to date a read must be. */
 export type ReadFreshness =
@@ -22,7 +20,7 @@ interface ViewSource {
     query: Q,
     freshness: ReadFreshness,
     caller?: Pick<EtcdCaller, 'isOver'>,
-  ): Promise<EtcdAnswerTo<Q['type']>>;
+  ): Promise<EtcdAnswerOfType<Q['type']>>;
   catchUp(): Promise<unknown>;
 }
 
@@ -50,7 +48,7 @@ export class RevisionView {
    * Answers a query. The first query fixes the view's revision, and later range queries read at that revision. Data
    * without a history, such as leases, may be newer. @throws EtcdError, also if there is no memory for the answer
    */
-  async ask<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerTo<Q['type']>> {
+  async ask<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerOfType<Q['type']>> {
     try {
       if (this.#revision > 0) return await this.#askLater(query);
       const answer = await this.#state.ask(query, this.#freshness, this.#caller);
@@ -65,7 +63,7 @@ export class RevisionView {
     }
   }
 
-  async #askLater<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerTo<Q['type']>> {
+  async #askLater<Q extends EtcdDataQuery>(query: Q): Promise<EtcdAnswerOfType<Q['type']>> {
     const revision = this.#revision;
     const at = query.type === 'range' ? (query.at ?? endOfRevision(revision)) : null;
     if (at !== null && minRevisionForWriteId(at) > revision) throw etcdError('future-revision');

@@ -1,8 +1,8 @@
 /** Reads the history of writes in whole revisions. Watches get all their events from this history (W12). */
+import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import type { KeyWrite } from '../../machine/write.ts';
 import { readWritesById } from '../kv/values.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { EtcdAnswerTo } from '../state/view.ts';
 
 /**
  * The maximum bytes of previous values to read for one batch. The batch's first revision is read in full even if it
@@ -27,7 +27,10 @@ export async function readHistoryBatch(
   const writes: KeyWrite[] = [];
   let at = { revision: from, place: 0 };
   for (;;) {
-    const answer: EtcdAnswerTo<'history'> = await state.ask({ type: 'history', from: at }, 'known');
+    const answer: EtcdAnswerOfType<'history'> = await state.ask(
+      { type: 'history', from: at },
+      'known',
+    );
     for (const write of answer.writes) writes.push(write);
     const { next, revision: newest } = answer;
     if (next === null) return { writes, to: Math.max(from, newest + 1), newest };
