@@ -18,8 +18,8 @@ import { BackupError } from './backup-error.ts';
 import { chooseRecoveryChain } from './recovery-chain.ts';
 import { backupVerifyContextFor } from './proven-snapshot.ts';
 import type { BackupVerifyContext } from './proven-snapshot.ts';
-import { readOfflineLog } from './offline-log.ts';
-import type { OfflineLog } from './offline-log.ts';
+import { readStoppedNodeLog } from './offline-log.ts';
+import type { StoppedNodeLog } from './offline-log.ts';
 import { openStoppedNode } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
@@ -30,7 +30,7 @@ export interface NodeAuditResult extends LogAuditResult {
   /** The index up to which a quorum is known to have committed the log. */
   readonly certified: LogIndex;
   /** The voter-signed snapshot that the node's log refers to; null if there is none. */
-  readonly snapshot: OfflineLog['snapshot'];
+  readonly snapshot: StoppedNodeLog['snapshot'];
   /**
    * The log index at which the node's state was verified; null if the node has no state. The state of a custom state
    * machine is not verified: this field then holds that state machine's name.
@@ -86,10 +86,10 @@ async function readUndamaged(
   node: StoppedNode,
   verifier: BackupVerifyContext,
   scratch: string,
-): Promise<OfflineLog> {
+): Promise<StoppedNodeLog> {
   const { path, database, damage } = node;
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
-  const log = await readOfflineLog(node, null, verifier);
+  const log = await readStoppedNodeLog(node, null, verifier);
   const [file, copy] = [join(path, WRITE_COUNTER_FILE), join(scratch, WRITE_COUNTER_FILE)];
   // A missing file is no error, because a node creates it when it starts.
   if (existsSync(file)) await copyFile(file, copy);

@@ -19,7 +19,7 @@ import type { RecoveryChain } from './recovery-chain.ts';
 import { readSnapshotRecords } from './restore-input.ts';
 import { readStateRecords, replayRecoveryChain } from './replay-chain.ts';
 import type { ChainReplayDeps } from './replay-chain.ts';
-import type { OfflineLog } from './offline-log.ts';
+import type { StoppedNodeLog } from './offline-log.ts';
 import { copyDatabase } from './stopped-node.ts';
 import type { StoppedNode } from './stopped-node.ts';
 
@@ -29,7 +29,7 @@ const REBUILD_ADVICE =
 /** Checks all parts of the snapshot that the log refers to. @throws BackupError `unreadable` */
 export async function auditSnapshot(
   { path, parts: files }: StoppedNode,
-  { snapshot }: OfflineLog,
+  { snapshot }: StoppedNodeLog,
 ): Promise<void> {
   if (snapshot === null) return;
   const advice = `Delete the directory ${SNAPSHOTS_DIRECTORY}, and only this, and start the node: it makes the state again, or gets it from its peers`;

@@ -57,7 +57,7 @@ import {
 import type { BackupVerifyContext, VerifierByEpoch } from './proven-snapshot.ts';
 
 /** A working copy of a node's log, which recovery may modify. */
-export interface OfflineLogCopy {
+export interface StoppedNodeLogCopy {
   /** The path of the node's directory, for error messages. */
   readonly path: string;
   readonly database: LogDatabase;
@@ -66,7 +66,7 @@ export interface OfflineLogCopy {
   readonly proofs: readonly EpochProof[];
 }
 
-export interface OfflineLog extends OfflineLogCopy {
+export interface StoppedNodeLog extends StoppedNodeLogCopy {
   readonly node: NodeId;
   readonly owner: LogOwnerIdentity;
   readonly recovered: RecoveredState;
@@ -93,11 +93,11 @@ type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
  * an error (B5).
  * @throws BackupError `unreadable`, `not-proven`; DamageError
  */
-export async function readOfflineLog(
-  copy: OfflineLogCopy,
-  others: readonly OfflineLogCopy[] | null,
+export async function readStoppedNodeLog(
+  copy: StoppedNodeLogCopy,
+  others: readonly StoppedNodeLogCopy[] | null,
   verifier: BackupVerifyContext,
-): Promise<OfflineLog> {
+): Promise<StoppedNodeLog> {
   const { path, database, damage } = copy;
   const { genesis, context } = verifier;
   const warnings: string[] =
@@ -201,7 +201,7 @@ function leadsTo(
  * hashes. With `isStrict`, an unreadable certificate is an error.
  */
 async function verifyCommitCertificates(
-  { path, database }: OfflineLogCopy,
+  { path, database }: StoppedNodeLogCopy,
   checkerOf: VerifierByEpoch,
   { context }: BackupVerifyContext,
   isStrict: boolean,
@@ -235,8 +235,8 @@ const NO_PROMISES: Promises = { term: null, accepted: null, prepared: null };
 /** D6, offline: copies lost entries from other logs, from the highest down, until no log has the next one. */
 async function copyLostEntries(
   { from, to }: LostEntriesError,
-  { database }: OfflineLogCopy,
-  others: readonly OfflineLogCopy[],
+  { database }: StoppedNodeLogCopy,
+  others: readonly StoppedNodeLogCopy[],
   { genesis, context }: BackupVerifyContext,
 ): Promise<boolean> {
   const find = async (position: Position): Promise<Entry | null> => {
@@ -265,7 +265,7 @@ async function copyLostEntries(
  * Reads one batch of entries from `from` on, along the chain that ends at `to`. Empty if the log begins above `from`.
  */
 export async function readLogEntries(
-  { database, base }: OfflineLog,
+  { database, base }: StoppedNodeLog,
   from: LogIndex,
   to: Position,
   context: WireContext,

@@ -12,7 +12,7 @@ import { hashHeader } from '../consensus/model/header.ts';
 import type { Entry, HashedHeader } from '../consensus/model/entry.ts';
 import { compareEpochTerm } from '../consensus/model/ids.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
-import { compareRank } from '../consensus/model/position.ts';
+import { compareCertificateRanks } from '../consensus/model/position.ts';
 import type { Position, CertificateRank } from '../consensus/model/position.ts';
 import { checkCertificate } from '../crypto/certificates.ts';
 import { countAcceptableEntries } from '../crypto/entries.ts';
@@ -24,11 +24,11 @@ import { BackupError } from './backup-error.ts';
 import { invalidProofError } from './proven-snapshot.ts';
 import type { BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries } from './offline-log.ts';
-import type { OfflineLog } from './offline-log.ts';
+import type { StoppedNodeLog } from './offline-log.ts';
 
 /** A log prefix that a node held, in which every entry is valid. */
 export interface VerifiedLogPrefix {
-  readonly log: OfflineLog;
+  readonly log: StoppedNodeLog;
   /** The entries above `log.recovered.committed`. */
   readonly tail: readonly Entry[];
   readonly last: HashedHeader;
@@ -51,13 +51,13 @@ export interface RecoveryChain extends VerifiedLogPrefix {
  * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
 export async function chooseRecoveryChain(
-  logs: readonly OfflineLog[],
+  logs: readonly StoppedNodeLog[],
   verifier: BackupVerifyContext,
   nowMs: number = Date.now(),
 ): Promise<RecoveryChain> {
   const [{ epochs }] = logs.toSorted(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
-  ) as [OfflineLog];
+  ) as [StoppedNodeLog];
   const { configuration, current } = epochs;
   const keyring = new Keyring({ configuration, genesis: current });
   const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
@@ -70,7 +70,7 @@ export async function chooseRecoveryChain(
     let { rank } = keyring.genesis;
     for (const one of certificates)
       if (
-        compareRank(certificateRankOf(one), rank) > 0 &&
+        compareCertificateRanks(certificateRankOf(one), rank) > 0 &&
         (await containsPosition(chain, certifiedPosition(one), verifier))
       )
         rank = certificateRankOf(one);
@@ -109,11 +109,15 @@ interface RankedChain {
 
 function compareChains(a: RankedChain, b: RankedChain): number {
   const [one, other] = [a.chain.last.header, b.chain.last.header];
-  return compareEpochTerm(other, one) || compareRank(b.rank, a.rank) || other.index - one.index;
+  return (
+    compareEpochTerm(other, one) ||
+    compareCertificateRanks(b.rank, a.rank) ||
+    other.index - one.index
+  );
 }
 
 function certificatesOf(
-  { path, recovered: { commit, prepared } }: OfflineLog,
+  { path, recovered: { commit, prepared } }: StoppedNodeLog,
   signatures: SignatureChecker,
 ): readonly Certificate[] {
   const certificates = [commit, prepared].filter((one) => one !== null);
@@ -133,7 +137,7 @@ function certificatesOf(
  * anything into its own log.
  */
 function chainsOf(
-  log: OfflineLog,
+  log: StoppedNodeLog,
   signatures: SignatureChecker,
   nowMs: number,
 ): readonly VerifiedLogPrefix[] {

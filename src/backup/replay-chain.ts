@@ -22,7 +22,7 @@ import type { RecoveryChain } from './recovery-chain.ts';
 import type { RestoreInput } from './restore-input.ts';
 import type { BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries } from './offline-log.ts';
-import type { OfflineLog } from './offline-log.ts';
+import type { StoppedNodeLog } from './offline-log.ts';
 
 export interface ChainReplayDeps {
   readonly genesis: Genesis;
@@ -38,7 +38,7 @@ export interface ChainReplayDeps {
 /** @throws BackupError `unreadable` if the snapshot or an entry is missing */
 export async function replayRecoveryChain(
   choice: RecoveryChain,
-  logs: readonly OfflineLog[],
+  logs: readonly StoppedNodeLog[],
   deps: ChainReplayDeps,
 ): Promise<RestoreInput & AsyncDisposable> {
   const { log, last, epochs, tail, configuration } = choice;
@@ -82,7 +82,7 @@ export async function replayRecoveryChain(
  */
 async function restoreSnapshot(
   { log, last }: RecoveryChain,
-  logs: readonly OfflineLog[],
+  logs: readonly StoppedNodeLog[],
   { parts, database }: ChainReplayDeps,
 ): Promise<void> {
   const from = log.base?.header.index ?? 0;

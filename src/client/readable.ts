@@ -125,7 +125,7 @@ export function withTextAndJsonMethods<T extends ValueHolder>(fields: T): T & Re
 }
 
 /** For a value that cannot be read, for example a sealed one: `text` and `json` throw `error`. */
-export function withUnreadableValue<T extends ValueHolder>(
+export function withThrowingValueAccessors<T extends ValueHolder>(
   fields: T,
   error: TangaroaError,
 ): T & Readable {

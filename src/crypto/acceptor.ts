@@ -10,7 +10,7 @@ import type {
   HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
-import type { LinkRemoteKind } from '../consensus/model/statement.ts';
+import type { PeerOrClient } from '../consensus/model/statement.ts';
 import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
   EpochProofReader,
@@ -30,7 +30,7 @@ export type HandshakeAcceptorStep =
   | {
       readonly type: 'accepted';
       readonly frames: readonly HandshakeFrame[];
-      readonly role: LinkRemoteKind;
+      readonly role: PeerOrClient;
       /** The proven id, and the key that proved it. */
       readonly id: string;
       readonly key: PublicKey;

@@ -10,7 +10,7 @@ import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationOfEntry } from '../consensus/model/entry.ts';
 import type { Entry } from '../consensus/model/entry.ts';
-import type { LinkRemoteKind } from '../consensus/model/statement.ts';
+import type { PeerOrClient } from '../consensus/model/statement.ts';
 import type {
   ClientId,
   ClusterId,
@@ -193,7 +193,7 @@ export class EpochHistory {
    * If a client was removed from the configuration, returns the reason for rejecting its link; otherwise null. Always
    * null for a node, because a removed node serves its peers until they can continue without it (G8).
    */
-  whyRemoved(role: LinkRemoteKind, id: string): string | null {
+  whyRemoved(role: PeerOrClient, id: string): string | null {
     const lists = ({ clients }: Configuration): boolean => clients.some((each) => each.id === id);
     if (role === 'peer' || lists(this.configuration)) return null;
     const until = this.#configurations.findLast(lists)?.epoch ?? 0;
@@ -255,7 +255,7 @@ export class EpochHistory {
   }
 
   /** L1: the keys with which a node or client may authenticate, the newest first. They include removed keys. */
-  keysOf(role: LinkRemoteKind, id: string): readonly PublicKey[] {
+  keysOf(role: PeerOrClient, id: string): readonly PublicKey[] {
     return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
   }
 

@@ -9,7 +9,7 @@ import type {
   HandshakeRejectCode,
   WelcomeFrame,
 } from '../consensus/model/handshake.ts';
-import type { LinkRemoteKind } from '../consensus/model/statement.ts';
+import type { PeerOrClient } from '../consensus/model/statement.ts';
 import { LINK_NONCE_BYTES, PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import {
   EpochProofReader,
@@ -20,7 +20,7 @@ import {
 import type { HandshakeDeps, HandshakeOptions } from './handshake.ts';
 
 export interface HandshakeInitiatorOptions extends HandshakeOptions {
-  readonly role: LinkRemoteKind;
+  readonly role: PeerOrClient;
   /** The id of this node or client. */
   readonly id: string;
   readonly acceptor: NodeId;

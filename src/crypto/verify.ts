@@ -36,8 +36,8 @@ export class MessageVerifier {
   }
 
   /**
-   * Verifies a peer's message, whose signer may differ from its sender. Skips the clients' signatures up to the
-   * positions in `proven`, which a quorum has accepted (`Core.proven`).
+   * Verifies a peer's message, whose signer may differ from its sender. Skips the clients' signatures in entries up
+   * to any position in `proven`, because a quorum has already accepted those entries (`Core.proven`).
    */
   peerMessage(
     message: PeerMessage,

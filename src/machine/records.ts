@@ -8,7 +8,7 @@ import type { EntryExecutionState } from './execution.ts';
 import {
   ITEM_KEY_PREFIX,
   toItemDbKey,
-  itemDbRange,
+  itemDbKeyRange,
   fromItemDbKey,
   localIndexDbKey,
 } from './layout.ts';
@@ -79,7 +79,7 @@ export class MachineRecordStore implements RawStore {
     const { state, scans, commandIndex } = this.#execution;
     const { iterator, first } = scans.take(range, commandIndex);
     try {
-      const own = state.range(itemDbRange(range.start, range.end));
+      const own = state.range(itemDbKeyRange(range.start, range.end));
       let stored = await first;
       for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
         for (const { key, value } of mergeRowsWithWrites(stored, own)) {

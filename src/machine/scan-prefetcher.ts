@@ -5,7 +5,7 @@
  */
 import { compareBytes } from '../base/bytes.ts';
 import type { DatabaseIterator, DatabaseReader } from './database.ts';
-import { itemDbRange } from './layout.ts';
+import { itemDbKeyRange } from './layout.ts';
 import type { EntryToExecute } from './machine.ts';
 import type { KeyRange, RawMachine } from './raw.ts';
 
@@ -79,7 +79,7 @@ export class ScanPrefetcher {
   }
 
   #begin({ start, end }: KeyRange): PrefetchedScan {
-    const iterator = this.#database.iterator(itemDbRange(start, end));
+    const iterator = this.#database.iterator(itemDbKeyRange(start, end));
     const first = iterator.nextv(PREFETCH_ROWS);
     // This prevents an unhandled rejection. The command that uses the scan still gets the error.
     first.catch(() => undefined);

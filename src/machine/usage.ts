@@ -12,7 +12,7 @@ import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
 import {
   isItemDbKey,
-  itemDbRange,
+  itemDbKeyRange,
   fromItemDbKey,
   recordLayout,
   SPACE_USAGE_KEY,
@@ -168,7 +168,7 @@ export class SpaceAccounting {
 
   async #countOlder(from: Uint8Array): Promise<void> {
     const max = COUNTED_ROWS + 2 * this.#state.count;
-    const iterator = this.#state.iterator(itemDbRange(from, null));
+    const iterator = this.#state.iterator(itemDbKeyRange(from, null));
     const sums = this.#limits.map(() => 0);
     let last: Uint8Array | null = null;
     let left = max;

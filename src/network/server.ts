@@ -16,7 +16,7 @@ import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model/handshake.ts';
-import type { LinkRemoteKind } from '../consensus/model/statement.ts';
+import type { PeerOrClient } from '../consensus/model/statement.ts';
 import type { PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
 import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
@@ -29,12 +29,12 @@ import { handshakeHandlers, sendHandshakeFrames } from './handshakes.ts';
 import type { HandshakeFactory } from './handshakes.ts';
 import {
   channelBindingOf,
-  isKeyAuthenticatedTls,
+  isTlsWithoutCertificates,
   ALPN_WITHOUT_CERTIFICATES,
 } from './tls/channel.ts';
 import { isTlsHandshake, TlsDemultiplexer, peekTlsRecord } from './tls/demultiplexer.ts';
 import type { TlsDemultiplexerDeps, NodeTlsSettings } from './tls/demultiplexer.ts';
-import { createKeyAuthTlsServer } from './tls/key-auth-server.ts';
+import { createTlsServerWithoutCerts } from './tls/key-auth-server.ts';
 import {
   ENCRYPTION_SUPPORT_HEADER,
   LOG_TIMESTAMP_HEADER,
@@ -56,14 +56,14 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   /** N1: the timestamp that the log has reached, if that is ahead of this node's clock; otherwise null. */
   readonly logAheadUntilMs?: () => number | null;
   /** Returns the refusal for an authenticated node or client that may not have a link now; otherwise null. */
-  readonly refusalFor: (role: LinkRemoteKind, id: string) => RejectFrame | null;
+  readonly refusalFor: (role: PeerOrClient, id: string) => RejectFrame | null;
   /**
    * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
    * connection.
    */
   readonly authenticated: (
     connection: Connection,
-    role: LinkRemoteKind,
+    role: PeerOrClient,
     id: string,
     key: PublicKey,
   ) => void;
@@ -121,7 +121,7 @@ export class LinkServer {
     this.#listener = new NetServer(options, (socket) => this.#accept(socket));
     this.#http = new HttpServer({ maxHeaderSize: limits.handshakeBytesMax });
     this.#http.on('request', ({ socket, url = '' }, response) => {
-      const files = isKeyAuthenticatedTls(socket) ? deps.filesFor?.(url.slice(1)) : null;
+      const files = isTlsWithoutCertificates(socket) ? deps.filesFor?.(url.slice(1)) : null;
       if (files) response.writeHead(200, { connection: 'close' }).end(files);
       else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
     });
@@ -224,7 +224,9 @@ export class LinkServer {
     if (this.#currentDemultiplexer !== null)
       return this.#currentDemultiplexer.accept(socket, record);
     if (!record.includes(ALPN_WITHOUT_CERTIFICATES)) return void socket.destroy();
-    this.#listedKeyServer ??= createKeyAuthTlsServer((secure) => this.#onTlsEstablished(secure));
+    this.#listedKeyServer ??= createTlsServerWithoutCerts((secure) =>
+      this.#onTlsEstablished(secure),
+    );
     this.#listedKeyServer.emit('connection', socket);
   }
 
@@ -323,7 +325,7 @@ export class LinkServer {
     }
     // Refuse TLS without a certificate authority while this node requires certificates. Otherwise an upgrade would
     // disable checks on which the operator relies.
-    return isKeyAuthenticatedTls(socket) && this.#deps.tls()?.plain === false
+    return isTlsWithoutCertificates(socket) && this.#deps.tls()?.plain === false
       ? NEEDS_CERTIFICATE
       : null;
   }

@@ -71,9 +71,9 @@ export class EarlyReplySender {
   }
 
   /**
-   * Returns the digests of a committed entry's requests that need no further reply, because they got an early one. The
-   * set is empty if the early replies were for another entry at this index. It is also empty if they named an earlier
-   * term, because a client counts only early replies of the same term.
+   * C7: the digests of this committed entry's requests that were already answered before the commit. The set is empty
+   * if those replies were for another entry at this index. It is also empty if they named a term other than `term`,
+   * because a client combines only replies of one term.
    */
   takeAnswered({ header: { index }, hash }: Entry, term: Term): ReadonlySet<Hash> {
     const answered = this.#answered.get(index);

@@ -6,7 +6,7 @@ import type { ReadRequest, RefusalCode } from '../consensus/model/message.ts';
 import type { RequestingClient } from '../machine/raw.ts';
 import type { MinIndexQuery } from '../wire/min-index-query.ts';
 import { messageIdForRefusal } from '../wire/client.ts';
-import { decodeStorageQuery, type ReadQuery } from '../wire/read-query.ts';
+import { decodeQueuedReadQuery, type ReadQuery } from '../wire/read-query.ts';
 import type { ClientResponder } from './client-responder.ts';
 import { MinIndexReadQueue } from './min-index-reads.ts';
 import type { ClientFairScheduler } from './client-scheduler.ts';
@@ -56,7 +56,8 @@ export class ReadDispatcher {
     this.#reads = reads;
     this.#isStopping = isStopping;
     const { machine, context, answers, replyKinds, roleOf, nowMs } = deps;
-    const answer = (read: ReadRequest): void => this.dispatch(read, decodeStorageQuery(read.query));
+    const answer = (read: ReadRequest): void =>
+      this.dispatch(read, decodeQueuedReadQuery(read.query));
     this.#awaited = new MinIndexReadQueue({ replyKinds, nowMs, answer });
     this.#watched = new WatchSubscriptions({
       machine,
@@ -132,7 +133,7 @@ export class ReadDispatcher {
       since > this.#deps.machine.applied.index &&
       !this.#isStopping() &&
       this.#awaited.add(inner, since);
-    if (!isWaiting) this.dispatch(inner, decodeStorageQuery(query));
+    if (!isWaiting) this.dispatch(inner, decodeQueuedReadQuery(query));
   }
 
   /** Queues a read. `readDisk` answers it if that returns a result; otherwise the state machine does. */

@@ -43,8 +43,8 @@ export function decodeReplyModeQuery([
 }
 
 /**
- * The nonce for a session's reply-mode query: the session id, twice. The id must be in the first half, by which a
- * refusal identifies a query.
+ * C7: the nonce of the query by which a session chooses its `ReplyMode`. A refusal quotes only the first half of a
+ * nonce, so that half is the session id. The id is repeated to fill the nonce.
  */
 export function nonceOfSession(session: string): string {
   return session.repeat(2);

@@ -13,14 +13,14 @@ import { decodeWatchQuery, type WatchQuery } from './watch-query.ts';
  * An operation that reads the state or a file, and so waits in the node's read queue. Only these operations can be made
  * to wait for a log index (C8).
  */
-export type StorageQuery =
+export type QueuedReadQuery =
   | { readonly type: 'machine' }
   | { readonly type: 'receipt'; readonly request: RequestStatement }
   | { readonly type: 'snapshot'; readonly snapshot: SnapshotQuery }
   | { readonly type: 'next-key' };
 
 export type ReadQuery =
-  | StorageQuery
+  | QueuedReadQuery
   | { readonly type: 'status' }
   /** The id is null if it is malformed. The node then answers that it has no such evidence. */
   | { readonly type: 'evidence'; readonly id: EvidenceId | null }
@@ -32,7 +32,7 @@ export type ReadQuery =
  * Unknown and malformed operations go to the state machine, too. It answers `invalid-query`, and clients recognise an
  * earlier release by that error.
  */
-const MACHINE_QUERY: StorageQuery = { type: 'machine' };
+const MACHINE_QUERY: QueuedReadQuery = { type: 'machine' };
 
 /** Decodes a query as views of `bytes`; never throws. */
 export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
@@ -56,12 +56,12 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
       return watch.ok ? { type: 'watch', watch: watch.value } : MACHINE_QUERY;
     }
     default:
-      return decodeStorageQuery(bytes);
+      return decodeQueuedReadQuery(bytes);
   }
 }
 
 /** Like `decodeReadQuery`, but only for the operations that can wait for a log index (C8). */
-export function decodeStorageQuery(bytes: Uint8Array): StorageQuery {
+export function decodeQueuedReadQuery(bytes: Uint8Array): QueuedReadQuery {
   switch (bytes[0] ?? 0) {
     case NODE_OPCODES.receipt: {
       const request = decodeReceiptQuery(bytes);

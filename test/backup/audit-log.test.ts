@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
 import type { LogAuditResult } from '../../src/backup/audit-log.ts';
-import { readOfflineLog } from '../../src/backup/offline-log.ts';
+import { readStoppedNodeLog } from '../../src/backup/offline-log.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
@@ -22,7 +22,7 @@ async function audit(
   entries: readonly Entry[],
   ...records: readonly StoreRecord[]
 ): Promise<LogAuditResult> {
-  const log = await readOfflineLog(
+  const log = await readStoppedNodeLog(
     await stoppedLogOf(2, entries, ...records),
     null,
     verificationContext,

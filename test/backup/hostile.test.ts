@@ -12,8 +12,8 @@ import {
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { auditLog } from '../../src/backup/audit-log.ts';
 import { chooseRecoveryChain } from '../../src/backup/recovery-chain.ts';
-import { readOfflineLog } from '../../src/backup/offline-log.ts';
-import type { OfflineLogCopy } from '../../src/backup/offline-log.ts';
+import { readStoppedNodeLog } from '../../src/backup/offline-log.ts';
+import type { StoppedNodeLogCopy } from '../../src/backup/offline-log.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { restore } from '../../src/server/index.ts';
@@ -133,7 +133,7 @@ describe('a directory', () => {
 });
 
 describe('a log', () => {
-  const read = (copy: OfflineLogCopy) => readOfflineLog(copy, [copy], verificationContext);
+  const read = (copy: StoppedNodeLogCopy) => readStoppedNodeLog(copy, [copy], verificationContext);
   const last = itemAt(CHAIN, -1);
   const batch = batchOf(requestOf(cluster, { from: 1, first: 99n }));
 
@@ -186,7 +186,7 @@ describe('a log', () => {
   });
 
   test('B5: must be one chain, also below the entries that a starting node reads', async () => {
-    const log = await readOfflineLog(
+    const log = await readStoppedNodeLog(
       await stoppedLogOf(3, CHAIN, committedRecord([last])),
       null,
       verificationContext,

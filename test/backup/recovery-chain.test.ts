@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { chooseRecoveryChain } from '../../src/backup/recovery-chain.ts';
 import type { RecoveryChain } from '../../src/backup/recovery-chain.ts';
 import { findMissingVoters } from '../../src/backup/recovery.ts';
-import { readOfflineLog } from '../../src/backup/offline-log.ts';
-import type { OfflineLogCopy, OfflineLog } from '../../src/backup/offline-log.ts';
+import { readStoppedNodeLog } from '../../src/backup/offline-log.ts';
+import type { StoppedNodeLogCopy, StoppedNodeLog } from '../../src/backup/offline-log.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
@@ -29,9 +29,9 @@ import {
   preparedRecord,
 } from './stopped-logs.ts';
 
-async function choose(...copies: readonly OfflineLogCopy[]): Promise<RecoveryChain> {
-  const logs: OfflineLog[] = [];
-  for (const copy of copies) logs.push(await readOfflineLog(copy, copies, verificationContext));
+async function choose(...copies: readonly StoppedNodeLogCopy[]): Promise<RecoveryChain> {
+  const logs: StoppedNodeLog[] = [];
+  for (const copy of copies) logs.push(await readStoppedNodeLog(copy, copies, verificationContext));
   return chooseRecoveryChain(logs, verificationContext);
 }
 
@@ -106,7 +106,7 @@ test('two chains with signatures of quorums prove that too many nodes were fault
 });
 
 /** The log of a node that installed a snapshot from its peers. The snapshot ends with `named` as entry 4. */
-async function cutLog(named: Entry): Promise<OfflineLog> {
+async function cutLog(named: Entry): Promise<StoppedNodeLog> {
   const { header } = itemAt(CHAIN, 2);
   const checkpoints = cluster.nodes.slice(0, 2).map((node) =>
     cluster.signer(node).sign({
@@ -118,7 +118,7 @@ async function cutLog(named: Entry): Promise<OfflineLog> {
     }),
   );
   const copy = await stoppedLogOf(2, CHAIN, { type: 'base', record: { header, checkpoints } });
-  const log = await readOfflineLog(copy, null, verificationContext);
+  const log = await readStoppedNodeLog(copy, null, verificationContext);
   // In a longer log, the known headers do not reach back to its beginning.
   return { ...log, recovered: { ...log.recovered, recent: log.recovered.recent.slice(-1) } };
 }
@@ -133,7 +133,7 @@ test('K4: the chosen chain contains the entry above which a log begins, however 
 });
 
 /** The log of a node that promised to hold the whole chain, and lost an entry. */
-async function damaged(): Promise<OfflineLogCopy> {
+async function damaged(): Promise<StoppedNodeLogCopy> {
   const copy = await stoppedLogOf(3, CHAIN, termRecord(1), acceptedRecord(itemAt(CHAIN, -1)));
   const batch = copy.database.batch();
   batch.del(entryKey(positionOf(itemAt(CHAIN, 2))));

@@ -1,5 +1,5 @@
 /** Logs of stopped nodes in memory, with the content that a test chooses. */
-import type { OfflineLogCopy } from '../../src/backup/offline-log.ts';
+import type { StoppedNodeLogCopy } from '../../src/backup/offline-log.ts';
 import type { BackupVerifyContext } from '../../src/backup/proven-snapshot.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
@@ -29,7 +29,7 @@ export async function stoppedLogOf(
   at: number,
   entries: readonly Entry[],
   ...records: readonly StoreRecord[]
-): Promise<OfflineLogCopy> {
+): Promise<StoppedNodeLogCopy> {
   const database = memoryDatabase();
   await database.open();
   const { store } = await openLevelLog(database, {

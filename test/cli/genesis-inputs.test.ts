@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { readGenesis } from '../../src/storage/data-directory.ts';
-import { createKeyAuthTlsServer } from '../../src/network/tls/key-auth-server.ts';
+import { createTlsServerWithoutCerts } from '../../src/network/tls/key-auth-server.ts';
 import { run } from './fake-world.ts';
 
 const NAMES = ['acme', 'beta', 'gamma', 'delta'];
@@ -117,7 +117,7 @@ test('G5: join --from accepts only files that match its fingerprint', async () =
   const http = createServer((_, response) =>
     response.end(JSON.stringify({ genesis, epochs: '{"epochs":[]}' })),
   );
-  const secure = createKeyAuthTlsServer((socket) => http.emit('connection', socket));
+  const secure = createTlsServerWithoutCerts((socket) => http.emit('connection', socket));
   const port = listen((socket) => secure.emit('connection', socket));
   await new Promise<void>((resolve) => port.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void port.close());

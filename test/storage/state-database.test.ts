@@ -5,14 +5,14 @@ import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { equalBytes } from '../../src/base/bytes.ts';
-import { itemDbRange } from '../../src/machine/layout.ts';
+import { itemDbKeyRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { withAutoCompaction } from '../../src/storage/state-database.ts';
 import { decodeQueryResult, encodeQuery } from '../../src/tools/simulator/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
 
-const ALL = itemDbRange(new Uint8Array(), null);
+const ALL = itemDbKeyRange(new Uint8Array(), null);
 const ROWS = 2_000;
 const SCAN = encodeQuery({ type: 'scan', start: new Uint8Array(), end: null, limit: 10 });
 

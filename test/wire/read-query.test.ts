@@ -10,7 +10,7 @@ import { encodeMinIndexQuery } from '../../src/wire/min-index-query.ts';
 import { encodeReplyModeQuery } from '../../src/wire/early-reply.ts';
 import { encodeEvidenceQuery } from '../../src/wire/evidence.ts';
 import { NEXT_NODE_KEY_QUERY } from '../../src/wire/next-key.ts';
-import { decodeReadQuery, decodeStorageQuery } from '../../src/wire/read-query.ts';
+import { decodeReadQuery, decodeQueuedReadQuery } from '../../src/wire/read-query.ts';
 import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
 import { snapshotQueryCodec } from '../../src/wire/snapshot-query.ts';
 import { encodeWatchQuery } from '../../src/wire/watch-query.ts';
@@ -65,8 +65,8 @@ test('a malformed id names no evidence', () => {
 });
 
 test('C8: an awaited query wraps only operations that read storage', () => {
-  for (const { bytes, query } of STORAGE) expect(decodeStorageQuery(bytes)).toEqual(query);
-  for (const { bytes } of OTHERS) expect(decodeStorageQuery(bytes)).toEqual(MACHINE);
+  for (const { bytes, query } of STORAGE) expect(decodeQueuedReadQuery(bytes)).toEqual(query);
+  for (const { bytes } of OTHERS) expect(decodeQueuedReadQuery(bytes)).toEqual(MACHINE);
 });
 
 test('no bytes make the decoder throw', () => {

@@ -11,7 +11,7 @@ import type {
   HelloFrame,
   HandshakeRejectCode,
 } from '../../../src/consensus/model/handshake.ts';
-import type { HandshakeStatement, LinkRemoteKind } from '../../../src/consensus/model/statement.ts';
+import type { HandshakeStatement, PeerOrClient } from '../../../src/consensus/model/statement.ts';
 import type { ClientId, ClusterId, Epoch, Signature } from '../../../src/consensus/model/ids.ts';
 import { STATEMENT_CODE, signingBytes } from '../../../src/consensus/model/signing.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
@@ -25,7 +25,7 @@ export type SignFunction = (message: Uint8Array) => Signature;
 /** The identity that the attacker claims, true or not, and the key that it has. */
 export interface ClaimedIdentity {
   readonly clusterId: ClusterId;
-  readonly role: LinkRemoteKind;
+  readonly role: PeerOrClient;
   readonly id: string;
   readonly epoch: Epoch;
   readonly pen: SignFunction;
@@ -33,7 +33,7 @@ export interface ClaimedIdentity {
 
 export function claimIdentity(
   { clusterId }: Genesis,
-  role: LinkRemoteKind,
+  role: PeerOrClient,
   id: string,
   pen: SignFunction,
 ): ClaimedIdentity {

@@ -21,7 +21,7 @@ import { keyPrefixWarnings } from '../output/configuration.ts';
 import { joinLines } from '../output/text.ts';
 import type { CliRuntime } from '../runtime.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
-import type { ClusterPlan } from './plan.ts';
+import type { ClusterSetupPlan } from './plan.ts';
 
 export const ALL_KEYS_ON_ONE_HOST_WARNING =
   'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
@@ -35,7 +35,7 @@ export const ALL_KEYS_ON_ONE_HOST_WARNING =
 export async function createClusterFiles(
   { cwd, err }: CliRuntime,
   directory: string,
-  plan: ClusterPlan,
+  plan: ClusterSetupPlan,
   extend?: (staging: string, cluster: GeneratedCluster) => Promise<void>,
   finish?: () => Promise<void>,
 ): Promise<Genesis> {

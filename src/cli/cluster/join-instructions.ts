@@ -23,7 +23,7 @@ import {
 } from '../../network/certificates/files.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
 import { issueMissingTlsCerts, readJoinCertificateRequest } from './certificates.ts';
-import type { AfterChangeInstructions } from './changes.ts';
+import type { ConfigChangeFollowUp } from './changes.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
 import type { JoinRequest } from './join-request.ts';
 import { trustDomainOf } from './plan.ts';
@@ -35,7 +35,7 @@ type Newcomer = Pick<JoinRequest, 'join' | 'name'>;
  * G5: returns the value for `tangaroa join --from`: a voter's address and the fingerprint of the newest known epoch. A
  * reachable voter is preferred.
  */
-export function formatJoinSource({ client, cluster }: CliSession): string {
+export function formatJoinFromArgument({ client, cluster }: CliSession): string {
   const { members, voters } = client.known;
   const voting = members.filter(({ id }) => voters.includes(id));
   const up = voting.find(({ id }) => client.missing.every(({ node }) => node !== id));
@@ -55,7 +55,7 @@ export function copyFilesInstruction(
   const { cluster, cwd, client } = session;
   if (client.known.encrypted && answer === undefined)
     return isInForce
-      ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${shellQuote(formatJoinSource(session))}`
+      ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${shellQuote(formatJoinFromArgument(session))}`
       : `${name} fetches the cluster's files with the line that this prints: tangaroa change show`;
   const known = [GENESIS_FILE, EPOCHS_FILE].map((file) => path.join(cluster.directory, file));
   const files = answer === undefined ? known : [...known, answer];
@@ -74,7 +74,7 @@ export async function prepareJoinInstructions(
   request: JoinRequest,
   file: string,
   session: CliSession,
-): Promise<AfterChangeInstructions> {
+): Promise<ConfigChangeFollowUp> {
   const { directory } = session.cluster;
   const needsCertificate = request.certificateRequest !== undefined;
   const without = (isInForce: boolean): readonly string[] =>
@@ -103,7 +103,7 @@ async function earlierAnswer(file: string): Promise<string> {
 export async function prepareClientCertificate(
   client: Pick<JoinRequest, 'name' | 'publicKey'>,
   { cluster: { directory, genesis }, cwd }: CliSession,
-): Promise<AfterChangeInstructions> {
+): Promise<ConfigChangeFollowUp> {
   if (!existsSync(path.join(directory, ROOT_CERTIFICATE_FILE))) return () => [];
   const { name } = client;
   const shown = shellQuote(displayPath(directory, cwd));

@@ -43,7 +43,7 @@ export function trustDomainOf(name: string): string {
   return name.toLowerCase().replaceAll(/[^a-z0-9._-]/gu, '-');
 }
 
-export interface ClusterPlan extends NewClusterPlan {
+export interface ClusterSetupPlan extends NewClusterPlan {
   /** The trust domain of the cluster's certificates. Without one, links do not use TLS. */
   readonly trustDomain?: string | undefined;
 }

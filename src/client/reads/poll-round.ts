@@ -135,8 +135,8 @@ function resultAt({ signed, results }: VoterPollAnswer, at: number): EncodedVote
 }
 
 /**
- * Whether a result is an error because the round's answer was full. All polls of a round share one size limit, and the
- * first poll may use all of it.
+ * Whether a query failed because the queries that were sent with it used up their shared budget, of result bytes
+ * (`result-too-large`) or of reads (`busy`). The first query may use all of it.
  */
 function didNotFit({ bytes }: EncodedVoterResult): boolean {
   const code = readErrorCode(bytes);

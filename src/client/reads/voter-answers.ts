@@ -81,7 +81,7 @@ export class PollAnswerCollector {
     return undefined;
   }
 
-  /** The answers of voters that have applied the entry at `index`. If `index` is null, `bound` is used. */
+  /** The answers with results from voters that have applied the entry at `index`; null stands for `this.bound`. */
   since(index: number | null): readonly VoterPollAnswer[] {
     const least = index ?? this.bound;
     return [...this.#answers.values()].filter(

@@ -33,7 +33,7 @@ export function toWatchTarget(what: Bytes | { readonly prefix: Bytes }): WatchTa
 }
 
 export interface WatchIteratorOptions<A> extends WatchTarget {
-  /** Reads linearizably. */
+  /** Reads the watched keys linearizably. `isFirst` is true for the watch's first read. */
   readonly read: (isFirst: boolean) => Promise<A>;
   /**
    * Converts an answer for the caller, for example by unsealing it. Changes are detected on the unconverted answer

@@ -8,7 +8,7 @@ import type { GetAnswer, Provenance, ReceiptOptions } from '../api.ts';
 import type { DeadlineTracker, CancelReason } from '../deadlines.ts';
 import { notSentError, TangaroaError } from '../errors.ts';
 import { clientError } from '../error-messages.ts';
-import { withToJsonMethod, withUnreadableValue } from '../readable.ts';
+import { withToJsonMethod, withThrowingValueAccessors } from '../readable.ts';
 import { rethrowSealErrors } from '../refusals.ts';
 import { unsealAnswer, unsealValue } from './unseal.ts';
 import { MissingSealingKeyError } from './seal-error.ts';
@@ -88,7 +88,7 @@ export class SealingLayer {
     } catch (error) {
       if (!(error instanceof TangaroaError && error.cause instanceof MissingSealingKeyError))
         throw error;
-      return withUnreadableValue(
+      return withThrowingValueAccessors(
         { ...(answer as GetAnswer) },
         error,
       ) as AnswerByCommandType[C['type']];

@@ -5,7 +5,11 @@ import type { AnswerByCommandType } from '../answers.ts';
 import type { Readable, ReadableOperation } from '../api.ts';
 import { TangaroaError } from '../errors.ts';
 import { clientError } from '../error-messages.ts';
-import { withToJsonMethod, withTextAndJsonMethods, withUnreadableValue } from '../readable.ts';
+import {
+  withToJsonMethod,
+  withTextAndJsonMethods,
+  withThrowingValueAccessors,
+} from '../readable.ts';
 import { SealError } from './seal-error.ts';
 import type { Sealer } from './sealer.ts';
 
@@ -32,7 +36,7 @@ export function unsealItem<T extends { readonly value: Value }>(
   try {
     return withTextAndJsonMethods({ ...item, value: unsealValue(sealer, key, item.value) });
   } catch (error) {
-    return withUnreadableValue({ ...item }, error as TangaroaError);
+    return withThrowingValueAccessors({ ...item }, error as TangaroaError);
   }
 }
 

@@ -182,8 +182,8 @@ export class InFlightRequests {
   }
 
   /**
-   * Whether another request was answered after this one was sent. If so, this request's delay is no reason to change
-   * the leader or the reply mode.
+   * Whether another request was answered after this one was sent. If so, the cluster works, and this request's delay is
+   * no reason to try another leader or to stop asking for early replies (C7).
    */
   isOvertaken({ firstSentMs }: InFlightRequest): boolean {
     return this.#answeredMs > firstSentMs;

@@ -22,7 +22,7 @@
  */
 import type { EpochProof } from './certificate.ts';
 import type { ClusterId, Epoch, NodeId, Signature } from './ids.ts';
-import type { LinkRemoteKind } from './statement.ts';
+import type { PeerOrClient } from './statement.ts';
 
 /** Version of the frames and messages on a link. A node speaks one version. */
 export const PROTOCOL_VERSION = 1;
@@ -36,7 +36,7 @@ export interface HelloFrame {
   readonly kind: 'hello';
   readonly version: number;
   readonly clusterId: ClusterId;
-  readonly role: LinkRemoteKind;
+  readonly role: PeerOrClient;
   /** A node id or a client id. It is only a claim until the Answer proves it. */
   readonly id: string;
   /** `LINK_NONCE_BYTES`, hexadecimal. */

@@ -21,7 +21,7 @@ export interface CertificateRank {
   readonly index: LogIndex;
 }
 
-export function compareRank(a: CertificateRank, b: CertificateRank): number {
+export function compareCertificateRanks(a: CertificateRank, b: CertificateRank): number {
   if (a.epoch !== b.epoch) return a.epoch - b.epoch;
   return a.term !== b.term ? a.term - b.term : a.index - b.index;
 }

@@ -24,7 +24,7 @@ export function lastSequenceNumber({
 }
 
 /** A map key for a session, which is unique across all clients. */
-export function sessionKeyOf({
+export function sessionMapKey({
   client,
   session,
 }: Pick<RequestStatement, 'client' | 'session'>): string {

@@ -18,7 +18,7 @@ import type { Position, CertificateRank } from './position.ts';
 export const SUSPECT_REASONS = ['silent', 'stalled', 'rogue', 'resigned', 'joined'] as const;
 export type SuspectReason = (typeof SUSPECT_REASONS)[number];
 
-export type LinkRemoteKind = 'peer' | 'client';
+export type PeerOrClient = 'peer' | 'client';
 
 export type LinkSide = 'initiator' | 'acceptor';
 
@@ -31,7 +31,7 @@ export interface StatementFieldTypes {
   readonly hash: Hash;
   readonly index: LogIndex;
   readonly linkNonce: string;
-  readonly linkRole: LinkRemoteKind;
+  readonly linkRole: PeerOrClient;
   readonly linkSide: LinkSide;
   readonly nodeId: NodeId;
   readonly position: Position;

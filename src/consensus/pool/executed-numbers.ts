@@ -5,7 +5,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import type { FinishedRequest } from '../core.ts';
-import { sessionKeyOf } from '../model/request.ts';
+import { sessionMapKey } from '../model/request.ts';
 import type { RequestStatement } from '../model/statement.ts';
 
 interface Session {
@@ -28,14 +28,14 @@ export class ExecutedSequenceNumbers {
   }
 
   has({ first, ...request }: Pick<RequestStatement, 'client' | 'session' | 'first'>): boolean {
-    const session = this.#sessions.get(sessionKeyOf(request));
+    const session = this.#sessions.get(sessionMapKey(request));
     return session !== undefined && (first <= session.floor || session.used.has(first));
   }
 
   executed({ first, index, floor, ...request }: FinishedRequest): void {
     const isVoid = index === 0;
     if (isVoid && floor === 0n) return;
-    const key = sessionKeyOf(request);
+    const key = sessionMapKey(request);
     const session = this.#sessions.get(key) ?? { floor: 0n, used: new Set<bigint>() };
     this.#sessions.delete(key);
     this.#sessions.set(key, session);

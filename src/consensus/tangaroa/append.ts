@@ -63,7 +63,7 @@ export function onAppendResponse(
   { signed }: Verified<AppendEntriesResponse>,
 ): void {
   if (isResponseTooFarAhead(s, signed.statement)) chargePeerRateLimit(s, 'hint', signed.signer);
-  if (showsLeaderProgress(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
+  if (provesLeaderProgress(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
   s.tally.record(signed, s.chain);
 }
 
@@ -71,7 +71,7 @@ export function onAppendResponse(
  * S5: whether this is the leader's own Response, and names a higher accepted index than before. Voters need such
  * Responses to measure the leader's disk latency, even if they add nothing to a certificate.
  */
-export function showsLeaderProgress(
+export function provesLeaderProgress(
   s: TangaroaState,
   { signer, statement }: Signed<ResponseStatement>,
 ): boolean {

@@ -7,7 +7,7 @@ import type { VoteBundle } from '../model/entry.ts';
 import { electionBaseOf, compareBySigner } from '../model/certificate.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { RequestVote, VoteRefusal } from '../model/message.ts';
-import { compareRank } from '../model/position.ts';
+import { compareCertificateRanks } from '../model/position.ts';
 import { isQuorum } from '../model/quorum.ts';
 import type { Signed, VoteStatement } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
@@ -67,7 +67,9 @@ function highestHeld(
 ): ElectionBase {
   return offered.reduce(
     (best, base) =>
-      compareRank(base.rank, best.rank) > 0 && s.chain.holds(base.position) ? base : best,
+      compareCertificateRanks(base.rank, best.rank) > 0 && s.chain.holds(base.position)
+        ? base
+        : best,
     own,
   );
 }
@@ -85,7 +87,7 @@ export function onRequestVote(
   // E2: the base must be of this epoch and a lower term.
   if (statement.baseRank.epoch !== s.epoch || statement.baseRank.term >= s.term) return;
   if (!s.isVoter || signer === s.self) return;
-  if (compareRank(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);
+  if (compareCertificateRanks(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);
   refuse(s, from);
 }
 
@@ -151,5 +153,6 @@ export function onVoteRefusal(
   if (role.type !== 'candidate' || role.refusals.has(signed.signer)) return;
   const base = electionBaseOf(certificate);
   if (base.rank.epoch !== s.epoch || base.rank.term >= s.term) return;
-  if (compareRank(base.rank, role.base.rank) > 0) role.refusals.set(signed.signer, base);
+  if (compareCertificateRanks(base.rank, role.base.rank) > 0)
+    role.refusals.set(signed.signer, base);
 }

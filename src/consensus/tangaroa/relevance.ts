@@ -12,7 +12,7 @@ import type {
   PeerMessage,
 } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
-import { showsLeaderProgress, isResponseTooFarAhead } from './append.ts';
+import { provesLeaderProgress, isResponseTooFarAhead } from './append.ts';
 import { isRelevantFetchAnswer } from './fetch.ts';
 import { hasEnoughEvidence, isUsefulEvidence, revealsEquivocation } from './evidence.ts';
 import { isWithinPeerRateLimit } from './peer-rate-limit.ts';
@@ -138,7 +138,7 @@ function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): b
   const isTimely = !isResponseTooFarAhead(s, statement) || isWithinPeerRateLimit(s, 'hint', signer);
   return (
     (isAbove && isTimely && !s.tally.covers(message.signed)) ||
-    showsLeaderProgress(s, message.signed) ||
+    provesLeaderProgress(s, message.signed) ||
     ((isOffChain(s, accepted) || isOffChain(s, prepared)) && !hasEnoughEvidence(s, signer)) ||
     revealsEquivocation(s, message)
   );

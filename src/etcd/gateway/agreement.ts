@@ -21,7 +21,7 @@ import {
 } from '../machine/write.ts';
 import {
   decodeVoterAnswers,
-  highestProvenValue,
+  highestConfirmedClaim,
   longestAgreedPrefix,
   type SingleNodeAnswer,
 } from './claims.ts';
@@ -44,7 +44,7 @@ export function agreedRevision(
 ): ProvenRevisionCounters | null {
   const claims = decodeVoterAnswers(results);
   const reached = (of: keyof RevisionCounters | 'applied'): number =>
-    highestProvenValue(
+    highestConfirmedClaim(
       claims.map((claim) => claim[of]),
       faults,
     );
@@ -224,10 +224,13 @@ export function agreedHistory(
     .map((claim) => claim.applied);
   // A faulty node must not determine this index. A value too high would make the gateway wait for the next entry while
   // it still lacks writes. A value too low would cause useless queries.
-  const followed = highestProvenValue(applied, faults);
+  const followed = highestConfirmedClaim(applied, faults);
   const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
   return {
-    history: { ...history, compacted: Math.min(highestProvenValue(compacted, faults), revision) },
+    history: {
+      ...history,
+      compacted: Math.min(highestConfirmedClaim(compacted, faults), revision),
+    },
     followed: applied.length > faults && isSure ? followed : null,
   };
 }

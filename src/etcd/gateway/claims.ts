@@ -72,7 +72,7 @@ export function agreedRefusal(
  * The highest value that f+1 nodes claim to have reached, so that at least one honest node has reached it. Returns 0 if
  * there are fewer than f+1 claims.
  */
-export function highestProvenValue(claimed: readonly number[], faults: number): number {
+export function highestConfirmedClaim(claimed: readonly number[], faults: number): number {
   return claimed.toSorted((a, b) => b - a)[faults] ?? 0;
 }
 

@@ -65,8 +65,8 @@ export function chargeQueryBudget(
 }
 
 /**
- * The number of scans to charge for a query. A query that is ordered in the log (`findMark` is null) is always charged
- * one, because all releases must charge the same (W7).
+ * The scans to charge for a query: 0 for a lookup, otherwise 1. A query that is ordered in the log (`findMark` is null)
+ * always costs 1, so that all releases compute the same result (W7).
  */
 function scansOf(query: EtcdQuery, { findMark }: RawQueryContext): number {
   const isLookup =

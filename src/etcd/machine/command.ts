@@ -30,7 +30,7 @@ export interface LeaseGrantCommand {
   readonly lease: bigint;
   /** In seconds. */
   readonly ttl: number;
-  /** P4: the prefix of the keys to which the lease belongs; undefined for all keys. */
+  /** P4: only clients with access to this key prefix may use the lease; undefined means all keys. */
   readonly prefix?: string | undefined;
 }
 

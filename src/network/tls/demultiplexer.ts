@@ -9,7 +9,7 @@ import {
   ALPN_WITH_CERTIFICATES,
   describeCertificateError,
   channelBindingOf,
-  isKeyAuthenticatedTls,
+  isTlsWithoutCertificates,
   isValidityPeriodError,
   encryptedDialOptions,
   ALPN_WITHOUT_CERTIFICATES,
@@ -131,7 +131,7 @@ export class TlsDemultiplexer {
     if (owner === null) return null;
     // In an encrypted cluster, certificates are checked only if the operator requires them of clients.
     if (
-      isKeyAuthenticatedTls(socket) &&
+      isTlsWithoutCertificates(socket) &&
       (owner.kind === 'node' || !this.#options.wantsCertificates)
     )
       return null;

@@ -12,7 +12,7 @@ import { derToPem } from './pem.ts';
  * Creates a TLS server that does not listen, and must be handed its connections. `secured` is called when a TLS
  * handshake is complete.
  */
-export function createKeyAuthTlsServer(secured: (socket: TLSSocket) => void): Server {
+export function createTlsServerWithoutCerts(secured: (socket: TLSSocket) => void): Server {
   const server = new Server({ ALPNProtocols: [ALPN_WITHOUT_CERTIFICATES] }, secured);
   setSecureContext(server, secureContext({ ...throwawayCertificate(), ca: [] }));
   return server.on('tlsClientError', (_, socket) => socket.destroy());

@@ -39,7 +39,11 @@ import {
   decodeCustomMachineResult,
   encodeCustomMachineCommand,
 } from '../../../src/machine/custom-encoding.ts';
-import { itemDbRange, localIndexDbKey, STATE_RECORDS_RANGE } from '../../../src/machine/layout.ts';
+import {
+  itemDbKeyRange,
+  localIndexDbKey,
+  STATE_RECORDS_RANGE,
+} from '../../../src/machine/layout.ts';
 import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { withDeterminismCheck } from '../../../src/machine/determinism-check.ts';
 import type { ServiceName } from '../../../src/wire/service.ts';
@@ -242,7 +246,7 @@ export class EtcdMachineFixture {
   /** All writes that are still in the history. */
   async writes(): Promise<readonly Pick<KeyWrite, 'key' | 'value'>[]> {
     const { start, end } = recordRangeFrom(historyRecordKey({ revision: 0, place: 0 }));
-    const rows = await this.#database.iterator(itemDbRange(start, end)).all();
+    const rows = await this.#database.iterator(itemDbKeyRange(start, end)).all();
     return rows.map(([at, record]) => decodeEtcdRecord(at, HISTORY_RECORD, record));
   }
 

@@ -8,8 +8,8 @@ import { auditLog } from '../../../src/backup/audit-log.ts';
 import { BackupError } from '../../../src/backup/backup-error.ts';
 import { chooseRecoveryChain } from '../../../src/backup/recovery-chain.ts';
 import type { RecoveryChain } from '../../../src/backup/recovery-chain.ts';
-import { readOfflineLog } from '../../../src/backup/offline-log.ts';
-import type { OfflineLogCopy, OfflineLog } from '../../../src/backup/offline-log.ts';
+import { readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
+import type { StoppedNodeLogCopy, StoppedNodeLog } from '../../../src/backup/offline-log.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Epoch } from '../../../src/consensus/model/ids.ts';
@@ -37,7 +37,7 @@ async function copyOf(
   path: string,
   image: DiskImage,
   proofs: readonly EpochProof[] = [],
-): Promise<OfflineLogCopy> {
+): Promise<StoppedNodeLogCopy> {
   const database = memoryDatabase();
   await database.open();
   await database.batch(image.map(([key, value]) => ({ type: 'put', key, value })));
@@ -49,7 +49,7 @@ function hashAt({ log, tail }: RecoveryChain, index: number): string | undefined
 }
 
 /** The highest index that the node itself knows a quorum to have accepted. */
-function knownTo({ recovered: { committed, prepared } }: OfflineLog): number {
+function knownTo({ recovered: { committed, prepared } }: StoppedNodeLog): number {
   return Math.max(committed.index, prepared === null ? 0 : certifiedPosition(prepared).index);
 }
 
@@ -78,8 +78,8 @@ test(
       for (const { id, directory } of world.candidates) images.set(id, await directory.log.image());
       for (const ids of pairsOf([...images.keys()])) {
         const copies = await Promise.all(ids.map((id) => copyOf(id, images.get(id) ?? [])));
-        const logs: OfflineLog[] = [];
-        for (const copy of copies) logs.push(await readOfflineLog(copy, copies, judge));
+        const logs: StoppedNodeLog[] = [];
+        for (const copy of copies) logs.push(await readStoppedNodeLog(copy, copies, judge));
         const choice = await chooseRecoveryChain(logs, judge);
         for (const log of logs.filter(({ node }) => world.isHonest(node))) {
           let index = Math.min(knownTo(log), checkers.agreement.highest);
@@ -138,8 +138,8 @@ test(
         try {
           const copies = await Promise.all(some.map(([id, image]) => copyOf(id, image, proofs)));
           const others = copies.length === 1 ? null : copies;
-          const logs: OfflineLog[] = [];
-          for (const copy of copies) logs.push(await readOfflineLog(copy, others, judge));
+          const logs: StoppedNodeLog[] = [];
+          for (const copy of copies) logs.push(await readStoppedNodeLog(copy, others, judge));
           await chooseRecoveryChain(logs, judge);
           for (const log of logs) await auditLog(log, judge, () => undefined);
           judged++;

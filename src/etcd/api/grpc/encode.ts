@@ -133,7 +133,7 @@ export class ChunkedMessageEncoder {
     this.#kept = null;
   }
 
-  /** The message with its prefix; null if it was too large to be kept, so that it has to be read again. */
+  /** The message with its gRPC length prefix; null if it was too large to buffer. `encoded` then streams it. */
   get whole(): EncodedMessage | null {
     return this.#kept && joined(this.length, this.#kept);
   }

@@ -8,14 +8,14 @@ import { isValidSort } from './order.ts';
 type RequestedKeys = Pick<InboundProto<'RangeRequest'>, 'key' | 'range_end'>;
 
 /** A key that is too long gets the error of a request that is too large. */
-export function checkKey(key: Uint8Array): void {
+export function checkEtcdKey(key: Uint8Array): void {
   if (key.length === 0) throw etcdError('empty-key');
   if (key.length > limits.keyBytesMax) throw etcdError('too-large');
 }
 
 /** Checks the length only of a single key, because the bounds of a range may be longer than a key. */
 export function checkKeyRange({ key, range_end }: RequestedKeys): void {
-  if (range_end.length === 0 || key.length === 0) checkKey(key);
+  if (range_end.length === 0 || key.length === 0) checkEtcdKey(key);
 }
 
 export function checkRangeRequest(request: InboundProto<'RangeRequest'>): void {
@@ -34,7 +34,7 @@ export function checkRevision(revision: number): void {
 
 export function checkPutRequest(request: InboundProto<'PutRequest'>): void {
   const { key, value, lease, ignore_value, ignore_lease } = request;
-  checkKey(key);
+  checkEtcdKey(key);
   if (ignore_value && value.length > 0) throw etcdError('value-provided');
   if (ignore_lease && lease.toBigInt() !== 0n) throw etcdError('lease-provided');
   checkValueSize(value);

@@ -3,7 +3,7 @@ import type { KeyWrite } from '../../machine/write.ts';
 import { throwIfServerEndedStream, type EtcdCaller, type CallStream } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
-import { checkKey, checkValueSize } from '../kv/check.ts';
+import { checkEtcdKey, checkValueSize } from '../kv/check.ts';
 import { toKeyValue } from '../kv/key-value.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
@@ -39,7 +39,7 @@ export class LockElectionService {
     { key }: InboundProto<'UnlockRequest'>,
     caller: EtcdCaller,
   ): Promise<OutboundProto<'UnlockResponse'>> {
-    checkKey(key);
+    checkEtcdKey(key);
     const keys = { isRange: false, key } as const;
     const command = { type: 'delete-some', keys } as const;
     const { revision } = await this.#deps.cluster.execute(command, caller);
@@ -116,6 +116,6 @@ function leaderIn(first: KeyWrite): OutboundProto<'KeyValue'> {
 function toQueueEntry(leader: InboundProto<'LeaderKey'> | null): LockQueueEntry {
   if (leader === null) throw new EtcdError('UNKNOWN', '"leader" field must be provided');
   const { key, rev, lease } = leader;
-  checkKey(key);
+  checkEtcdKey(key);
   return { key, created: rev.toNumber(), lease: lease.toBigInt() };
 }

@@ -7,7 +7,7 @@ import type { EtcdOperation } from '../../machine/transaction-layout.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { EtcdError } from '../errors.ts';
-import { checkKey, checkValueSize } from '../kv/check.ts';
+import { checkEtcdKey, checkValueSize } from '../kv/check.ts';
 import { readRange, type RangeReadResult } from '../kv/history.ts';
 import { randomLeaseId } from '../lease/calls.ts';
 import { grantLease } from '../lease/permission.ts';
@@ -56,7 +56,7 @@ export class LockQueues {
     caller: EtcdCaller,
   ): Promise<LockQueueEntry> {
     const key = concatBytes(name, utf8(`/${lease.toString(16)}`));
-    checkKey(key);
+    checkEtcdKey(key);
     checkValueSize(value);
     const put = { type: 'put', key, value, lease } as const;
     const { hasChanged, revision } = await this.write({ key, created: 0 }, put, caller);

@@ -3,7 +3,7 @@ import { htmlElement } from '../../../monitoring/dashboard/elements.ts';
 import { LESSONS } from '../lessons/lessons.ts';
 import type { PageRoute } from '../run/link.ts';
 import { formatPageRoute } from '../run/link.ts';
-import { NEW_RUN_ROUTE } from './open-route.ts';
+import { NEW_SIMULATION_PAGE_ROUTE } from './open-route.ts';
 import type { PlayableSimulation } from './playback-run.ts';
 
 /** When the bar scrolls to the current link, this many pixels before it stay visible. */
@@ -22,7 +22,7 @@ export class LessonLinks {
   constructor(again: () => void) {
     this.#links = new Map([
       ...LESSONS.map(({ name, title }) => [name, link(title, { type: 'lesson', name })] as const),
-      ['play', link('Play', NEW_RUN_ROUTE)],
+      ['play', link('Play', NEW_SIMULATION_PAGE_ROUTE)],
     ]);
     const items = [...this.#links.values()].map((each) => htmlElement('li', {}, each));
     this.#list = htmlElement('ol', { id: 'lessons' }, ...items);

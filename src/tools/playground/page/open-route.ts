@@ -16,7 +16,12 @@ import {
 
 const PROTOCOLS = ['raft', 'tangaroa'] as const;
 
-export const NEW_RUN_ROUTE: PageRoute = { type: 'run', setup: LESSON_SETUP, actions: [], atMs: 0 };
+export const NEW_SIMULATION_PAGE_ROUTE: PageRoute = {
+  type: 'run',
+  setup: LESSON_SETUP,
+  actions: [],
+  atMs: 0,
+};
 
 export function createEmptyPlayback(runtime: SimRuntime): PlayableSimulation {
   return createFreePlayPlayback(
@@ -36,11 +41,14 @@ export function resolvePageRoute(hash: string): ResolvedPageRoute {
     const route = parsePageRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
     const isKnown = route.type !== 'lesson' || LESSONS.some(({ name }) => name === route.name);
     if (isKnown) return { route, fault: null };
-    return { route: NEW_RUN_ROUTE, fault: 'There is no such lesson. Choose one above.' };
+    return {
+      route: NEW_SIMULATION_PAGE_ROUTE,
+      fault: 'There is no such lesson. Choose one above.',
+    };
   } catch (error) {
     if (!(error instanceof PlaygroundLinkError)) throw error;
     const fault = `This link cannot be read: ${error.message}. Here is a new run.`;
-    return { route: NEW_RUN_ROUTE, fault };
+    return { route: NEW_SIMULATION_PAGE_ROUTE, fault };
   }
 }
 

@@ -6,7 +6,7 @@ import type { Entry } from '../../../consensus/model/entry.ts';
 import type { EpochProof } from '../../../consensus/model/certificate.ts';
 import { memberOf } from '../../../consensus/model/configuration.ts';
 import type { Epoch, Hash, NodeId } from '../../../consensus/model/ids.ts';
-import type { LinkRemoteKind } from '../../../consensus/model/statement.ts';
+import type { PeerOrClient } from '../../../consensus/model/statement.ts';
 import type { EpochHistory } from '../../../crypto/epochs.ts';
 import { makeSigner } from '../../../crypto/sign.ts';
 import type { NodeSigner } from '../../../crypto/sign.ts';
@@ -155,7 +155,7 @@ export class SimProcess {
       store,
       epochs,
       links,
-      linkKeys: (role: LinkRemoteKind, id: string) => known.keysOf(role, id),
+      linkKeys: (role: PeerOrClient, id: string) => known.keysOf(role, id),
       mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
       onState: (entry: Entry, isForBackup: boolean) => {
         snapshots?.applied(

@@ -174,8 +174,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'a leader has the entries that it builds on',
     edits: [
       [
-        'compareRank(base.rank, best.rank) > 0 && s.chain.holds(base.position) ? base : best,',
-        'compareRank(base.rank, best.rank) > 0 ? base : best,',
+        'compareCertificateRanks(base.rank, best.rank) > 0 && s.chain.holds(base.position) ? base : best,',
+        'compareCertificateRanks(base.rank, best.rank) > 0 ? base : best,',
       ],
     ],
   },
@@ -185,8 +185,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'no leader begins below an entry that may be committed',
     edits: [
       [
-        'if (compareRank(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
-        'if (compareRank(statement.baseRank, s.genesis.rank) >= 0) return vote(s, from, message);',
+        'if (compareCertificateRanks(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
+        'if (compareCertificateRanks(statement.baseRank, s.genesis.rank) >= 0) return vote(s, from, message);',
       ],
     ],
   },
@@ -207,12 +207,12 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: "two voters that are locked on two chains do not block each other's election forever",
     edits: [
       [
-        'if (compareRank(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
+        'if (compareCertificateRanks(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
         `const { position: locked } = s.lock;
   const below = s.chain.ascend(statement.base) ?? [];
   const contains =
     s.chain.isCommitted(locked) === true || below.some(({ hash }) => hash === locked.hash);
-  if (compareRank(statement.baseRank, s.lock.rank) >= 0 && contains) return vote(s, from, message);`,
+  if (compareCertificateRanks(statement.baseRank, s.lock.rank) >= 0 && contains) return vote(s, from, message);`,
       ],
     ],
   },
@@ -239,7 +239,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'a candidate that knows too little fetches the rest, and is elected',
     edits: [
       [
-        'if (compareRank(base.rank, role.base.rank) > 0) role.refusals.set',
+        'if (compareCertificateRanks(base.rank, role.base.rank) > 0) role.refusals.set',
         'if (base.rank.term > s.term) role.refusals.set',
       ],
     ],

@@ -8,7 +8,7 @@ import { limits } from '../../../../base/limits.ts';
 import type { HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { Position, CertificateRank } from '../../../../consensus/model/position.ts';
-import { compareRank } from '../../../../consensus/model/position.ts';
+import { compareCertificateRanks } from '../../../../consensus/model/position.ts';
 import type { ResponseStatement, Signed } from '../../../../consensus/model/statement.ts';
 import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
@@ -118,7 +118,7 @@ export function availableCertificates(me: Traitor, belowTerm: number): readonly 
     const one = assemblePrepareCertificate(me, term);
     if (one !== null) all.push(one);
   }
-  return all.sort((a, b) => compareRank(certificateRankOf(a), certificateRankOf(b)));
+  return all.sort((a, b) => compareCertificateRanks(certificateRankOf(a), certificateRankOf(b)));
 }
 
 /** Returns the lowest available certificate that outranks `rank`, as an election base. */
@@ -128,7 +128,7 @@ export function findNextHigherElectionBase(
   belowTerm: number,
 ): RankedElectionBase | null {
   const next = availableCertificates(me, belowTerm).find(
-    (one) => compareRank(certificateRankOf(one), rank) > 0,
+    (one) => compareCertificateRanks(certificateRankOf(one), rank) > 0,
   );
   return next === undefined ? null : electionBaseOf(next);
 }

@@ -4,7 +4,7 @@ import { electionBaseOf, certifiedPosition } from '../../../../consensus/model/c
 import type { Hash, NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
 import type { CertificateRank } from '../../../../consensus/model/position.ts';
-import { compareRank } from '../../../../consensus/model/position.ts';
+import { compareCertificateRanks } from '../../../../consensus/model/position.ts';
 import type { Attack, AttackDescriptor } from '../attack.ts';
 import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
@@ -120,7 +120,7 @@ const withheld: AttackDescriptor = {
     };
     const requests = onVoteRequests(({ signed: { signer, statement } }) => {
       if (hidden === null || hidden.rank.term >= statement.term) return;
-      if (compareRank(hidden.rank, statement.baseRank) <= 0) return;
+      if (compareCertificateRanks(hidden.rank, statement.baseRank) <= 0) return;
       const refusal = show === 'refusal' ? me.forge.refusal(me.id, statement.term, hidden) : null;
       if (refusal === null) return;
       me.log(`refuses ${signer} in term ${statement.term} with what it kept back`);
@@ -158,7 +158,7 @@ const belowBase: AttackDescriptor = {
     const offer = (term: number, rank: CertificateRank): RankedElectionBase | null => {
       for (let earlier = term - 1; earlier >= Math.max(2, term - TERMS_SEARCHED); earlier--) {
         const base = forgeOldTermCertificate(me, earlier);
-        if (base !== null && compareRank(base.rank, rank) > 0) return base;
+        if (base !== null && compareCertificateRanks(base.rank, rank) > 0) return base;
       }
       return null;
     };
@@ -195,7 +195,9 @@ const drip: AttackDescriptor = {
       if (statement.term !== term) shown = null;
       term = statement.term;
       const above =
-        shown !== null && compareRank(shown, statement.baseRank) > 0 ? shown : statement.baseRank;
+        shown !== null && compareCertificateRanks(shown, statement.baseRank) > 0
+          ? shown
+          : statement.baseRank;
       const next = findNextHigherElectionBase(me, above, term);
       const refusal = next === null ? null : me.forge.refusal(me.id, term, next);
       if (next === null || refusal === null) return;

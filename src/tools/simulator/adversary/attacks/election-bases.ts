@@ -9,7 +9,7 @@ import {
 import type { VoteBundle, HashedHeader } from '../../../../consensus/model/entry.ts';
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { PeerMessage, RequestVote } from '../../../../consensus/model/message.ts';
-import { compareRank } from '../../../../consensus/model/position.ts';
+import { compareCertificateRanks } from '../../../../consensus/model/position.ts';
 import type { Attack, AttackDescriptor, IncomingMessage, SenderId } from '../attack.ts';
 import type { RankedElectionBase } from '../forge.ts';
 import type { Traitor } from '../traitor.ts';
@@ -24,7 +24,7 @@ export function provableElectionBases(me: Traitor, term: number): readonly Ranke
   const all = [me.forge.genesisBase, ...shown, ...assembleBases(me, term)];
   const usable = all.filter(({ rank }) => rank.term < term);
   return [...new Map(usable.map((base) => [base.position.hash, base])).values()].sort((a, b) =>
-    compareRank(b.rank, a.rank),
+    compareCertificateRanks(b.rank, a.rank),
   );
 }
 
@@ -106,7 +106,7 @@ class OtherBases implements Attack {
     const bases = provableElectionBases(me, term).filter(
       ({ rank, position }) =>
         position.hash !== own.position.hash &&
-        (!this.#variant.onlyLower || compareRank(rank, own.rank) < 0),
+        (!this.#variant.onlyLower || compareCertificateRanks(rank, own.rank) < 0),
     );
     // An honest voter votes for at most n bases in a term. So the attack uses only the two highest bases, which are
     // likely to get votes, and one random base.
