@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
@@ -75,7 +75,9 @@ test('after a key rotation, the old key is erased, and the node starts with the 
   const before = readFileSync(keyFile, 'utf8');
   const out = await run('member', 'rotate-key', 'node2');
   const [, key] = /node2 has the key ([0-9a-f]{16})\n$/u.exec(out) ?? [];
-  await until(() => readFileSync(keyFile, 'utf8') !== before);
+  // `waitFor` also repeats a failed read: the switch takes two renames, and between them the file does not exist.
+  await vi.waitFor(() => expect(readFileSync(keyFile, 'utf8')).not.toBe(before), LIMIT_MS);
+  await until(() => !existsSync(file('c/node2/node.old.key')));
   const shown = await cluster.run(['keys', 'show', keyFile]);
   expect(shown.out).toMatch(new RegExp(`publicKey: +${key}`, 'u'));
   await cluster.end('SIGKILL', 'node2', 'node3');
