@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
+import { formatExactSize } from '../../src/base/text.ts';
 import { openInput, readInputBytes } from '../../src/cli/input/source.ts';
 import { readLines } from '../../src/cli/input/lines.ts';
 import type { InputLine } from '../../src/cli/input/lines.ts';
@@ -12,6 +13,7 @@ import {
   parseBytes,
   parseDuration,
   parseInt64,
+  parseSize,
   parseTtl,
 } from '../../src/cli/input/values.ts';
 import { COUNTER_MAX, COUNTER_MIN, EXPIRY_MS_MAX } from '../../src/key-value/value.ts';
@@ -172,6 +174,23 @@ describe('values', () => {
     expect(() => parseTtl('36501d')).toThrow('between 1ms and 36500d');
     for (const bad of ['', '5 s', '-1s', '0', '25h', 'soon'])
       expect(() => parseDuration(bad)).toThrow('duration');
+  });
+
+  test('a size without a prefix such as K is in bytes', () => {
+    const sizes = ['500', '500B', '500 b', '1k', '1.5KiB', '2MB', '8GiB', '1T'].map(parseSize);
+    expect(sizes).toEqual([500, 500, 500, 1_024, 1_536, 2 ** 21, 2 ** 33, 2 ** 40]);
+    for (const bad of ['', '0', '1.5', '1.5B', '-1', '0.0001K', '1P', 'KiB', '9999999T'])
+      expect(() => parseSize(bad)).toThrow('A size is a number and a unit');
+  });
+
+  test('a printed size is read back as the same size', () => {
+    const size = fc.tuple(fc.integer({ min: 1, max: 5_000 }), fc.nat(4));
+    fc.assert(
+      fc.property(size, ([count, power]) => {
+        const bytes = count * 1_024 ** power;
+        expect(parseSize(formatExactSize(bytes))).toBe(bytes);
+      }),
+    );
   });
 
   test('integers must be whole, and within limits', () => {
