@@ -11,7 +11,7 @@ import { encodeResult } from '../src/key-value/result.ts';
 import type { KeyValueResult } from '../src/key-value/result.ts';
 import { utf8 } from '../src/base/bytes.ts';
 import type { Genesis } from '../src/wire/genesis.ts';
-import { encodeRequestExecution, encodeReceiptQuery } from '../src/wire/receipt.ts';
+import { encodeExecutionRecord, encodeReceiptQuery } from '../src/wire/receipt.ts';
 import type { Receipt, ReceiptSignature } from '../src/wire/receipt.ts';
 import { encodeCommands } from '../src/wire/request.ts';
 import { testSecretKey } from './fixtures-crypto.ts';
@@ -76,7 +76,7 @@ export function makeReceipt(
       kind: 'read-reply',
       epoch,
       queryDigest: digest(encodeReceiptQuery(request)),
-      resultDigest: digest(encodeRequestExecution({ header, results })),
+      resultDigest: digest(encodeExecutionRecord({ header, results })),
       ...said,
     });
     return { signer: self, ...said, signature };

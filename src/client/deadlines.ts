@@ -9,7 +9,7 @@ export type CancelReason =
   | { readonly type: 'timeout'; readonly afterMs: number }
   | { readonly type: 'aborted'; readonly reason: unknown };
 
-export interface OperationCallbacks<T> {
+export interface PendingCallHandlers<T> {
   readonly resolve: (answer: T) => void;
   readonly reject: (error: TangaroaError) => void;
   /**
@@ -21,14 +21,14 @@ export interface OperationCallbacks<T> {
 /** The caller of an operation, who waits for its promise until a deadline. */
 export class WaitingCaller<T> {
   readonly timeoutMs: number;
-  readonly #callbacks: OperationCallbacks<T>;
+  readonly #callbacks: PendingCallHandlers<T>;
   /** The callers whose deadlines fall on the same tick, including this one. */
   readonly #group: Set<WaitingCaller<never>>;
   #stopListening: (() => void) | null = null;
 
   constructor(
     timeoutMs: number,
-    callbacks: OperationCallbacks<T>,
+    callbacks: PendingCallHandlers<T>,
     group: Set<WaitingCaller<never>>,
   ) {
     this.timeoutMs = timeoutMs;
@@ -101,7 +101,7 @@ export class DeadlineTracker {
   }
 
   /** @throws TangaroaError `aborted` if the signal has fired already */
-  begin<T>(options: CallOptions | undefined, callbacks: OperationCallbacks<T>): WaitingCaller<T> {
+  begin<T>(options: CallOptions | undefined, callbacks: PendingCallHandlers<T>): WaitingCaller<T> {
     const { timeoutMs = this.#defaultMs, signal = null } = options ?? {};
     if (signal?.aborted === true)
       throw clientError('aborted', 'aborted before it was sent', {

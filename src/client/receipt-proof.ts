@@ -54,7 +54,7 @@ export type ProvenReceipt = ReceiptContent & {
    * kept their old keys could have forged the receipt later.
    */
   readonly replaced: readonly NodeId[];
-  /** The number of voters in this epoch. */
+  /** The number of voters in the epoch in which the receipt was signed. */
   readonly voters: number;
 };
 

@@ -67,8 +67,8 @@ export class HandshakeInitiator {
   }
 
   /**
-   * Whether epoch frames, which are larger than others, may arrive. They may even if the acceptor's Challenge named no
-   * later epoch, because a new epoch may have begun since.
+   * Whether the large frames with epoch proofs are allowed now. They are allowed even if the acceptor's Challenge named
+   * no later epoch, because one may have begun since.
    */
   get takesEpochs(): boolean {
     return this.#challenge !== null && !this.#acceptorSignsFirst;

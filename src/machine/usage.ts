@@ -189,7 +189,7 @@ export class SpaceAccounting {
       await iterator.close();
     }
     const isDone = left > 0;
-    // The next entry continues at the lowest key after the last counted one.
+    // When the next log entry is executed, counting resumes just after the last counted key.
     this.#next = isDone || last === null ? null : singleKeyRange(fromItemDbKey(last)).end;
     for (const [i, limit] of this.#limits.entries())
       if (!limit.isCounted) {

@@ -96,8 +96,8 @@ async function nearestProof(
   index: LogIndex,
   highest: CommittedEntriesProof,
 ): Promise<CommittedEntriesProof> {
-  // If `highest` has no certificate, keep it: the peer then relies on the leader's signed head, and might reject a
-  // certificate.
+  // Return `highest` unchanged if it rests on the leader's signed head instead of a certificate. The peer then expects
+  // that head, and might reject a certificate.
   const commit = highest.commit === null ? null : await store.readCertificate(index);
   if (commit === null) return highest;
   const committed = certifiedPosition(commit);

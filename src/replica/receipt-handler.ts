@@ -11,7 +11,7 @@ import { encodeError } from '../machine/error-result.ts';
 import type { SessionLookupResult, RequestOutcome } from '../machine/machine.ts';
 import type { RequestingClient } from '../machine/raw.ts';
 import { nonceOfSession } from '../wire/early-reply.ts';
-import { encodeRequestExecution, encodeReceiptQuery } from '../wire/receipt.ts';
+import { encodeExecutionRecord, encodeReceiptQuery } from '../wire/receipt.ts';
 import { requestDigest } from '../wire/request.ts';
 import type { ClientResponder } from './client-responder.ts';
 import { rethrowAsReplicaFailure } from './failure.ts';
@@ -66,7 +66,7 @@ export class ReceiptHandler {
     if (replyKinds.of(request, [request]) !== 'receipt') return false;
     const queryDigest = context.digest(encodeReceiptQuery(statement));
     const read = { kind: 'read', client, nonce: nonceOfSession(session), queryDigest } as const;
-    const answer = encodeRequestExecution({ header, results });
+    const answer = encodeExecutionRecord({ header, results });
     answers.readReply({ statement: read }, machine.applied.index as LogIndex, answer);
     return true;
   }
@@ -80,11 +80,11 @@ export class ReceiptHandler {
     const { client } = request;
     if (client !== requester.id) return { result: encodeError('forbidden') };
     const found = await this.#find(request, nonce.slice(0, 2 * SESSION_ID_BYTES));
-    if (found === null) return { result: encodeRequestExecution(null) };
+    if (found === null) return { result: encodeExecutionRecord(null) };
     const header = await this.#headerAt(found.index as LogIndex, client);
     const results = found.results();
     const execution = header === null || results === null ? null : { header, results };
-    return { result: encodeRequestExecution(execution) };
+    return { result: encodeExecutionRecord(execution) };
   }
 
   /**

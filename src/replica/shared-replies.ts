@@ -37,8 +37,8 @@ export class SharedReplySender {
   }
 
   /**
-   * Sends the shared replies for an entry. Returns the digests of the requests that need no further reply from this
-   * node, because they got a shared reply or because other voters answer them.
+   * C10: sends an entry's results to many clients under one signature. Returns the digests of the requests that need no
+   * further reply from this node, because they got such a reply or because other voters answer them.
    */
   send(entry: Entry, outcomes: readonly RequestOutcome[]): ReadonlySet<Hash> {
     const { answers, replyKinds, replyPolicy } = this.#deps;

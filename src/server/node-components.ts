@@ -17,7 +17,7 @@ import { encodeBody } from '../wire/body.ts';
 import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
 import {
-  answerNextKeyQuery,
+  generateNextSigningKey,
   publicKeysOf,
   completeKeyRotation,
   whyNodeRemoved,
@@ -135,7 +135,7 @@ export async function openNodeComponents(
     mayRead,
     processStatus,
     answerNextKey: (requester: RequestingClient) =>
-      answerNextKeyQuery(data, requester, { newest, ed25519, log }),
+      generateNextSigningKey(data, requester, { newest, ed25519, log }),
     answerSnapshot: (query: SnapshotQuery, requester: RequestingClient) =>
       snapshots?.backups.answer(query, requester, options.machine.name),
     onState: (entry: Entry, isForBackup: boolean) => {

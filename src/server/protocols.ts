@@ -30,7 +30,7 @@ import { encodeEntryContent } from '../wire/payload.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { signingKeys } from './membership.ts';
-import type { NodeKeyLookup } from './membership.ts';
+import type { OwnKeyPairs } from './membership.ts';
 
 /** The dependencies of a replica that belong to the node, and do not depend on the protocol. */
 export type SharedReplicaDeps = Omit<
@@ -52,7 +52,7 @@ type ProtocolOverride<M extends AnyPeerMessage> = (
   honest: ConsensusProtocol<M>,
 ) => ConsensusProtocol<M>;
 
-type ReplicaOwner = Pick<NodeStorage, 'self' | 'genesis'> & { readonly keys: NodeKeyLookup };
+type ReplicaOwner = Pick<NodeStorage, 'self' | 'genesis'> & { readonly keys: OwnKeyPairs };
 
 /** Uses the protocol that the genesis document names. */
 export function createReplicaFactory(data: ReplicaOwner, ed25519: Ed25519): ReplicaFactory {

@@ -62,11 +62,11 @@ export function decodeReceiptQuery(bytes: Uint8Array): DecodeResult<RequestState
  * Encodes a voter's answer to a receipt query. `answer` is null, which gives no bytes, if the node does not know
  * whether the request was executed.
  */
-export function encodeRequestExecution(answer: RequestExecutionRecord | null): Uint8Array {
+export function encodeExecutionRecord(answer: RequestExecutionRecord | null): Uint8Array {
   return answer === null ? new Uint8Array() : encode(execution, answer);
 }
 
-export function decodeRequestExecution(
+export function decodeExecutionRecord(
   bytes: Uint8Array,
 ): DecodeResult<RequestExecutionRecord | null> {
   if (bytes.length === 0) return { ok: true, value: null };
@@ -156,7 +156,7 @@ export function receiptStatements(
   digest: HashFunction,
 ): readonly Signed<ReadReplyStatement>[] {
   const queryDigest = digest(encodeReceiptQuery(request));
-  const resultDigest = digest(encodeRequestExecution({ header, results }));
+  const resultDigest = digest(encodeExecutionRecord({ header, results }));
   return all.map(({ signer, signature: signed, ...fields }) => ({
     signer,
     statement: { kind: 'read-reply', epoch: of, queryDigest, resultDigest, ...fields },

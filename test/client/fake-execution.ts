@@ -1,6 +1,6 @@
 /** R1: an honest node's answer about a request. */
 import type { Epoch, Hash, LogIndex, Term } from '../../src/consensus/model/ids.ts';
-import { decodeReceiptQuery, encodeRequestExecution } from '../../src/wire/receipt.ts';
+import { decodeReceiptQuery, encodeExecutionRecord } from '../../src/wire/receipt.ts';
 import { requestDigest } from '../../src/wire/request.ts';
 import type { FakeCluster } from './fake-cluster.ts';
 import type { FakeExecutionResult } from './fake-machine.ts';
@@ -18,7 +18,7 @@ export function executionOf(
   };
   const ofProcess = inSession(nonce.slice(0, 16));
   const known = (ofProcess?.index ?? 0) > 0 ? ofProcess : inSession(undefined);
-  if (known === null || known.index === 0) return encodeRequestExecution(null);
+  if (known === null || known.index === 0) return encodeExecutionRecord(null);
   const header = {
     index: known.index as LogIndex,
     epoch: 0 as Epoch,
@@ -28,5 +28,5 @@ export function executionOf(
     timestamp: clock.wallStartMs,
     payloadDigest: 'bb'.repeat(32) as Hash,
   } as const;
-  return encodeRequestExecution({ header, results: known.results });
+  return encodeExecutionRecord({ header, results: known.results });
 }

@@ -6,7 +6,7 @@
 import { Random } from '../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { PROTOCOL_PROFILES } from '../../src/tools/simulator/protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../../src/tools/simulator/protocol-profiles.ts';
 import { FaultInjector } from '../../src/tools/simulator/faults.ts';
 import { nodeIdOfAddress } from '../../src/tools/simulator/network.ts';
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
@@ -72,7 +72,7 @@ export function planOf(protocol: ProtocolName, attacks: readonly string[] | null
 }
 
 async function record(protocol: ProtocolName): Promise<RecordedTraffic> {
-  const { catalogue: arsenal } = PROTOCOL_PROFILES[protocol];
+  const { catalogue: arsenal } = SIM_SETTINGS_BY_PROTOCOL[protocol];
   const attacks = protocol === 'tangaroa' ? arsenal.attacks.map(({ name }) => name) : null;
   const random = new Random(SEED);
   const world = new SimCluster(planOf(protocol, attacks), random, NODE_RUNTIME);

@@ -8,7 +8,7 @@ import { encodeError } from '../../src/machine/error-result.ts';
 import type { SessionLookupResult } from '../../src/machine/machine.ts';
 import { encodeReplyModeQuery, nonceOfSession } from '../../src/wire/early-reply.ts';
 import {
-  encodeRequestExecution,
+  encodeExecutionRecord,
   encodeReceiptQuery,
   RECEIPT_OPCODE,
 } from '../../src/wire/receipt.ts';
@@ -19,7 +19,7 @@ import { bob, cluster, HostFixture } from './harness.ts';
 const REQUEST = requestOf(cluster, { first: 5n });
 const RESULTS = [utf8('was')];
 const [, SECOND, THIRD] = chainOf(cluster, 3);
-const UNKNOWN = encodeRequestExecution(null);
+const UNKNOWN = encodeExecutionRecord(null);
 
 const known = (
   index: number,
@@ -50,7 +50,7 @@ const about = ({ statement }: ClientRequest): Uint8Array => encodeReceiptQuery(s
 test('R1: the answer names the entry that executed the request, and the results', async () => {
   const { header } = SECOND!;
   const said = await answer(known(header.index), about(REQUEST));
-  expect(said).toEqual(encodeRequestExecution({ header, results: RESULTS }));
+  expect(said).toEqual(encodeExecutionRecord({ header, results: RESULTS }));
 });
 
 test('R1: a node does not confirm a request that it does not know, or that was void', async () => {
@@ -64,7 +64,7 @@ test('R1: a node reads an entry from before its restart from the log, and confir
   const keep = (rig: HostFixture): void => void (rig.store.entries = [genesis]);
   const { header } = genesis;
   expect(await answer(known(header.index), about(REQUEST), keep)).toEqual(
-    encodeRequestExecution({ header, results: RESULTS }),
+    encodeExecutionRecord({ header, results: RESULTS }),
   );
   expect(await answer(known(header.index), about(REQUEST))).toEqual(UNKNOWN);
 });
@@ -125,9 +125,7 @@ describe('R2: a process that wants receipts', () => {
     if (message.kind !== 'read-reply') throw new Error(message.kind);
     expect(cluster.makeVerifier().reply(message).type).toBe('verified');
     const { header } = entry;
-    expect(message.result).toEqual(
-      encodeRequestExecution({ header, results: rig.machine.results }),
-    );
+    expect(message.result).toEqual(encodeExecutionRecord({ header, results: rig.machine.results }));
     const { nonce, queryDigest } = message.signed.statement;
     expect(nonce.startsWith(SESSION)).toBe(true);
     expect(queryDigest).toBe(portableDigest(encodeReceiptQuery(request.statement)));

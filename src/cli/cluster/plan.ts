@@ -213,7 +213,7 @@ export function clusterParameterFlags(): readonly Option[] {
  * The flags that describe a new cluster. If `known` is true, they have no defaults, because an existing cluster
  * provides the missing values.
  */
-export function newClusterFlags(known = false): readonly Option[] {
+export function flagsForNewCluster(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
     known ? new Option('-n, --nodes <count>', 'how many nodes').argParser(COUNT) : NODE_COUNT_FLAG,

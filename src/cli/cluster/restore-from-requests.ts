@@ -171,8 +171,8 @@ function genesisFor({ flags }: CliContext, parties: GenesisInputs, origin: Resto
     limits: flags.limits === undefined ? configuration.limits : keptSpaceLimits(flags.limits),
     parameters: parametersFromFlags(flags, configuration.parameters),
     known: clientsKeptByRestore(origin, []),
-    // V1: the seed makes the cluster id depend on the source. So if a party repeats the command with another source,
-    // its two signatures do not count as equivocation.
+    // V1: the seed makes the cluster id depend on the restored data. A party that repeats the command with other data
+    // then signs for another cluster, which is not equivocation.
     seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
   });
 }

@@ -32,7 +32,7 @@ import {
   nodesFromFlags,
   parametersFromFlags,
   parseClientArguments,
-  newClusterFlags,
+  flagsForNewCluster,
   trustDomainOf,
 } from '../cluster/plan.ts';
 import { DEFAULT_CLUSTER_DIRECTORY, JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
@@ -180,7 +180,7 @@ export function registerCliCommands(program: CliCommand): void {
     .flags(
       protocolFlag().default('tangaroa'),
       serviceFlag().default('key-value'),
-      ...newClusterFlags(),
+      ...flagsForNewCluster(),
       JSON_FLAG,
     )
     .addHelpText('after', EXAMPLES)

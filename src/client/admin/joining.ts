@@ -20,7 +20,7 @@ export interface Joining {
   readonly lacks: string | null;
 }
 
-/** The progress of the nodes that are joining as voters, and of any other future voter that is not ready. */
+/** The progress of new voters and of voters with a new key, and of any remaining voter that is not ready. */
 export function progressOfJoiningNodes(view: ClusterView): readonly Joining[] {
   const joins = joiningMembers(view.configuration);
   return (view.configuration.target ?? [])

@@ -10,7 +10,7 @@ import type { ClientReply, ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { READ_NONCE_BYTES } from '../../consensus/model/signing.ts';
 import { encodeResults } from '../../wire/client.ts';
-import { decodeRequestExecution, encodeReceiptQuery } from '../../wire/receipt.ts';
+import { decodeExecutionRecord, encodeReceiptQuery } from '../../wire/receipt.ts';
 import type { RequestExecutionRecord } from '../../wire/receipt.ts';
 import { formatReceipt } from '../../wire/receipt-file.ts';
 import { isReadCommand, resultToAnswer, decodeAnyCommandResult } from '../answers.ts';
@@ -150,7 +150,7 @@ export class ReceiptCollector {
 
   /** The caller has verified the signature of `answer`. */
   #count(pending: PendingReceipt, node: NodeId, answer: ReadReply): void {
-    const execution = decodeRequestExecution(answer.result);
+    const execution = decodeExecutionRecord(answer.result);
     if (!execution.ok) return this.#refused(pending, node, answer.result);
     if (execution.value === null || !this.#agrees(execution.value, pending)) return;
     pending.answers.set(node, answer);
@@ -289,7 +289,7 @@ export function isReceiptQueryAnswer(
 
 /** R1: decodes a voter's answer to a receipt query. Returns null if the answer is malformed or has no result. */
 export function decodeReceiptAnswer({ result }: ReadReply): RepliedRequestResult | null {
-  const execution = decodeRequestExecution(result);
+  const execution = decodeExecutionRecord(result);
   if (!execution.ok || execution.value === null) return null;
   const { header, results } = execution.value;
   return { index: header.index, results };

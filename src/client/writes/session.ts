@@ -81,8 +81,8 @@ export class ClientProcessSession {
   }
 
   /**
-   * Closes the session, so that `open` finds free sequence numbers again. Pass `isForgotten` if the nodes have evicted
-   * the session; the next session then gets a new id.
+   * Closes the session, so that the next `open` must look for unused sequence numbers. Pass `isForgotten` if the nodes
+   * have evicted the session; the next session then gets a new id.
    */
   close({ isForgotten }: { readonly isForgotten: boolean }): void {
     if (this.isOpen) this.#state = 'closed';

@@ -120,7 +120,7 @@ function isRecentlyActive({ activity, readies, now }: TangaroaState, id: NodeId)
 }
 
 /** M6: whether a Ready is worth verifying. One per signer and heartbeat interval is enough. */
-export function isRelevantReadyMessage(s: TangaroaState, signer: NodeId): boolean {
+export function isRelevantReadyToVote(s: TangaroaState, signer: NodeId): boolean {
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const receivedAtMs = s.readies.get(signer)?.receivedAtMs ?? -Infinity;
   return s.now.monotonicMs - receivedAtMs >= heartbeatIntervalMs / 2;

@@ -19,7 +19,7 @@ import { isWithinPeerRateLimit } from './peer-rate-limit.ts';
 import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts';
 import { isRelevantSilenceReport } from './standby.ts';
 import type { TangaroaState } from './state.ts';
-import { isRelevantReadyMessage } from './change.ts';
+import { isRelevantReadyToVote } from './change.ts';
 import { termRequestedBy } from './suspicion.ts';
 import {
   electionBaseKey,
@@ -81,7 +81,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return index > committed.index || (index === committed.index && epoch === s.epoch);
     }
     case 'ready':
-      return signer === from && isRelevantReadyMessage(s, signer);
+      return signer === from && isRelevantReadyToVote(s, signer);
     case 'silent':
       return isRelevantSilenceReport(s, message, from);
     case 'forward-change':

@@ -24,7 +24,7 @@ export function nodeCertificateOwner(epochs: EpochHistory, id: NodeId): Certific
   return { kind: 'node', name: id, host: address?.host ?? null };
 }
 
-/** Finds the node or client in the configuration whose name the other end of a link claims; null if there is none. */
+/** The owner that the other end of a link claims to be. Null for an unlisted client; a node's id is not checked here. */
 export function findClaimedCertOwner(
   epochs: EpochHistory,
   { role, id }: Pick<HelloFrame, 'role' | 'id'>,

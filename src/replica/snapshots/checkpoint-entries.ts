@@ -113,8 +113,8 @@ export class CheckpointEntryTracker {
     const isAwaited = isBlockingSet(epochs.configuration.voters, this.#forwarders);
     const [newest] = isAllowed || isAwaited ? candidates : [];
     if (newest === undefined && this.#due === null) return;
-    // A voter times the leader only for a snapshot that this process took. For an older snapshot, it cannot know
-    // whether the log already has the checkpoint entry.
+    // S1: a voter suspects the leader for a missing checkpoint entry only if this process took the snapshot. For an
+    // older snapshot, the log may already have the entry.
     const isTimed =
       isAllowed &&
       epochs.configuration.voters.includes(self) &&

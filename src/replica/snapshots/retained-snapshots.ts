@@ -8,10 +8,7 @@ import type { LocalSnapshot } from './snapshot-builder.ts';
 
 export class RetainedSnapshots {
   #named: LocalSnapshot | null = null;
-  /**
-   * The snapshot that replaced the log's deleted entries before `#named`. It is kept because peers may still be
-   * downloading it.
-   */
+  /** The previous value of `#named`. It is kept because peers may still be downloading it. */
   #previous: LocalSnapshot | null = null;
   #newest: readonly LocalSnapshot[] = [];
 

@@ -22,7 +22,7 @@ import { SimNodeKeys } from './node/keys.ts';
 import { SimNode } from './node/node.ts';
 import type { SimNodeEnvironment } from './node/environment.ts';
 import { genesisNodeNames, type SimPlan } from './plan.ts';
-import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import type { SimContext, SimProtocol } from './protocol.ts';
 import { SimRaft } from './raft/raft.ts';
 import type { SimRuntime } from './runtime.ts';
@@ -152,7 +152,7 @@ export class SimCluster implements SimNodeEnvironment {
   get hasTooManyTraitors(): boolean {
     return (
       this.plan.traitors.length >
-      PROTOCOL_PROFILES[this.plan.protocol].toleratedFaults(this.plan.nodes)
+      SIM_SETTINGS_BY_PROTOCOL[this.plan.protocol].toleratedFaults(this.plan.nodes)
     );
   }
 
@@ -243,7 +243,7 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
       clients: all
         .filter(({ kind }) => kind !== 'guest')
         .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
-      parameters: PROTOCOL_PROFILES[plan.protocol].parameters,
+      parameters: SIM_SETTINGS_BY_PROTOCOL[plan.protocol].parameters,
     },
     digest,
   );

@@ -9,7 +9,7 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 import type { AttackPlan } from './adversary/attack.ts';
 import { randomTraitorPlans, randomAttackTrigger } from './adversary/random-plans.ts';
 import type { AttackCatalogue, TraitorPlan } from './adversary/random-plans.ts';
-import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
@@ -185,7 +185,7 @@ function drawWatchAttacks(
 function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const maybe = (feature: string, oneIn = OFTEN): boolean => of(feature).chance(1, oneIn);
   const { sizes, storms, thinksMsMax, catalogue, toleratedFaults, hasRogueClients, hasBackoff } =
-    PROTOCOL_PROFILES[fixed.protocol];
+    SIM_SETTINGS_BY_PROTOCOL[fixed.protocol];
   const isRaft = fixed.protocol === 'raft';
   // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
   // sets `nodes`.

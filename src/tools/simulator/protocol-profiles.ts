@@ -18,7 +18,7 @@ import {
 import type { AttackCatalogue } from './adversary/random-plans.ts';
 import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from './raft/adversary/catalogue.ts';
 
-export interface ProtocolProfile {
+export interface SimProtocolSettings {
   readonly title: string;
   /** The cluster sizes to pick from. A size that is listed several times is more likely. */
   readonly sizes: readonly number[];
@@ -35,7 +35,7 @@ export interface ProtocolProfile {
   readonly hasBackoff: boolean;
 }
 
-export const PROTOCOL_PROFILES: Readonly<Record<ProtocolName, ProtocolProfile>> = {
+export const SIM_SETTINGS_BY_PROTOCOL: Readonly<Record<ProtocolName, SimProtocolSettings>> = {
   tangaroa: {
     title: 'Tangaroa',
     sizes: [4, 4, 4, 4, 5, 7, 3, 1],

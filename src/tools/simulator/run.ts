@@ -5,7 +5,7 @@
 import { Random } from '../../base/random.ts';
 import { shellQuote } from '../../base/text.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { PROTOCOL_PROFILES } from './protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -81,7 +81,7 @@ export class SimFailure extends Error {
  */
 function describeExcessFaults({ plan, nodeIds, hasTooManyTraitors, scripts }: SimCluster): string {
   if (!hasTooManyTraitors) return '';
-  const { title, toleratedFaults, catalogue } = PROTOCOL_PROFILES[plan.protocol];
+  const { title, toleratedFaults, catalogue } = SIM_SETTINGS_BY_PROTOCOL[plan.protocol];
   const triesOf = (name: string): string =>
     (scripts?.get(name)?.[plan.protocol] ?? catalogue.attacks.find((kind) => kind.name === name))
       ?.tries ?? '';

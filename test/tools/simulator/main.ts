@@ -10,7 +10,7 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { isProtocolName, PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
 import { CHECKER_DESCRIPTIONS } from '../../../src/tools/simulator/checkers/checker.ts';
-import { PROTOCOL_PROFILES } from '../../../src/tools/simulator/protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../../../src/tools/simulator/protocol-profiles.ts';
 import { listAllAttacks } from '../../../src/tools/simulator/adversary/random-plans.ts';
 import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
@@ -146,7 +146,7 @@ function readProtocol({ protocol = 'tangaroa' }: Values): ProtocolName {
 
 function readFixed(values: Values): SimPlanOverrides {
   const protocol = readProtocol(values);
-  const { catalogue: arsenal } = PROTOCOL_PROFILES[protocol];
+  const { catalogue: arsenal } = SIM_SETTINGS_BY_PROTOCOL[protocol];
   const known = listAllAttacks(arsenal);
   const attacks = values.attacks?.split(',') ?? null;
   for (const name of attacks ?? [])
@@ -170,7 +170,7 @@ function readFixed(values: Values): SimPlanOverrides {
 }
 
 function list(protocol: ProtocolName): string {
-  const kinds = listAllAttacks(PROTOCOL_PROFILES[protocol].catalogue);
+  const kinds = listAllAttacks(SIM_SETTINGS_BY_PROTOCOL[protocol].catalogue);
   const features = Object.entries(SIM_FEATURES)
     .filter(([, feature]) => [null, protocol].includes(feature.protocol))
     .map(([name, { what }]) => [name, what]);

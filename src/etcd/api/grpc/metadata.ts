@@ -1,7 +1,7 @@
 /** Parses `grpc-timeout` and encodes `grpc-message`. */
 import { EtcdError } from '../errors.ts';
 
-export const MS_PER_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
+export const MS_BY_GRPC_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1_000,
@@ -18,7 +18,7 @@ export function parseGrpcTimeout(header: string | undefined): number | null {
   const [, digits, unit = ''] = /^(\d{1,8})([HMSmun])$/u.exec(header) ?? [];
   if (digits === undefined)
     throw new EtcdError('INTERNAL', `malformed grpc-timeout: ${header.slice(0, 20)}`);
-  const timeoutMs = Number(digits) * (MS_PER_TIMEOUT_UNIT[unit] ?? 0);
+  const timeoutMs = Number(digits) * (MS_BY_GRPC_TIMEOUT_UNIT[unit] ?? 0);
   return timeoutMs > TIMER_DELAY_MS_MAX ? null : timeoutMs;
 }
 

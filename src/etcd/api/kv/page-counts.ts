@@ -8,7 +8,7 @@ import { nextPossibleKey } from './keys.ts';
 /** If a count was evicted from the cache, the next page counts its keys again. */
 const CACHED_COUNTS_MAX = 1_024;
 
-export interface PageCountCacheVersion {
+export interface KeyCountStateVersion {
   readonly at: WriteId;
   /**
    * How often the node has replaced its state (K6). It is part of the cache key, because counts from a replaced state
@@ -20,7 +20,7 @@ export interface PageCountCacheVersion {
 function cacheKey(
   start: Uint8Array,
   end: Uint8Array | null,
-  { at: { revision, place }, statesInstalled }: PageCountCacheVersion,
+  { at: { revision, place }, statesInstalled }: KeyCountStateVersion,
 ): string {
   const hex = (bytes: Uint8Array | null): string =>
     bytes === null ? '' : Buffer.from(bytes).toString('hex');
@@ -32,7 +32,7 @@ export class PageCountCache {
   readonly #counts = new Map<string, number>();
 
   /** Caches that `count` keys of the range `keys` follow `last`, the last key of a page. */
-  keep(keys: KeySelector, state: PageCountCacheVersion, last: Uint8Array, count: number): void {
+  keep(keys: KeySelector, state: KeyCountStateVersion, last: Uint8Array, count: number): void {
     if (!keys.isRange) return;
     if (this.#counts.size >= CACHED_COUNTS_MAX) {
       const [oldest = ''] = this.#counts.keys();
@@ -42,7 +42,7 @@ export class PageCountCache {
   }
 
   /** Returns the cached count for a page that begins at the start of `keys`; null if there is none. */
-  take(keys: KeySelector, state: PageCountCacheVersion): number | null {
+  take(keys: KeySelector, state: KeyCountStateVersion): number | null {
     return keys.isRange ? (this.#counts.get(cacheKey(keys.start, keys.end, state)) ?? null) : null;
   }
 }

@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { EtcdError } from '../errors.ts';
-import { TIMER_DELAY_MS_MAX, MS_PER_TIMEOUT_UNIT } from '../grpc/metadata.ts';
+import { TIMER_DELAY_MS_MAX, MS_BY_GRPC_TIMEOUT_UNIT } from '../grpc/metadata.ts';
 import type { RpcMethod } from '../messages/schema.ts';
 import type { EtcdLogger } from '../ports.ts';
 import { toCallError } from './failure.ts';
@@ -62,7 +62,7 @@ function timeoutOf({ headers }: HttpExchange): number | null {
     const text = `invalid grpc-timeout: ${header.slice(0, 20)}`;
     throw new EtcdError('INVALID_ARGUMENT', `${text}: it is a number and one of H, M, S, m, u, n`);
   }
-  const timeoutMs = Number(number) * (MS_PER_TIMEOUT_UNIT[unit] ?? 0);
+  const timeoutMs = Number(number) * (MS_BY_GRPC_TIMEOUT_UNIT[unit] ?? 0);
   if (timeoutMs < 0) throw deadlineExceededError();
   return timeoutMs === 0 || timeoutMs > TIMER_DELAY_MS_MAX ? null : timeoutMs;
 }

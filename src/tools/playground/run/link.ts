@@ -4,7 +4,7 @@ import { listAllAttacks } from '../../simulator/adversary/random-plans.ts';
 import type { SimPlanOverrides } from '../../simulator/plan.ts';
 import { SIM_FEATURES } from '../../simulator/features.ts';
 import { NO_PLAN_OVERRIDES } from '../../simulator/plan.ts';
-import { PROTOCOL_PROFILES } from '../../simulator/protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../../simulator/protocol-profiles.ts';
 import { isProtocolName } from '../../../wire/protocol.ts';
 import { formatPlaygroundAction, parsePlaygroundAction } from './action-text.ts';
 import type { PlaygroundSetup, TimedPlaygroundAction } from './setup.ts';
@@ -119,7 +119,9 @@ function readSeed(params: URLSearchParams): PageRoute {
   const protocol = params.get('protocol') ?? 'tangaroa';
   if (!isProtocolName(protocol))
     throw new PlaygroundLinkError(`no protocol “${sanitize(protocol, 20)}”`);
-  const known = listAllAttacks(PROTOCOL_PROFILES[protocol].catalogue).map(({ name }) => name);
+  const known = listAllAttacks(SIM_SETTINGS_BY_PROTOCOL[protocol].catalogue).map(
+    ({ name }) => name,
+  );
   const maybe = (name: keyof typeof NUMBERS): number | null =>
     params.has(name) ? readNumber(params, name, { max: NUMBERS[name] }) : null;
   const storm = maybe('storm');

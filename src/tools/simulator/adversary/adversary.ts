@@ -91,7 +91,7 @@ export class TangaroaAdversary implements SimAdversary {
     if (this.#overhearsReplies) this.#coordinator.overhearAnswer(from, frame);
   }
 
-  /** Whether a traitor has signed with the stolen key that an honest node had in this epoch. */
+  /** Whether the traitors have stolen the key with which the honest node `id` voted in `epoch`. */
   isKeyStolen(id: NodeId, epoch: Epoch): boolean {
     return this.#coordinator.isKeyStolen(id, epoch);
   }

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
 import { listAllAttacks } from '../../../../src/tools/simulator/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../../../src/tools/simulator/features.ts';
-import { PROTOCOL_PROFILES } from '../../../../src/tools/simulator/protocol-profiles.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../../../../src/tools/simulator/protocol-profiles.ts';
 import { RULES } from '../../../docs/rules.ts';
 import { MUTANTS } from './catalogue.ts';
 import type { Mutant } from './mutant.ts';
@@ -55,7 +55,7 @@ test('every mutant has a unique name, and breaks a rule of the protocol', () => 
 
 test('the fixed features of every mutant exist', () => {
   for (const { fixed } of MUTANTS) {
-    const { catalogue: arsenal } = PROTOCOL_PROFILES[fixed?.protocol ?? 'tangaroa'];
+    const { catalogue: arsenal } = SIM_SETTINGS_BY_PROTOCOL[fixed?.protocol ?? 'tangaroa'];
     const attacks = listAllAttacks(arsenal).map(({ name }) => name);
     for (const name of fixed?.attacks ?? []) expect(attacks).toContain(name);
     for (const name of fixed?.without ?? [])

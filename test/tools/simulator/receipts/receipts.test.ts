@@ -15,7 +15,7 @@ import { healAllFaults, FaultInjector } from '../../../../src/tools/simulator/fa
 import { randomSimPlan, NO_PLAN_OVERRIDES } from '../../../../src/tools/simulator/plan.ts';
 import { SimCluster } from '../../../../src/tools/simulator/cluster.ts';
 import { encodeBody } from '../../../../src/wire/body.ts';
-import { encodeRequestExecution, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
+import { encodeExecutionRecord, encodeReceiptQuery } from '../../../../src/wire/receipt.ts';
 import type { Receipt } from '../../../../src/wire/receipt.ts';
 import { formatReceipt, parseReceipt } from '../../../../src/wire/receipt-file.ts';
 import { NODE_RUNTIME } from '../node-runtime.ts';
@@ -106,7 +106,7 @@ function forge(all: readonly Receipt[], world: SimCluster, random: Random): void
   const { secretKey } = world.keysOf(liar).present;
   const signer = makeSigner({ self: liar, secretKey, clusterId, digest }, { ed25519, encodeBody });
   const saidOf = ({ request, ...execution }: Pick<Receipt, 'request' | 'header' | 'results'>) =>
-    digest(encodeReceiptQuery(request)) + digest(encodeRequestExecution(execution));
+    digest(encodeReceiptQuery(request)) + digest(encodeExecutionRecord(execution));
   const truths = new Set(all.map(saidOf));
   let forged = 0;
   while (forged < FORGERIES) {
@@ -124,7 +124,7 @@ function forge(all: readonly Receipt[], world: SimCluster, random: Random): void
       kind: 'read-reply',
       epoch: a.epoch,
       queryDigest: digest(encodeReceiptQuery(request)),
-      resultDigest: digest(encodeRequestExecution(made)),
+      resultDigest: digest(encodeExecutionRecord(made)),
       ...said,
     });
     const others = new Map([...a.signatures, ...b.signatures].map((each) => [each.signer, each]));
