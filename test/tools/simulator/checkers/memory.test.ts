@@ -147,7 +147,7 @@ test('the queues of the host have limits', () => {
 
 /** Private containers, which the checker cannot see. A new one in these files must also be in their `sizes`. */
 test.for([
-  ['tangaroa/chain', ['recent', 'held', 'path']],
+  ['tangaroa/entry-tree', ['recent', 'held', 'path']],
   ['tangaroa/tally', ['voters', 'responses']],
   ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'usage', 'executedNumbers']],
   ['tangaroa/equivocation', ['claims']],
