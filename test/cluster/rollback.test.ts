@@ -11,16 +11,15 @@ test(
     await using stage = await BackupFixture.make();
     const [other] = await stage.start('old');
     const client = await stage.client('old');
-    await client.put('greeting', 'hello');
+    const { index: newestInCopy } = await client.put('greeting', 'hello');
     await stage.stop('old', ['node4']);
     const [now, copy] = [stage.path('old/node4'), stage.path('copy')];
     cpSync(now, copy, { recursive: true });
     const heard = (): number =>
       other?.status().core.progress.find(({ node }) => node === 'node4')?.accepted ?? 0;
-    const before = other?.status().core.committed.index ?? 0;
     await stage.start('old', ['node4']);
     // Waits until another node has received a newer signed statement from this one.
-    while (heard() <= before) {
+    while (heard() <= newestInCopy) {
       await client.put('greeting', 'kia ora');
       await sleep(200);
     }
