@@ -17,8 +17,8 @@ import {
   wrongResultsAttack,
   falseAcknowledgementAttack,
 } from '../../../src/tools/simulator/adversary/attacks/false-replies.ts';
-import * as dictators from '../../../src/tools/simulator/raft/adversary/attacks/false-leaders.ts';
-import * as rulers from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
+import * as falseLeaders from '../../../src/tools/simulator/raft/adversary/attacks/false-leaders.ts';
+import * as abusiveLeaders from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 import { VICTIM_CLIENT } from '../lab/cluster.ts';
 import { loadRecordKey } from '../load/write-log.ts';
@@ -52,7 +52,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     by: 'leader',
     convicts: true,
     tangaroa: [makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'drawn' }), 'echo'],
-    raft: [dictators.raftEquivocateAttack],
+    raft: [falseLeaders.raftEquivocateAttack],
   },
   {
     name: 'equivocate-one',
@@ -62,7 +62,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     by: 'leader',
     convicts: true,
     tangaroa: [makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'alone' })],
-    raft: [dictators.raftDeceiveOneFollowerAttack],
+    raft: [falseLeaders.raftDeceiveOneFollowerAttack],
   },
   {
     name: 'rewrite-history',
@@ -73,7 +73,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     by: 'leader',
     convicts: true,
     tangaroa: ['rewrite'],
-    raft: [dictators.raftRewriteHistoryAttack],
+    raft: [falseLeaders.raftRewriteHistoryAttack],
   },
   {
     name: 'commit-early',
@@ -82,7 +82,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds: 'followers trust only certificates, which contain the signatures of a quorum (N5, N6)',
     by: 'leader',
     tangaroa: [falseCommitAttack(['premature', 'too few', 'too few'])],
-    raft: [dictators.raftCommitEarlyAttack],
+    raft: [falseLeaders.raftCommitEarlyAttack],
   },
   {
     name: 'forge-requests',
@@ -91,7 +91,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       "every voter checks the client's signature on each request (C1, N2), and suspects a leader that orders a forged one (S1)",
     by: 'leader',
     tangaroa: [invalidEntryAttack('forged request')],
-    raft: [rulers.raftForgeRequestsAttack(victimOf, loadRecordKey(VICTIM_CLIENT, 0))],
+    raft: [abusiveLeaders.raftForgeRequestsAttack(victimOf, loadRecordKey(VICTIM_CLIENT, 0))],
   },
   {
     name: 'alter-requests',
@@ -100,7 +100,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       "a request's signature covers its commands (C1, N2). Voters suspect a leader that orders an altered request (S1)",
     by: 'leader',
     tangaroa: [invalidEntryAttack('altered request')],
-    raft: [rulers.raftAlterRequestsAttack],
+    raft: [abusiveLeaders.raftAlterRequestsAttack],
   },
   {
     name: 'wrong-results',
@@ -110,7 +110,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     by: 'leader',
     tangaroa: [wrongResultsAttack, wrongReadsAttack],
     deceivesPrograms: true,
-    raft: [rulers.raftWrongResultsAttack],
+    raft: [abusiveLeaders.raftWrongResultsAttack],
   },
   {
     name: 'false-acknowledgement',
@@ -119,7 +119,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'a client needs the same result from f+1 voters, and sends to all nodes if they do not agree in time (C3, C4). Voters depose a leader that does not serve clients (S1)',
     by: 'leader',
     tangaroa: [falseAcknowledgementAttack],
-    raft: [rulers.raftFalseAcknowledgementAttack],
+    raft: [abusiveLeaders.raftFalseAcknowledgementAttack],
   },
   {
     name: 'future-timestamps',
@@ -144,7 +144,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'a voter that is left out gets the Responses of the others, and fetches the entries from them (N2, N4, F2)',
     by: 'leader',
     tangaroa: [excludeVotersAttack],
-    raft: [rulers.raftIgnoreFollowerAttack],
+    raft: [abusiveLeaders.raftIgnoreFollowerAttack],
   },
   {
     name: 'censor',
@@ -153,7 +153,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'every voter times the requests of its own clients, and suspects a leader that lets one wait too long (S1, S4)',
     by: 'leader',
     tangaroa: [censorAttack(({ coordinator }) => victimOf(coordinator))],
-    raft: [rulers.raftCensorAttack(victimOf)],
+    raft: [abusiveLeaders.raftCensorAttack(victimOf)],
   },
   {
     name: 'stall',
@@ -163,7 +163,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'clients show their requests to all voters, which time them and replace the slow leader (S5, C11)',
     by: 'leader',
     tangaroa: [delayRequestsAttack(() => STALL_PER_MILLE)],
-    raft: [rulers.raftDelayRequestsAttack(STALL_PER_MILLE)],
+    raft: [abusiveLeaders.raftDelayRequestsAttack(STALL_PER_MILLE)],
   },
   {
     name: 'idle',
@@ -171,7 +171,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds: 'heartbeats do not reset the timers of waiting requests (S1 stalled)',
     by: 'leader',
     tangaroa: [orderNothingAttack(() => 'heartbeats')],
-    raft: [rulers.raftDelayRequestsAttack(0)],
+    raft: [abusiveLeaders.raftDelayRequestsAttack(0)],
   },
   {
     name: 'quit',
@@ -179,6 +179,6 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds: 'the next candidate leads the next term at once, without a timeout (S1 resigned, E1)',
     by: 'leader',
     tangaroa: [resignAtOnceAttack],
-    raft: [rulers.raftResignAttack],
+    raft: [abusiveLeaders.raftResignAttack],
   },
 ];
