@@ -179,11 +179,13 @@ describe('values', () => {
   test('a size without a prefix such as K is in bytes', () => {
     const sizes = ['500', '500B', '500 b', '1k', '1.5KiB', '2MB', '8GiB', '1T'].map(parseSize);
     expect(sizes).toEqual([500, 500, 500, 1_024, 1_536, 2 ** 21, 2 ** 33, 2 ** 40]);
-    for (const bad of ['', '0', '1.5', '1.5B', '-1', '0.0001K', '1P', 'KiB', '9999999T'])
-      expect(() => parseSize(bad)).toThrow('A size is a number and a unit');
+    for (const bad of ['', '0', '1.5', '1.5B', '-1', '0.0001K', '1P', 'KiB', '8192T'])
+      expect(() => parseSize(bad)).toThrow('from 1B to 8191TiB');
+    expect(parseSize('8191TiB')).toBe(8_191 * 2 ** 40);
   });
 
-  test('a printed size is read back as the same size', () => {
+  test('a printed size has a unit, and is read back as the same size', () => {
+    expect([5_000, 2_048].map(formatExactSize)).toEqual(['5000B', '2KiB']);
     const size = fc.tuple(fc.integer({ min: 1, max: 5_000 }), fc.nat(4));
     fc.assert(
       fc.property(size, ([count, power]) => {

@@ -87,7 +87,7 @@ function diagnose(
       const executed = requestsExecutedBetween(view, earlier);
       const healthy =
         executed === 0
-          ? `no request was executed in ${observeMs} ms${describePending(view)}: ask again while the slow requests run`
+          ? `no request was executed in ${observeMs} ms${describePending(view)}: if requests are slow, ask again while they run`
           : `nothing is slow: ${pluralize(executed, 'request')} in ${observeMs} ms, each executed soon after it was ordered`;
       const cause = diagnoseSlowness(view, earlier);
       const replaced = cause?.code === 'slow-leader' ? null : lastSlowLeader(view);
