@@ -39,7 +39,7 @@ export function checkLevelDbJournal(bytes: Uint8Array): JournalCheckResult {
   const badSequences: number[] = [];
   for (const fragment of journalFragmentsOf(bytes)) {
     const { start, end, isFirst } = fragment;
-    const isIntact = matchesChecksum(bytes, fragment);
+    const isIntact = matchesJournalChecksum(bytes, fragment);
     const hasSequence = isFirst && start + SEQUENCE_NUMBER_BYTES <= end;
     if (hasSequence && view.getBigUint64(start, true) > SEQUENCE_MAX) {
       badSequences.push(start);
@@ -68,11 +68,11 @@ export function restoreSequenceNumbers(bytes: Uint8Array): boolean {
   let isChanged = false;
   for (const write of writes.reverse()) {
     const { start } = write;
-    if (next !== null && !matchesChecksum(bytes, write)) {
+    if (next !== null && !matchesJournalChecksum(bytes, write)) {
       const stored = view.getBigUint64(start, true);
       const count = view.getUint32(start + SEQUENCE_NUMBER_BYTES, true);
       view.setBigUint64(start, next - BigInt(count), true);
-      if (matchesChecksum(bytes, write)) isChanged = true;
+      if (matchesJournalChecksum(bytes, write)) isChanged = true;
       else view.setBigUint64(start, stored, true);
     }
     next = view.getBigUint64(start, true);
@@ -106,7 +106,10 @@ export function* journalFragmentsOf(
   }
 }
 
-function matchesChecksum(bytes: Uint8Array, { start, end, isCut }: JournalFragment): boolean {
+export function matchesJournalChecksum(
+  bytes: Uint8Array,
+  { start, end, isCut }: JournalFragment,
+): boolean {
   const stored = viewOf(bytes).getUint32(start - HEADER_BYTES, true);
   return !isCut && stored === maskedCrc32c(bytes.subarray(start - 1, end));
 }

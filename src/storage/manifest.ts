@@ -1,9 +1,9 @@
 /** Reads LevelDB's manifest: a journal whose records are edits to the set of tables (LevelDB's db/version_edit.cc). */
-import { checkLevelDbJournal, journalFragmentsOf } from './journal.ts';
+import { checkLevelDbJournal, journalFragmentsOf, matchesJournalChecksum } from './journal.ts';
 import { LevelDbDecoder, nullOnRangeError } from './tables.ts';
 
 const NEW_TABLE = 7;
-/** The fields that follow each tag. */
+/** The fields that follow each tag. LevelDB's `enum Tag` names them; all but `NEW_TABLE` are only skipped. */
 const FIELDS: Readonly<Record<number, readonly ('number' | 'bytes')[]>> = {
   1: ['bytes'],
   2: ['number'],
@@ -17,12 +17,14 @@ const FIELDS: Readonly<Record<number, readonly ('number' | 'bytes')[]>> = {
 };
 
 /**
- * The numbers of all tables that a manifest has ever listed, or null if it is malformed. LevelDB lists a table only
+ * The numbers of all tables that a manifest has ever listed, or null if it is damaged. LevelDB lists a table only
  * after syncing it, so a crash cannot have left one of these unfinished.
  */
 export function finishedTableNumbers(manifest: Buffer): ReadonlySet<number> | null {
+  // `isDamaged` does not apply, because it also checks sequence numbers, with which a manifest's records do not begin.
   const { end } = checkLevelDbJournal(manifest);
   const fragments = [...journalFragmentsOf(manifest.subarray(0, end))];
+  if (!fragments.every((each) => matchesJournalChecksum(manifest, each))) return null;
   const edits = Buffer.concat(fragments.map((each) => manifest.subarray(each.start, each.end)));
   return nullOnRangeError(() => readNewTables(new LevelDbDecoder(edits)));
 }

@@ -18,6 +18,7 @@ import process from 'node:process';
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
+import { finishedTableNumbers } from '../../src/storage/manifest.ts';
 import { useTempDirectory } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
@@ -123,6 +124,15 @@ test('without a manifest all tables are checked, because the repair adopts them 
   change(table, readFileSync(table).indexOf('a key') - 3, 1);
   rmSync(join(directory, 'log', 'CURRENT'));
   expect(await afterCrashes()).toEqual({ records: 2, isDamaged: true });
+});
+
+test('a manifest with a damaged record does not decide which tables are checked', async () => {
+  const table = await makeTable(3);
+  const log = join(directory, 'log');
+  const manifest = readFileSync(join(log, readFileSync(join(log, 'CURRENT'), 'utf8').trim()));
+  expect(finishedTableNumbers(manifest)).toEqual(new Set([Number.parseInt(basename(table), 10)]));
+  manifest.write('X', manifest.indexOf('Comparator'));
+  expect(finishedTableNumbers(manifest)).toBe(null);
 });
 
 test('a start repairs nothing if another process has opened the log during its check', async () => {
