@@ -50,9 +50,9 @@ export async function createClusterFiles(
       await extend?.(staging, cluster);
       if (plan.trustDomain !== undefined) {
         // Loaded on demand, because most clusters have no certificates.
-        const { issueMissingTlsCerts: makeCertificates } = await import('./certificates.ts');
+        const { issueMissingTlsCerts } = await import('./certificates.ts');
         const { clients } = cluster.genesis.document;
-        await makeCertificates(staging, plan.trustDomain, plan.voters, clients);
+        await issueMissingTlsCerts(staging, plan.trustDomain, plan.voters, clients);
       }
       if (plan.encrypted === true && plan.service === 'etcd')
         for (const { member, secretKey } of cluster.clients)

@@ -153,9 +153,8 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
       await sleep(50, undefined, { signal: call.signal });
     }
     const { sealed } = await client.configuration(call);
-    const { findSealingKeyIdsInUse: sampleSealingKeyIds } =
-      await import('../../server/seal-values.ts');
-    const keyIds = await sampleSealingKeyIds(optionsOf(session, prefix), client).catch(
+    const { findSealingKeyIdsInUse } = await import('../../server/seal-values.ts');
+    const keyIds = await findSealingKeyIdsInUse(optionsOf(session, prefix), client).catch(
       (error: unknown) => {
         // Ignores the error, because this client may lack the right to read under the prefix.
         if (error instanceof TangaroaError && error.code !== 'aborted') return [];

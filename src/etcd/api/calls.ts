@@ -52,8 +52,8 @@ export type EtcdServices = Readonly<Record<string, object>>;
 const TRIES_MAX = 3;
 
 /**
- * W11: runs `answer` again after a `RevisionViewLostError`, unless the call may have written. `answer` must not throw that
- * error once it has sent a part of the response.
+ * W11: runs `answer` again after a `RevisionViewLostError`, unless the call may have written. `answer` must not throw
+ * that error once it has sent a part of the response.
  */
 export function retryOnLostRevisionView(
   caller: Pick<EtcdCaller, 'writes'>,

@@ -71,7 +71,8 @@ export function permitsAccesses(role: string, touched: readonly KeyRangeAccess[]
 }
 
 /**
- * P4: compaction affects the old values of all keys, so it needs the `compactor` privilege or the right to write all keys.
+ * P4: compaction affects the old values of all keys, so it needs the `compactor` privilege or the right to write all
+ * keys.
  */
 export function mayCompact(role: string): boolean {
   return roleHasPrivilege(role, 'compactor') || permitsAccesses(role, [accessToAllKeys('write')]);

@@ -117,8 +117,8 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
     if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer))
       continue;
     // Loaded on demand, because most nodes never make certificates.
-    const { issueCertFromNodeCa: issueFromNodeAuthority } = await import('./authority.ts');
-    const { certificate, key } = await issueFromNodeAuthority(name, issuer, kind);
+    const { issueCertFromNodeCa } = await import('./authority.ts');
+    const { certificate, key } = await issueCertFromNodeCa(name, issuer, kind);
     await writePem(files[kind], certificate, key);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The types for attack scripts (docs/attacks.md). A script has the hooks of `Attack` and the node of `AttackerNodeApi`. It
- * runs against both protocols, and gets its own copies of messages, with plain numbers and strings.
+ * The types for attack scripts (docs/attacks.md). A script has the hooks of `Attack` and the node of `AttackerNodeApi`.
+ * It runs against both protocols, and gets its own copies of messages, with plain numbers and strings.
  */
 import type { Random } from '../../../base/random.ts';
 import type { CoreStatus } from '../../../consensus/core.ts';

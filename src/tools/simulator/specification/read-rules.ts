@@ -1,6 +1,7 @@
 /**
- * C5: the rules for reads, in the form of `rules.ts`. Reads need rules, because a query may be in flight while the epoch
- * changes. `explore-reads.ts` model-checks them, and the checker `specification` checks every read of the client library.
+ * C5: the rules for reads, in the form of `rules.ts`. Reads need rules, because a query may be in flight while the
+ * epoch changes. `explore-reads.ts` model-checks them, and the checker `specification` checks every read of the client
+ * library.
  */
 import type { SigningRule } from './rules.ts';
 import { specFaultsTolerated, specQuorumSize } from './rules.ts';

@@ -3,16 +3,16 @@
  * here, in a form that a program can check. They need no messages and no time: a voter is the list of what it has
  * signed, and everybody may know that list.
  *
- * `explore.ts` model-checks the rules for a few voters. `conformance.ts` checks the implementation against the rules in every
- * run of the simulator.
+ * `explore.ts` model-checks the rules for a few voters. `conformance.ts` checks the implementation against the rules in
+ * every run of the simulator.
  *
  * All of this is about a single epoch. The next epoch has other voters and the same rules, and begins with the entry
  * that ended this one.
  *
- * Clients that write need no rule of their own. An early reply says that a voter has prepared an entry. So a client that
- * waits for a quorum of early replies does the same as a node that commits (C7). All other replies say that the voter has
- * committed the entry and executed the request (`COMMITTED_REPLY_RULE`). So f+1 equal replies include one from an honest
- * node that has done so (C3). This holds for any choice of voters, and also for shared replies (C10).
+ * Clients that write need no rule of their own. An early reply says that a voter has prepared an entry. So a client
+ * that waits for a quorum of early replies does the same as a node that commits (C7). All other replies say that the
+ * voter has committed the entry and executed the request (`COMMITTED_REPLY_RULE`). So f+1 equal replies include one
+ * from an honest node that has done so (C3). This holds for any choice of voters, and also for shared replies (C10).
  *
  * `read-rules.ts` has the rules for reads.
  *
