@@ -11,7 +11,11 @@ import type { RequestBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
 import {
+  EXPIRY_INDEX_RANGE,
+  expiryIndexKey,
   isItemDbKey,
+  parseExpiryIndexKey,
+  toItemDbKey,
   itemDbKeyRange,
   fromItemDbKey,
   recordLayout,
@@ -45,9 +49,10 @@ const layout: Codec<Sums> = struct<Sums>({
 });
 const SUMS = recordLayout(layout, () => 'sums of the space under prefixes');
 
-export function readUsedSpace(database: DatabaseReader): readonly UsedSpace[] {
+export function readUsedSpace(database: DatabaseReader): DiscountedSpace {
   const record = database.getSync(SPACE_USAGE_KEY);
-  return record === undefined ? [] : SUMS.decode(SPACE_USAGE_KEY, record).prefixes;
+  const sums = record === undefined ? [] : SUMS.decode(SPACE_USAGE_KEY, record).prefixes;
+  return { sums, next: EXPIRY_INDEX_RANGE.gte };
 }
 
 const EXECUTOR_BUDGET: Pick<RequestBudget, 'begin'> = { begin: () => null };
@@ -63,6 +68,57 @@ const defaultSizeOf: RecordSizeFunction = (key, record) => ({
   bytes: key.length + record.length + RECORD_OVERHEAD_BYTES,
 });
 
+function chargeOf(
+  { sizeOf = defaultSizeOf, expiryOf }: RawMachine,
+  key: Uint8Array,
+  record: Uint8Array,
+): ReturnType<RecordSizeFunction> {
+  const size = sizeOf(key, record);
+  if (size === null || (expiryOf?.(key, record) ?? null) === null) return size;
+  // A record that expires is charged for its key twice, because the expiry index stores the key again (X2).
+  return { key: size.key, bytes: size.bytes + key.length };
+}
+
+/** The used space without the expired records that precede `next` in the expiry index. */
+export interface DiscountedSpace {
+  readonly sums: readonly UsedSpace[];
+  readonly next: Uint8Array;
+}
+
+/** Few records are read at once, because each may be large, and reading it blocks the thread. */
+const DISCOUNTED_ROWS = 32;
+
+/** X2: subtracts the next few records that have expired by `nowMs`. Returns null if none is left. */
+export async function discountExpiredRecords(
+  database: DatabaseReader,
+  machine: RawMachine,
+  { sums, next }: DiscountedSpace,
+  nowMs: number,
+): Promise<DiscountedSpace | null> {
+  const lt = expiryIndexKey(Math.floor(nowMs) + 1, new Uint8Array());
+  if (compareBytes(next, lt) >= 0) return null;
+  const iterator = database.iterator({ gte: next, lt });
+  let rows: Awaited<ReturnType<typeof iterator.nextv>>;
+  try {
+    rows = await iterator.nextv(DISCOUNTED_ROWS);
+  } finally {
+    await iterator.close();
+  }
+  const last = rows.at(-1);
+  if (last === undefined) return null;
+  const sizes = rows.flatMap(([indexKey]) => {
+    const [, key] = parseExpiryIndexKey(indexKey);
+    const record = database.getSync(toItemDbKey(key));
+    return (record && chargeOf(machine, key, record)) ?? [];
+  });
+  const discounted = sums.map((sum) => {
+    const start = utf8(sum.prefix);
+    const own = sizes.filter(({ key }) => sum.isCounted && startsWith(key, start));
+    return { ...sum, used: own.reduce((used, size) => used - size.bytes, sum.used) };
+  });
+  return { sums: discounted, next: Uint8Array.of(...last[0], 0) };
+}
+
 interface PrefixUsage {
   readonly prefix: string;
   readonly start: Uint8Array;
@@ -74,8 +130,7 @@ interface PrefixUsage {
 /** Tracks the space used under each limited prefix while one log entry is executed. */
 export class SpaceAccounting {
   readonly #state: WriteOverlay;
-  readonly #sizeOf: RecordSizeFunction;
-  readonly #expiryOf: RawMachine['expiryOf'];
+  readonly #machine: RawMachine;
   readonly #limits: readonly PrefixUsage[];
   #next: Uint8Array | null;
   #hasChanged: boolean;
@@ -95,15 +150,14 @@ export class SpaceAccounting {
   private constructor(
     state: WriteOverlay,
     spaceLimits: readonly SpaceLimit[],
-    { sizeOf = defaultSizeOf, expiryOf }: RawMachine,
+    machine: RawMachine,
     record: Uint8Array | undefined,
   ) {
     const sums = record === undefined ? null : SUMS.decode(SPACE_USAGE_KEY, record);
     const known = new Map((sums?.prefixes ?? []).map((each) => [each.prefix, each]));
     const isNew = spaceLimits.some(({ prefix }) => !known.has(prefix));
     this.#state = state;
-    this.#sizeOf = sizeOf;
-    this.#expiryOf = expiryOf;
+    this.#machine = machine;
     // If there are new prefixes, counting starts again for all prefixes that are not completely counted.
     this.#next = isNew ? new Uint8Array() : (sums?.next ?? null);
     this.#limits = spaceLimits.map(({ prefix, bytes: max }) => {
@@ -141,14 +195,12 @@ export class SpaceAccounting {
   #add(sums: number[], itemKey: Uint8Array, record: Uint8Array | null, sign: 1 | -1): void {
     if (record === null) return;
     const own = fromItemDbKey(itemKey);
-    const size = this.#sizeOf(own, record);
+    const size = chargeOf(this.#machine, own, record);
     if (size === null) return;
-    // A record that expires is charged for its key twice, because the expiry index stores the key again (X2).
-    const indexed = (this.#expiryOf?.(own, record) ?? null) === null ? 0 : own.length;
     const isBehind = this.#next !== null && compareBytes(own, this.#next) >= 0;
     for (const [i, { start, isCounted }] of this.#limits.entries())
       if ((isCounted || !isBehind) && startsWith(size.key, start))
-        sums[i] = (sums[i] as number) + sign * (size.bytes + indexed);
+        sums[i] = (sums[i] as number) + sign * size.bytes;
   }
 
   /** Q3: continues to count the existing records for new limits, and then stores the used space. */

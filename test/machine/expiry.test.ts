@@ -149,6 +149,26 @@ describe('X2: an entry', () => {
     expect(machine.usedSpace).toMatchObject([{ used: 0 }]);
   });
 
+  test('reports no expired record as used space, also if no entry follows', async () => {
+    const executor = await openExecutor({ database, digest: sha256, machine: keyValueMachine() });
+    machine = executor;
+    const limits = ['', 'a/'].map((prefix) => ({ prefix, bytes: 100_000 }));
+    await at(100, [put('a/stays', 'v'), put('b/late', 'v', { ttlMs: 51 })], limits);
+    const [live, digest] = [machine.usedSpace, () => machine.stateDigest];
+    const brief = Array.from({ length: 99 }, (_, i) =>
+      put(`${'ab'[i % 2]}/${i}`, 'v', { ttlMs: 50 }),
+    );
+    await at(100, brief, limits);
+    const before = [machine.usedSpace, digest()];
+    await executor.discountExpired(149);
+    expect(machine.usedSpace).toEqual(before[0]);
+    for (const nowMs of [150, 150, 120]) await executor.discountExpired(nowMs);
+    expect([machine.usedSpace, digest()]).toEqual([live, before[1]]);
+    await at(150, [], limits);
+    await executor.discountExpired(150);
+    expect(machine.usedSpace).toEqual(live);
+  });
+
   test('counts the key of an expiring value twice, because the index has it, too', async () => {
     const limits = [{ prefix: '', bytes: 1_000 }];
     await at(100, [put('abcd', 'v')], limits);

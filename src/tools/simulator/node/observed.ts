@@ -153,6 +153,7 @@ export function withExecutorCheckers(
     get executed() {
       return machine.executed;
     },
+    discountExpired: (nowMs) => machine.discountExpired(nowMs),
     execute: (entry) => {
       checkers?.notify('prepared', id, entry);
       return machine.execute(entry);
