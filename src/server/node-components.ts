@@ -107,7 +107,7 @@ export async function openNodeComponents(
     { ed25519, encodeBody },
   );
   const measures = new NodeMetrics();
-  const publicKeys = (): NodePublicKeys => publicKeysOf(data.keys);
+  const publicKeys = (): NodePublicKeys => publicKeysOf(data, newest);
   const linkKeys: LinkKeyLookup = (role, id) => newest.keysOf(role, id);
   const mayRead = (peer: NodeId, epoch: Epoch): boolean => newest.isListedSince(peer, epoch);
   let etcd: readonly string[] = [];
@@ -195,7 +195,13 @@ export async function openNodeComponents(
         );
       },
     });
-  const disk = new DiskUsageMonitor(data, clock);
+  const measureDisk = async (): ReturnType<NodeStorage['measureDisk']> => {
+    await machine
+      .discountExpired(clock.now().wallMs)
+      .catch((error: unknown) => log('warn', 'expired-uncounted', errorText(error)));
+    return data.measureDisk();
+  };
+  const disk = new DiskUsageMonitor({ measureDisk }, clock);
   try {
     await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));

@@ -22,10 +22,16 @@ const OLD = 'node.old.key';
 export const NODE_KEY_FILES: readonly string[] = [NODE_KEY_FILE, NEXT, OLD];
 
 /**
- * Matches the files of keys that administrators have requested. Each administrator has a separate file, so that one
- * cannot invalidate a key change that another is preparing.
+ * Matches the files of keys that administrators have requested. Each administrator has separate files, so that one
+ * cannot invalidate a key change that another is preparing. They are numbered; release 0.4.0 wrote no number.
  */
-const REQUESTED = /^node\.next-[0-9a-f]{16}\.key$/u;
+const REQUESTED = /^node\.next-[0-9a-f]{16}(?:-(\d+))?\.key$/u;
+/** How many keys stay for each administrator, because a change that is still being signed may name an earlier one. */
+const REQUESTED_MAX = 8;
+
+function numberOf(name: string): number {
+  return Number(REQUESTED.exec(name)?.[1] ?? 0);
+}
 
 export class NodeKeys {
   /** The data directory; null if the keys are in memory only. */
@@ -104,23 +110,30 @@ export class NodeKeys {
   }
 
   /**
-   * Generates and stores a new key for an administrator to put in the configuration. The key replaces the one that this
-   * administrator requested before. If a configuration already lists the earlier key, that key is returned instead.
+   * Generates and stores a new key for an administrator to put in the configuration. If a configuration already lists a
+   * key that this administrator requested before, that key is returned instead.
    * @throws KeyFileError, DiskError
    */
   request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
     return this.#serialize(async () => {
-      const name = `node.next-${administrator.slice(0, 16)}.key`;
-      const last = this.#requested.get(name);
-      if (last !== undefined && isListed(last.publicKey)) return last;
-      // Forget the previous key first, so that the node cannot report being ready to use it while its file is being
-      // deleted.
-      this.#requested.delete(name);
+      const stem = `node.next-${administrator.slice(0, 16)}`;
+      const earlier = [...this.#requested]
+        .filter(([name]) => name.startsWith(stem))
+        .sort(([a], [b]) => numberOf(b) - numberOf(a));
+      const listed = earlier.find(([, { publicKey }]) => isListed(publicKey));
+      if (listed !== undefined) return listed[1];
+      for (const [name] of earlier.slice(REQUESTED_MAX - 1)) {
+        // Forget the key first, so that the node cannot report being ready to use it while its file is being deleted.
+        this.#requested.delete(name);
+        // Delete the file without overwriting it, because this key was never in use. A crash during `erase` would leave
+        // a file of zeros, which would stop the next start.
+        if (this.#path !== null) await rm(join(this.#path, name), { force: true });
+      }
+      const name = `${stem}-${numberOf(earlier[0]?.[0] ?? '') + 1}.key`;
       const pair = deriveKeyPair(secureRandomBytes(ED25519_KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
-        // Delete the file without overwriting it, because this key was never in use. A crash during `erase` would leave
-        // a file of zeros, which would stop the next start.
+        // A request that failed may have left this file.
         await rm(file, { force: true });
         await writeKeyFile(file, { kind: 'node', name: this.name, secretKey: pair.secretKey });
       }

@@ -85,13 +85,17 @@ test('a damaged next key that was complete once is not replaced, because a confi
   await expect(open()).rejects.toMatchObject({ code: 'key-corrupted' });
 });
 
-test('G4: each administrator gets a new key, which stays while it is listed, and survives a restart', async () => {
+test("G4: each request gets a new key, and an administrator's last eight survive a restart", async () => {
   const [anna, ben] = ['aa', 'bb'].map((byte) => byte.repeat(32)) as [ClientId, ClientId];
   const keys = await open();
   const first = await keys.request(anna, () => false);
   const second = await keys.request(anna, () => false);
   const other = await keys.request(ben, () => false);
   expect(await keys.request(anna, () => true)).toEqual(second);
+  // Release 0.4.0 did not number the files.
+  await rename(at(`node.next-${'a'.repeat(16)}-1.key`), at(`node.next-${'a'.repeat(16)}.key`));
+  expect((await open()).pairOf(first.publicKey)).toEqual(first);
+  for (let count = 2; count < 9; count++) await (await open()).request(anna, () => false);
   const again = await open();
   expect([first, second, other].map(({ publicKey }) => again.pairOf(publicKey))).toEqual([
     null,

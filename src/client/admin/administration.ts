@@ -27,9 +27,8 @@ export class AdminClient {
   }
 
   /**
-   * Asks a node to generate a new key, and returns the public key for the edit `rotate-key`. If this client requested a
-   * key before, the node discards that earlier key, unless the configuration lists it. Requires the key of an
-   * administrator.
+   * Asks a node to generate a new key, and returns the public key for the edit `rotate-key`. The node keeps the last
+   * eight keys that this client has requested. Requires the key of an administrator.
    * @example
    * const edit = { type: 'rotate-key', id: 'n4', publicKey: await client.nextKey('n4') };
    */

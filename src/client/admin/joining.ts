@@ -46,8 +46,14 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
   const lacks =
     behind > limits.readyLagMax
       ? `it lacks ${behind} log entries`
-      : (linkFault(node, report, view) ?? clockFault(report, view));
+      : (keyFault(report) ?? linkFault(node, report, view) ?? clockFault(report, view));
   return { node, caughtUp: Math.floor((100 * index) / highest), lacks };
+}
+
+function keyFault({ keys }: StatusReport): string | null {
+  return keys?.lacksNext === true
+    ? 'it does not hold its next key: start the directory that does, or run tangaroa change cancel'
+    : null;
 }
 
 function linkFault(
