@@ -158,7 +158,9 @@ describe('member', () => {
     );
     // With three of four nodes the cluster works, but `why` still names the missing one.
     const why = await stage.out('why', 'stalled');
-    expect(why).toMatch(/^nothing is stalled: .*; n3 does not answer \(connection refused\)\n$/u);
+    expect(why).toMatch(
+      /^nothing is stalled: .*; n3 does not answer \(connection refused\); no other voter may fail/u,
+    );
     const json = JSON.parse(await stage.out('member', 'list', '--json')) as { nodes: unknown[] };
     expect(json.nodes[2]).toMatchObject({
       id: 'n3',

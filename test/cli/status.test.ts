@@ -36,6 +36,7 @@ describe('status', () => {
     ]);
     expect(statusNotes(cluster)).toEqual([
       'quorum: 3 of 4 nodes answer; n1 leads',
+      'no other voter may fail: 3 of 4 work, and all of them are needed',
       'n3 lags 1 log entry behind: applied 1,233 of 1,234',
       'n4 cannot be reached: connection refused',
     ]);

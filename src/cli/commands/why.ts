@@ -2,10 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { groupDigits } from '../../base/text.ts';
+import { progressOfJoiningNodes } from '../../client/admin/joining.ts';
 import type { ClusterDiagnosis } from '../../monitoring/health/diagnosis.ts';
 import {
   confirmedCommitIndex,
   describeBrokenLinks,
+  describeExhaustedTolerance,
   describeNodeFaults,
   confirmedLeaderAndTerm,
   highestConfirmedValue,
@@ -28,10 +30,14 @@ import type { CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';
 import { STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
+import { describeJoiningNode } from '../output/change-progress.ts';
 import { pluralize, joinLines, printResult } from '../output/text.ts';
 import { makeCommandsPasteable } from '../printed-commands.ts';
 
 const OBSERVE_MS = 1_000;
+
+/** The causes of a stall that do not stop writes. */
+const WRITES_SUCCEED: readonly string[] = ['log-ahead', 'change-waits'];
 
 const SYMPTOMS = ['stalled', 'refused', 'slow'] as const;
 type Symptom = (typeof SYMPTOMS)[number];
@@ -72,6 +78,7 @@ function diagnose(
       });
       const notes = [
         ...describeNodeFaults(view, ids),
+        ...describeExhaustedTolerance(view),
         ...describeBrokenLinks(view),
         ...unserved,
         ...differences,
@@ -79,8 +86,8 @@ function diagnose(
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
       const healthy = `nothing is stalled: the log is committed up to index ${groupDigits(confirmedCommitIndex(view))}, and ${led} term ${groupDigits(term)}`;
       const cause = diagnoseStall(view, earlier);
-      const ahead = diagnoseLogClockSkew(view);
-      const noted = ahead && { ...ahead, text: [ahead.text, ...notes].join('; ') };
+      const lesser = diagnoseLogClockSkew(view) ?? diagnoseWaitingChange(view);
+      const noted = lesser && { ...lesser, text: [lesser.text, ...notes].join('; ') };
       return [cause ?? noted, [healthy, ...notes].join('; ')];
     }
     case 'slow': {
@@ -107,6 +114,14 @@ function diagnose(
   }
 }
 
+/** G7: names the nodes for which a change of voters waits; null if there are none. */
+function diagnoseWaitingChange(view: ClusterView): ClusterDiagnosis | null {
+  const nodes = progressOfJoiningNodes(view).filter(({ lacks }) => lacks !== null);
+  if (nodes.length === 0) return null;
+  const text = `writes succeed, but the change of voters waits for ${nodes.map(describeJoiningNode).join('; ')}`;
+  return { code: 'change-waits', text, detail: { nodes } };
+}
+
 /**
  * Describes the pending requests. A count of zero is omitted, because clients may still be trying to reach the nodes.
  */
@@ -125,7 +140,7 @@ async function why(session: CliSession, symptom: Symptom | undefined): Promise<v
     // If no node answers, every question gets the diagnosis of a stall, which reports just that.
     const isAnswered = view.reports.size > 0;
     const [cause, healthy] = diagnose(isAnswered ? current : 'stalled', session, view, earlier);
-    isStalled ||= current === 'stalled' && cause !== null && cause.code !== 'log-ahead';
+    isStalled ||= current === 'stalled' && cause !== null && !WRITES_SUCCEED.includes(cause.code);
     const text = cause?.text ?? healthy;
     const answer = { question: current, cause: cause?.code ?? null, text, ...cause?.detail };
     await printResult(session, answer, makeCommandsPasteable(joinLines([text]), session));

@@ -122,7 +122,9 @@ export async function checkCertificate(
         await cp(join(path, each), join(copy, each), { recursive: true });
     const deps = { log: () => undefined, clock: systemClock };
     const tls = await openNodeTls({ path: copy, self, known }, options, deps);
-    const text = 'none: links are signed, and not encrypted';
+    const text = known.configuration.encrypted
+      ? 'none is needed: links are encrypted, and authenticated by the listed keys'
+      : 'none: links are signed, and not encrypted';
     const finding =
       tls === null
         ? okFinding('certificate', text)

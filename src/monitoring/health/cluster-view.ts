@@ -226,7 +226,7 @@ function because(reason: string): string {
 export interface RemainingFaultTolerance {
   readonly voters: number;
   readonly quorum: number;
-  /** How many voters run and are not known to be faulty. */
+  /** How many voters run, are not repairing their logs, and are not known to be faulty. */
   readonly healthy: number;
   /** How many more voters may stop. A negative number says how many are missing for a quorum. */
   readonly mayStop: number;
@@ -237,11 +237,20 @@ export interface RemainingFaultTolerance {
 export function remainingFaultTolerance(view: ClusterView): RemainingFaultTolerance {
   const { voters } = view.configuration;
   const quorum = observedQuorumSize(view);
-  const healthy = voters.filter((id) => nodeHealth(view, id).state === 'up').length;
+  const healthy = voters.filter(
+    (id) => nodeHealth(view, id).state === 'up' && !isNodeRepairing(view, id),
+  ).length;
   const faulty = voters.filter((id) => evidenceAgainst(view, id).length > 0).length;
   const mayStop = healthy - quorum;
   const mayLie = Math.max(0, Math.min(view.faults(voters.length) - faulty, mayStop));
   return { voters: voters.length, quorum, healthy, mayStop, mayLie };
+}
+
+/** Warns if voters are missing, and the others are just a quorum. */
+export function describeExhaustedTolerance(view: ClusterView): readonly string[] {
+  const { voters, healthy, mayStop } = remainingFaultTolerance(view);
+  if (mayStop !== 0 || healthy === voters) return [];
+  return [`no other voter may fail: ${healthy} of ${voters} work, and all of them are needed`];
 }
 
 export function observedQuorumSize({ configuration, faults }: ClusterView): number {

@@ -9,6 +9,8 @@ export const DIAGNOSIS_CODES = {
     'nodes executed the same log and have different states, so that no f+1 of them give the same answer',
   'log-ahead':
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
+  'change-waits':
+    'writes succeed, but a change of voters waits for a node, and no other such change can begin',
   elections: 'the leader changed while the command ran',
   'slow-leader':
     'the voters replaced a slow leader while the command ran; the text says what was slow',
