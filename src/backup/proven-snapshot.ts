@@ -17,6 +17,7 @@ import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { createWireContext } from '../wire/context.ts';
 import type { WireContext } from '../wire/context.ts';
+import { firstFingerprint } from '../wire/fingerprint.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { BackupError } from './backup-error.ts';
 
@@ -116,29 +117,31 @@ export function verifiersByEpoch(
 
 export type VerifierByEpoch = (epoch: Epoch) => SignatureChecker;
 
-/**
- * @throws BackupError `other-cluster` unless the genesis `found` in `path` is of the same cluster as `expected.genesis`
- */
+/** A cluster's genesis, and the proofs of its epochs as far as they are at hand. */
+interface NamedCluster {
+  readonly genesis: Genesis;
+  readonly proofs?: readonly EpochProof[];
+}
+
+/** @throws BackupError `other-cluster` unless the cluster `found` in `path` is the `expected` one */
 export function requireSameCluster(
   path: string,
-  found: Genesis,
-  expected: { readonly genesis: Genesis; readonly of: string },
+  found: NamedCluster,
+  expected: NamedCluster & { readonly of: string },
 ): void {
-  if (found.clusterId === expected.genesis.clusterId) return;
+  if (found.genesis.clusterId === expected.genesis.clusterId) return;
   throw new BackupError(
     'other-cluster',
     path,
-    `is of another cluster, ${formatClusterName(found)}, and ${expected.of} describes ${formatClusterName(expected.genesis)}. ` +
+    `is of another cluster, ${formatClusterName(found)}, and ${expected.of} describes ${formatClusterName(expected)}. ` +
       'No node of that cluster has signed it. If it is the one that you want, name the directory of its own cluster',
   );
 }
 
-/**
- * Returns, for example, `shop (5d41402abc4b2a76)`. Cluster names need not be unique, so the text includes the start of
- * the cluster id.
- */
-export function formatClusterName({ document, clusterId }: Genesis): string {
-  return `${document.name} (${clusterId.slice(0, 16)})`;
+/** Returns, for example, `shop (fingerprint 5d41402abc4b2a76)`, because cluster names need not be unique. */
+export function formatClusterName({ genesis, proofs = [] }: NamedCluster): string {
+  const fingerprint = firstFingerprint(genesis, proofs, digest);
+  return `${genesis.document.name} (fingerprint ${fingerprint.slice(0, 16)})`;
 }
 
 export function invalidProofError(path: string, reason: string): BackupError {

@@ -64,3 +64,12 @@ export function keptSpaceLimits(all: readonly SpaceLimitChange[]): readonly Spac
 export function sortSpaceLimits(all: readonly SpaceLimit[]): readonly SpaceLimit[] {
   return [...all].sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
 }
+
+/** Applies changes to limits. The limits of other prefixes stay. */
+export function changeSpaceLimits(
+  present: readonly SpaceLimit[],
+  changes: readonly SpaceLimitChange[],
+): readonly SpaceLimit[] {
+  const others = present.filter(({ prefix }) => !changes.some((each) => each.prefix === prefix));
+  return sortSpaceLimits([...others, ...keptSpaceLimits(changes)]);
+}

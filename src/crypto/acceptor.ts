@@ -112,7 +112,7 @@ export class HandshakeAcceptor {
     if (hello.version !== PROTOCOL_VERSION)
       return rejected('version', `version ${hello.version}; this node speaks ${PROTOCOL_VERSION}`);
     if (hello.clusterId !== this.#clusterId)
-      return rejected('cluster', `this node does not serve cluster ${hello.clusterId}`);
+      return rejected('cluster', 'this node belongs to another cluster');
     // Rejects an unknown id, unless the initiator claims a later epoch, in which it may have been added.
     if (!this.#isBehind(hello) && this.#deps.epochs.keysOf(hello.role, hello.id).length === 0)
       return this.#unknown(hello);

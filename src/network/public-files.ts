@@ -1,8 +1,4 @@
-/**
- * G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. The fingerprint is a
- * hash over the genesis and every epoch. The cluster id alone could not authenticate the files, because former voters
- * can forge other epochs for the same genesis.
- */
+/** G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. */
 import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { utf8 } from '../base/bytes.ts';
@@ -12,6 +8,7 @@ import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { EpochHistory, VerifiedEpochs } from '../crypto/epochs.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
+import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis } from '../wire/genesis.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
@@ -24,17 +21,8 @@ export interface PublicClusterFiles {
   readonly epochs: VerifiedEpochs;
 }
 
-/** One fingerprint for each epoch, the newest last. */
-function fingerprintsOf(genesis: Genesis, proofs: readonly EpochProof[]): readonly string[] {
-  // The genesis nonce is hashed in, because a handshake reveals the cluster id to anyone, but never the nonce. So the
-  // id alone gives no access to the files.
-  let last = genesis.document.nonce;
-  const hashes = [genesis.clusterId, ...proofs.map(({ entry }) => entry.hash)];
-  return hashes.map((hash) => (last = digest(utf8(`tangaroa fingerprint\n${last}\n${hash}`))));
-}
-
 export function clusterFingerprint(genesis: Genesis, proofs: readonly EpochProof[]): string {
-  return fingerprintsOf(genesis, proofs).at(-1) as string;
+  return fingerprintsOf(genesis, proofs, digest).at(-1) as string;
 }
 
 /**
@@ -50,7 +38,7 @@ export function servePublicFiles(
   return (fingerprint) => {
     if (served?.fingerprint === fingerprint) return served.bytes;
     const proofs = epochs.proofsAfter(0 as Epoch);
-    if (known.length <= proofs.length) known = fingerprintsOf(genesis, proofs);
+    if (known.length <= proofs.length) known = fingerprintsOf(genesis, proofs, digest);
     const epoch = known.indexOf(fingerprint);
     if (epoch < 0) return null;
     const files = {

@@ -39,10 +39,14 @@ export async function restoreCluster(
   const { genesis, configuration, recovery } = source;
   const described = join(old, GENESIS_FILE_NAME);
   if (existsSync(described))
-    requireSameCluster(sources[0] ?? '', genesis, {
-      genesis: await readGenesis(described),
-      of: old,
-    });
+    requireSameCluster(
+      sources[0] ?? '',
+      { genesis },
+      {
+        genesis: await readGenesis(described),
+        of: old,
+      },
+    );
   const known = clientsKeptByRestore(source, []);
   const nodes = votersKeptByRestore(source);
   const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));

@@ -8,6 +8,7 @@ import type { RestoreInput } from '../backup/restore-input.ts';
 import { openClusterRecovery } from '../backup/recovery.ts';
 import type { ClusterRecovery } from '../backup/recovery.ts';
 import { quoteValue } from '../base/text.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
 import type { Machine } from '../machine/api.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import { customStateMachineName } from '../storage/data-directory.ts';
@@ -20,6 +21,8 @@ export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
    * this name.
    */
   readonly ownMachine: string | undefined;
+  /** The proven epochs. `configuration` may be one epoch newer. */
+  readonly epochs: EpochHistory;
   /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
   /** The recovered logs of nodes; null for a backup. */
@@ -78,6 +81,7 @@ export async function openRestoreSource(
     genesis,
     ownMachine: own,
     configuration: choice.configuration,
+    epochs: choice.epochs,
     index: choice.last.header.index,
     recovery,
     origin: (onProgress) => {

@@ -92,9 +92,11 @@ test('B2: f voters prove nothing, f+1 do', async () => {
 });
 
 test('the backup of another cluster is neither replaced nor used', async () => {
-  const made = await stage.do('init', stage.path('other'), '--port', '7601');
+  const made = await stage.run('init', stage.path('other'), '--port', '7601');
   cpSync(stage.path('other/genesis.json'), kv('genesis.json'));
-  expect(await stage.fail(9, 'backup', kv(), '--key', 'admin')).toContain(made.trim());
+  expect(await stage.fail(9, 'backup', kv(), '--key', 'admin')).toContain(
+    /fingerprint \w{16}/u.exec(made.err)![0],
+  );
   await refused(13);
 });
 

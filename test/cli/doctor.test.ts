@@ -260,3 +260,12 @@ test('G10: a node that lost its vote because of evidence says which node replace
   expect(finding?.advice).toContain('tangaroa member rotate-key n3');
   expect(checkNodeSuspended({ self: 'n1', known } as unknown as NodeUnderDiagnosis)).toEqual([]);
 });
+
+test('encrypted links are called encrypted, and a peer of another cluster leads to the fingerprint', async () => {
+  await init('c', '--encrypted');
+  await init('other', '--encrypted');
+  await start('other/node2');
+  const { out } = await run(['doctor', 'c/node1'], { cwd });
+  expect(out).toMatch(/not the one of node2.*began with the fingerprint \w{64}/u);
+  expect(out).toMatch(/certificate +none is needed: links are encrypted/u);
+});

@@ -71,6 +71,8 @@ test('a party with other flags learns what differs, and can repeat the command',
   const right = await init('acme', '--administrators', '3');
   expect(fingerprintIn(await init('beta'))).not.toBe(fingerprintIn(right));
   const compared = await init('beta', '--compare', 'acme/genesis.json');
+  expect((await init('beta', '--compare', 'acme')).err).toContain('administrators is 1 here');
+  expect(compared.err).toContain(fingerprintIn(right));
   expect(compared.code).toBe(3);
   expect(compared.err).toContain('administrators is 1 here, and 3 there');
   expect(fingerprintIn(await init('beta', '--administrators', '3'))).toBe(fingerprintIn(right));
@@ -96,6 +98,11 @@ test.each<[string, () => Promise<string> | string, string]>([
     'x asks to be a client, and has no role',
   ],
   ['no request of its node', () => read('acme.json').split('\n')[1]!, 'the node acme is missing'],
+  [
+    'lines that mail has wrapped',
+    () => read('acme.json').replaceAll(/.{76}/gu, '$&\n'),
+    'as an attachment',
+  ],
   ['nothing', () => '', 'acme.json is empty'],
 ])('a party refuses its file with %s', async (_, content, reason) => {
   writeFileSync(at('acme.json'), await content());

@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { readSealingStatus, sealingStatusNotes } from '../../src/cli/output/sealing.ts';
+import {
+  readSealingStatus,
+  sealingStatusNotes,
+  unopenedValueNotes,
+} from '../../src/cli/output/sealing.ts';
+import { createSealingKeyFile, openSealer } from '../../src/storage/sealing-files.ts';
 import { run } from './fake-world.ts';
 
 let cwd = '';
@@ -16,6 +21,21 @@ beforeAll(async () => {
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 const seal = (...words: readonly string[]) => run(['seal', ...words, '-c', 'kv'], { cwd });
+
+test('a note blames a missing sealing key only if it is missing', async () => {
+  await run(['init', 'notes'], { cwd });
+  await createSealingKeyFile(path.join(cwd, 'notes'), 'a/');
+  const sealer = openSealer(path.join(cwd, 'notes'));
+  const value = sealer.seal(Buffer.from('a/old'), Buffer.from('secret'));
+  const items = ['a/new', 'b/new'].map((key) => ({ key: Buffer.from(key), value }));
+  expect(unopenedValueNotes(sealer, items)).toEqual([
+    expect.stringContaining('a/new was changed, or written for another key'),
+    expect.stringContaining('b/new is forged or misplaced'),
+  ]);
+  expect(unopenedValueNotes(openSealer(cwd), items)).toEqual([
+    expect.stringContaining('missing here'),
+  ]);
+});
 
 test('one command makes the key, and says what its owner has to do', async () => {
   const made = await seal('new', 'acme/');

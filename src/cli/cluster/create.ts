@@ -26,6 +26,13 @@ import type { ClusterSetupPlan } from './plan.ts';
 export const ALL_KEYS_ON_ONE_HOST_WARNING =
   'this machine knows the keys of all nodes, so its owner can act as the whole cluster. Parties that distrust each other use requests: docs/sharing.md';
 
+/** Makes the keys and the genesis of a plan, and writes nothing. @throws CliError `usage` */
+export function generatePlannedCluster(plan: ClusterSetupPlan): GeneratedCluster {
+  const planned = generateCluster(plan, Date.now());
+  if (planned.ok) return planned.cluster;
+  throw new CliError('usage', `these options do not make a valid cluster: ${planned.reason}`);
+}
+
 /**
  * Creates the cluster in `directory`, which must be empty or not exist. The files are first written to a staging
  * directory, to which `extend` may add more. `finish` runs just before they are moved to `directory`.
@@ -39,10 +46,7 @@ export async function createClusterFiles(
   extend?: (staging: string, cluster: GeneratedCluster) => Promise<void>,
   finish?: () => Promise<void>,
 ): Promise<Genesis> {
-  const planned = generateCluster(plan, Date.now());
-  if (!planned.ok)
-    throw new CliError('usage', `these options do not make a valid cluster: ${planned.reason}`);
-  const { cluster } = planned;
+  const cluster = generatePlannedCluster(plan);
   const shown = displayPath(directory, cwd);
   try {
     await createDirectoryAtomically(directory, GENESIS_FILE, async (staging) => {

@@ -18,20 +18,25 @@ import type { CliContext, CliFlags } from '../command.ts';
 import { openInput } from '../input/source.ts';
 import { diffConfigurations } from '../output/changed-fields.ts';
 import { keyPrefixWarnings } from '../output/configuration.ts';
-import { keyCreationTimeOf, parseJoinRequest, readJsonDocuments } from './join-request.ts';
-import type { JoinRequest } from './join-request.ts';
+import { faultToleranceWarnings } from '../output/status.ts';
 import {
-  addressWarnings,
-  DEFAULT_NODE_HOST,
-  parseClientArguments,
-  DEFAULT_NODE_PORT,
-} from './plan.ts';
+  keyCreationTimeOf,
+  parseJoinRequest,
+  readJsonDocuments,
+  RESEND_ADVICE,
+} from './join-request.ts';
+import type { JoinRequest } from './join-request.ts';
+import { addressWarnings, DEFAULT_NODE_HOST, DEFAULT_NODE_PORT } from './plan.ts';
 
 /**
  * The size limit of a party's file. It is large, because each attempt to restore appends a line with a whole genesis
  * document.
  */
 const BYTES_MAX: number = 16 * limits.genesisBytesMax;
+
+/** Nothing else shows that the party who forwarded the files has not replaced the keys in them. */
+export const COMPARE_FINGERPRINT_STEP =
+  'compare the fingerprint with every other party, not through the one who forwarded the files';
 
 export interface GenesisInputs {
   /** The join requests without duplicates, each with the name of its file. */
@@ -50,11 +55,10 @@ export async function readGenesisInputs(
 ): Promise<GenesisInputs> {
   const requests = new Map<string, GenesisInputs['requests'][number]>();
   const consents: GenesisInputs['consents'][number][] = [];
-  const fail = (message: string): CliError =>
-    new CliError('input', message, {
-      code: 'bad-request',
-      hint: 'have its party print it again with tangaroa join, and send it to all others',
-    });
+  const fail = (
+    message: string,
+    hint = 'have its party print it again with tangaroa join, and send it to all others',
+  ): CliError => new CliError('input', message, { code: 'bad-request', hint });
   for (const file of files) {
     const texts = await readJsonDocuments(await openInput(file, cli), BYTES_MAX);
     if (texts.length === 0) throw fail(`${file} is empty`);
@@ -65,7 +69,8 @@ export async function readGenesisInputs(
         continue;
       }
       const request = parseJoinRequest(text);
-      if (typeof request === 'string') throw fail(`${location} is not a request: ${request}`);
+      if (typeof request === 'string')
+        throw fail(`${location} is not a request: ${request}`, RESEND_ADVICE);
       const { join, name, address, publicKey } = request;
       if (join === 'node' && Number.isNaN(keyCreationTimeOf(request)))
         throw fail(`${location} is of an earlier release, whose nodes cannot run in this cluster`);
@@ -164,7 +169,7 @@ function clientsOf(
   requests: GenesisInputs['requests'],
   known: readonly GenesisClient[],
 ): readonly GenesisClient[] {
-  const roles = parseClientArguments(flags.client ?? []);
+  const roles = flags.client ?? [];
   const requested = requests.filter(({ join }) => join === 'client');
   const all = [
     ...requested,
@@ -203,6 +208,7 @@ export function genesisWarnings(
   return [
     ...warnings.map((warning) => `warning: ${warning}`),
     ...keyPrefixWarnings(null, configuration),
+    ...faultToleranceWarnings(document.protocol, document.voters.length),
   ];
 }
 

@@ -37,6 +37,7 @@ import type { ColumnWithFormatter } from '../output/table.ts';
 import { pluralize, joinLines } from '../output/text.ts';
 import { GENESIS_FILE, loadGenesis } from './files.ts';
 import { shortHex } from './members.ts';
+import { describeClusterIn } from './source-cluster.ts';
 
 interface KeyOwner {
   readonly kind: KeyKind;
@@ -78,6 +79,16 @@ export function isUsedDataDirectory(directory: string): boolean {
   return [WRITE_COUNTER_FILE, 'log', REMOVAL_REASON_FILE].some((trace) =>
     existsSync(path.join(directory, trace)),
   );
+}
+
+/** Returns whether the directory is unused afterwards. @throws DiskError if its node runs */
+export async function discardLogIfEmpty(directory: string): Promise<boolean> {
+  if (!isUsedDataDirectory(directory)) return true;
+  // Loaded on demand, because it loads most of a node.
+  const { hasEmptyLog, discardEmptyLog } = await import('../../server/empty-log.ts');
+  if (!(await hasEmptyLog(directory))) return false;
+  await withErrorContext(`write to ${directory}`, discardEmptyLog(directory));
+  return true;
 }
 
 function listedIn({
@@ -135,8 +146,8 @@ export function checkGenesisListsOwnKeys(
 }
 
 /**
- * Writes the genesis document and the epoch proofs. Files of another cluster are replaced, unless a node has already
- * run in the directory. Returns the genesis that was replaced, or null.
+ * Writes the genesis document and the epoch proofs. Files of another cluster are replaced, unless the directory has a
+ * log that is not empty. Returns the name of the cluster that was replaced, or null.
  *
  * @throws CliError, DiskError
  */
@@ -144,7 +155,7 @@ export async function saveGenesisAndEpochs(
   { directory, shown }: ParticipantKeyDirectory,
   genesis: Genesis,
   epochs: readonly EpochProof[],
-): Promise<Genesis | null> {
+): Promise<string | null> {
   const file = path.join(directory, GENESIS_FILE);
   const former = existsSync(file) ? await loadGenesis(file, path.join(shown, GENESIS_FILE)) : null;
   if (former?.clusterId === genesis.clusterId) {
@@ -165,11 +176,16 @@ export async function saveGenesisAndEpochs(
     if (epochs.length > proofs.length) await writeEpochsFile(directory, epochs);
     return null;
   }
-  if (former !== null && isUsedDataDirectory(directory))
-    throw new CliError('environment', `a node of another cluster has run in ${shown}`, {
-      code: 'directory-exists',
-      hint: 'begin in a new directory, with tangaroa join',
-    });
+  const replaced = former && (await describeClusterIn(directory, former));
+  if (replaced !== null && !(await discardLogIfEmpty(directory)))
+    throw new CliError(
+      'environment',
+      `a node of another cluster has run in ${shown}: ${replaced}`,
+      {
+        code: 'directory-exists',
+        hint: 'only an intact, empty log is discarded. Begin in a new directory, with tangaroa join',
+      },
+    );
   await withErrorContext(`make ${shown}`, makeDirectories(directory, 0o700));
   await withErrorContext(
     `write to ${shown}`,
@@ -177,7 +193,7 @@ export async function saveGenesisAndEpochs(
   );
   await withErrorContext(`write to ${shown}`, replaceFile(file, formatGenesis(genesis.document)));
   if (epochs.length > 0) await writeEpochsFile(directory, epochs);
-  return former;
+  return replaced;
 }
 
 export function describeCluster(

@@ -4,7 +4,8 @@
  */
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
-import { isRole, BASIC_CLIENT_ROLES, roleProblem } from '../../base/role.ts';
+import { BASIC_CLIENT_ROLES } from '../../base/role.ts';
+import { formatExactSize } from '../../base/text.ts';
 import { DEFAULT_PARAMETERS } from '../../consensus/model/configuration.ts';
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
@@ -19,7 +20,6 @@ import {
 } from '../../network/user-address.ts';
 import type { NewClusterPlan, PlannedClient, PlannedNode } from '../../storage/cluster-files.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { isValidName } from '../../wire/configuration-check.ts';
 import { CliError } from '../cli-error.ts';
 import type { CliFlags } from '../command.ts';
 import {
@@ -29,7 +29,8 @@ import {
   NODE_COUNT_FLAG,
   TRUST_DOMAIN_FLAG,
 } from '../flags.ts';
-import { collectFlagValues, integerParser } from '../input/values.ts';
+import { collectClients } from '../input/clients.ts';
+import { collectFlagValues, integerParser, sizeParser } from '../input/values.ts';
 import { LOGS_DIRECTORY } from './files.ts';
 
 const COUNT = integerParser(1, limits.votersMax);
@@ -157,41 +158,6 @@ export function addressWarnings(nodes: readonly PlannedNode[]): readonly string[
   });
 }
 
-/**
- * Rejoins roles that were split at their commas, because commas separate both clients and the parts of a role. A piece
- * such as `reader:shared/` is appended to the previous client's role.
- */
-function joinRoles(texts: readonly string[]): readonly string[] {
-  const joined: string[] = [];
-  for (const text of texts) {
-    const [, ...rest] = text.split(':');
-    const isPart = rest.length > 0 && !isRole(rest.join(':')) && isRole(text);
-    if (isPart && joined.length > 0) joined.push(`${joined.pop()},${text}`);
-    else joined.push(text);
-  }
-  return joined;
-}
-
-/** Parses `name:role` for every client. */
-export function parseClientArguments(texts: readonly string[]): readonly PlannedClient[] {
-  const clients = joinRoles(texts).map((text) => {
-    const [name = '', ...rest] = text.split(':');
-    // A role may contain colons, too.
-    const role = rest.length === 0 ? 'writer' : rest.join(':');
-    if (!isRole(role))
-      throw new CliError('usage', `'${text}' is not name:role: ${roleProblem(role)}`);
-    // The name is also a file name, for which key-files.ts accepts only lower-case letters.
-    const rule = "1 to 32 of a-z, 0-9, '-', '_' and '.'";
-    if (!isValidName(name) || name !== name.toLowerCase())
-      throw new CliError('usage', `'${name}' is not a valid name for a client: ${rule}`);
-    return { name, role };
-  });
-  const names = clients.map(({ name }) => name);
-  const twice = names.find((name, at) => names.indexOf(name) < at);
-  if (twice !== undefined) throw new CliError('usage', `two clients named '${twice}'`);
-  return clients;
-}
-
 export function clusterParameterFlags(): readonly Option[] {
   const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
     DEFAULT_PARAMETERS;
@@ -201,11 +167,11 @@ export function clusterParameterFlags(): readonly Option[] {
     durationFlag('--request-timeout', 'a stalling leader is suspected after', requestTimeoutMs),
     durationFlag('--clock-drift', "how far a leader's clock may be ahead", clockDriftMs),
     new Option(
-      '--capacity <bytes>',
+      '--capacity <size>',
       'least amount that a leader must order in half a request timeout',
     )
-      .argParser(integerParser(1, CAPACITY_MAX))
-      .default(capacityBytes),
+      .argParser(sizeParser(CAPACITY_MAX))
+      .default(capacityBytes, formatExactSize(capacityBytes)),
   ];
 }
 
@@ -229,7 +195,7 @@ export function flagsForNewCluster(known = false): readonly Option[] {
     new Option(
       '--client <name:role>',
       'a client: reader, admin, signer, writer:acme/ …; repeat it',
-    ).argParser(collectFlagValues),
+    ).argParser(collectClients),
     new SpaceLimitFlag(),
     new Option('--administrators <count>', 'how many administrators must sign a change')
       .argParser(integerParser(1, 255))

@@ -15,7 +15,6 @@ import type { RestoreSignatures } from '../../backup/restore-proposal.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
-import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -27,34 +26,39 @@ import {
   copyClientSecrets,
   isDirectoryOfCluster,
 } from '../../server/old-cluster.ts';
+import type { ClusterToRestore } from '../../server/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore-source.ts';
+import { DiskError } from '../../storage/disk-error.ts';
+import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
+import { firstFingerprint } from '../../wire/fingerprint.ts';
 import { checkGenesis } from '../../wire/genesis.ts';
 import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
 import type { CliContext } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
+import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { joinLines } from '../output/text.ts';
 import { withProgramName } from '../printed-commands.ts';
 import { displayPath } from './files.ts';
 import {
   checkGenesisListsOwnKeys,
   describeCluster,
-  isUsedDataDirectory,
+  discardLogIfEmpty,
   saveGenesisAndEpochs,
   openParticipantDirectory,
 } from './participant-directory.ts';
 import type { ParticipantKeyDirectory } from './participant-directory.ts';
 import { shortHex } from './members.ts';
 import {
+  COMPARE_FINGERPRINT_STEP,
   genesisDifferences,
   genesisFromRequests,
-  readGenesisInputs,
   genesisWarnings,
 } from './genesis-inputs.ts';
 import type { GenesisInputs } from './genesis-inputs.ts';
-import { parametersFromFlags } from './plan.ts';
+import { inheritedSettings } from './restore-checks.ts';
 
 /**
  * W16: how long the old cluster is assumed to have run after the time of the join requests, the only time on which all
@@ -73,17 +77,20 @@ interface SignatureLine extends RestoreSignatures {
   readonly genesis: Genesis;
 }
 
-/**
- * Restores the cluster into the party's directory `target`. Client keys are copied from `old`, the directory of the old
- * cluster.
- */
+export interface RestoreDirectories {
+  readonly target: string;
+  /** The directory of the old cluster, from which client keys and sealing keys are copied. */
+  readonly old: string;
+}
+
+/** Restores the cluster into the party's directory `target`. */
 export async function restoreFromJoinRequests(
   cli: CliContext,
   source: RestoreSource,
-  { target, old }: { readonly target: string; readonly old: string },
+  parties: GenesisInputs,
+  { target, old }: RestoreDirectories,
 ): Promise<void> {
-  const { flags, err } = cli;
-  const parties = await readGenesisInputs(cli, flags.request ?? []);
+  const { err } = cli;
   const theirs = parties.consents.map(([location, text]) => parseSigned(location, text));
   const home = await openParticipantDirectory(target, displayPath(target, cli.cwd));
   refuseWithoutNode(home);
@@ -91,20 +98,21 @@ export async function restoreFromJoinRequests(
   const origin = await source.origin(
     (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
   );
-  const genesis = genesisFor(cli, parties, origin);
+  // V1: the seed makes the cluster id depend on the restored data. A party that repeats the command with other data
+  // then signs for another cluster, which is not equivocation.
+  const seed = `${origin.genesis.clusterId} ${origin.last.hash} ${origin.machine}`;
+  const genesis = restoredGenesis(cli, parties, source, seed);
   checkGenesisListsOwnKeys(home, genesis);
-  const start = withProgramName(
-    `Start the node: tangaroa start ${shellQuote(home.shown)}\n`,
-    cli.program,
-  );
-  if (isUsedDataDirectory(target)) {
-    // An earlier run may have completed the directory, if the other parties had already signed.
-    if (await isDirectoryOfCluster({ ...source, genesis }, target))
-      return err.write(`${home.shown} is complete already. ${start}`);
-    throw new CliError('environment', `${home.shown} belongs to another cluster`, {
-      code: 'directory-exists',
-      hint: 'begin in a new directory, with tangaroa join',
-    });
+  if (await isComplete(home, { ...source, genesis })) {
+    const { proofs } = await readEpochsFileLeniently(target, genesis);
+    const notes = await takeOver(source, genesis, { target, old });
+    const fingerprint = `fingerprint ${firstFingerprint(genesis, proofs, nativeDigest)}`;
+    return printSteps(cli, [
+      fingerprint,
+      ...notes,
+      `${home.shown} is complete already`,
+      startStep(home),
+    ]);
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
   const entry = buildRestoredClusterEntry(genesis, origin.last, genesis.document.createdMs, reason);
@@ -121,7 +129,8 @@ export async function restoreFromJoinRequests(
     genesis,
   };
   const equal = theirs.filter((each) => verifyRestoreSignatures(founding, each));
-  if (equal.every(({ signer }) => signer !== own.signer)) await cli.out.write(formatSigned(own));
+  const isFirstRun = equal.every(({ signer }) => signer !== own.signer);
+  if (isFirstRun) await cli.out.write(formatSigned(own));
   const consents = new Map([...equal, own].map((each) => [each.signer, each]));
   // The parties that signed something else. A party that has repeated the command has several lines, and only its last
   // line counts.
@@ -138,17 +147,61 @@ export async function restoreFromJoinRequests(
       `${formatList([...consents.keys()].sort())} signed the state after ${own.after}`,
     ]),
   );
-  if (missing > 0)
-    return err.write(
-      `${missing} more must sign it. Add the line on standard output to your file, send that to all others, and run this again with their new files\n`,
-    );
+  const again = `${COMPARE_FINGERPRINT_STEP}. If all have the same, add the line on standard output to your file, send that to all others, and run this again with their new files`;
+  if (missing > 0) return printSteps(cli, [`${missing} more must sign it`, again]);
+  // The other signatures may all be the forwarder's, so no key is erased before the party could compare.
+  if (isFirstRun && consents.size > 1 && source.recovery !== null)
+    return printSteps(cli, [`${again}. That erases the keys of the old nodes that you named`]);
 
-  await source.recovery?.retire();
-  if (await isDirectoryOfCluster(source, old))
-    await copyClientSecrets(old, target, genesis.document.clients);
+  const notes = await takeOver(source, genesis, { target, old });
   await saveGenesisAndEpochs(home, genesis, []);
   await createRestoredLog(target, certified, origin);
-  await err.write(`that is a quorum. ${start}`);
+  await printSteps(cli, [...notes, 'that is a quorum', startStep(home)]);
+}
+
+function printSteps({ err, program }: CliContext, steps: readonly string[]): Promise<void> {
+  return err.write(withProgramName(joinLines(steps), program));
+}
+
+function startStep({ shown }: ParticipantKeyDirectory): string {
+  return `${COMPARE_FINGERPRINT_STEP}. Once all have the same: tangaroa start ${shellQuote(shown)}`;
+}
+
+/**
+ * Whether an earlier run has completed the directory for this cluster. A run that was interrupted may have left an empty
+ * log, which is discarded.
+ *
+ * @throws CliError if the directory has the log of another cluster
+ */
+async function isComplete(
+  { directory, shown }: ParticipantKeyDirectory,
+  cluster: ClusterToRestore,
+): Promise<boolean> {
+  const isUnused = await discardLogIfEmpty(directory).catch((error: unknown) => {
+    if (error instanceof DiskError && error.code === 'data-locked') return false;
+    throw error;
+  });
+  if (isUnused) return false;
+  if (await isDirectoryOfCluster(cluster, directory)) return true;
+  throw new CliError('environment', `${shown} belongs to another cluster`, {
+    code: 'directory-exists',
+    hint: 'repeat the files and flags that completed it, or begin in a new directory, with tangaroa join',
+  });
+}
+
+/** Copies the party's keys from the old cluster's directory, and retires the old nodes. Returns notes about the keys. */
+async function takeOver(
+  source: RestoreSource,
+  { document, configuration }: Genesis,
+  { target, old }: RestoreDirectories,
+): Promise<readonly string[]> {
+  const isOld = await isDirectoryOfCluster(source, old);
+  if (isOld) await copyClientSecrets(old, target, document.clients);
+  await source.recovery?.retire();
+  if (isOld) return sealingStatusNotes(readSealingStatus({ directory: target }, configuration));
+  return [
+    'warning: this run has copied no client keys and no sealing keys. To get them, repeat it with your old directory as --cluster',
+  ];
 }
 
 function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
@@ -159,27 +212,20 @@ function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
     });
 }
 
-function genesisFor({ flags }: CliContext, parties: GenesisInputs, origin: RestoreInput): Genesis {
-  const { configuration, genesis, last } = origin;
-  const { protocol, service, name } = genesis.document;
-  return genesisFromRequests(flags, parties, {
-    protocol,
-    service,
-    name: flags.name ?? name,
-    sealed: configuration.sealed,
-    administrators: flags.administrators ?? configuration.administrators,
-    limits: flags.limits === undefined ? configuration.limits : keptSpaceLimits(flags.limits),
-    parameters: parametersFromFlags(flags, configuration.parameters),
-    known: clientsKeptByRestore(origin, []),
-    // V1: the seed makes the cluster id depend on the restored data. A party that repeats the command with other data
-    // then signs for another cluster, which is not equivocation.
-    seed: `${genesis.clusterId} ${last.hash} ${origin.machine}`,
-  });
+/** The `seed` changes only the cluster's id, so a preview needs none. @throws CliError */
+export function restoredGenesis(
+  { flags }: CliContext,
+  parties: GenesisInputs,
+  source: RestoreSource,
+  seed = '',
+): Genesis {
+  const known = clientsKeptByRestore(source, []);
+  return genesisFromRequests(flags, parties, { ...inheritedSettings(flags, source), known, seed });
 }
 
-function endOf({ last: { header, hash }, genesis }: RestoreInput): string {
+function endOf({ last: { header, hash } }: RestoreInput): string {
   const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
-  return `entry ${header.index} (${shortHex(hash)}) of the cluster ${shortHex(genesis.clusterId)}, of ${time}`;
+  return `entry ${header.index} (${shortHex(hash)}), of ${time}`;
 }
 
 function disagreement(own: SignatureLine, other: SignatureLine): string {
@@ -215,7 +261,7 @@ function parseSigned(location: string, text: string): SignatureLine {
     `${location} is not what tangaroa restore prints: it was changed or cut off`,
     {
       code: 'bad-request',
-      hint: 'remove that line, and have its party send its file again',
+      hint: 'have its party send its file again as an attachment, because mail and chat programs change long lines',
     },
   );
 }

@@ -3,11 +3,25 @@
  * enough: they only match its own genesis document, and anybody can create a cluster.
  */
 import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { formatClusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
+import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { CliContext } from '../command.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
 import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
+
+async function clusterIn(
+  directory: string,
+  genesis: Genesis,
+): Promise<Parameters<typeof formatClusterName>[0]> {
+  return { genesis, proofs: (await readEpochsFileLeniently(directory, genesis)).proofs };
+}
+
+/** Names the cluster whose files are in `directory`, with its fingerprint. */
+export async function describeClusterIn(directory: string, genesis: Genesis): Promise<string> {
+  return formatClusterName(await clusterIn(directory, genesis));
+}
 
 /**
  * Checks that `found`, the genesis of the directory `path`, is the genesis of `--cluster`. Returns a warning instead of
@@ -25,13 +39,15 @@ export async function checkBackupMatchesCluster(
   const of = displayPath(file, cwd);
   const isNamed = cluster !== DEFAULT_CLUSTER_DIRECTORY;
   if (isNamed && (existsSync(file) || !mayBeLost)) {
-    requireSameCluster(path, found, { genesis: await loadGenesis(file, of), of });
-    return [];
+    const genesis = await loadGenesis(file, of);
+    if (genesis.clusterId === found.clusterId) return [];
+    const expected = { ...(await clusterIn(dirname(file), genesis)), of };
+    requireSameCluster(path, await clusterIn(path, found), expected);
   }
   const usual = await loadGenesis(file, of).catch(() => null);
   if (usual?.clusterId === found.clusterId) return [];
   const which = usual === null ? 'the cluster' : `another cluster than ${of}:`;
   return [
-    `warning: it is of ${which} ${formatClusterName(found)}. Nothing shows that this is yours: name your genesis.json with --cluster`,
+    `warning: it is of ${which} ${await describeClusterIn(path, found)}. Nothing shows that this is yours: name your genesis.json with --cluster`,
   ];
 }

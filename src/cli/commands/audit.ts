@@ -6,14 +6,13 @@ import { auditBackup } from '../../backup/audit-log.ts';
 import { auditNode } from '../../backup/audit-node.ts';
 import type { NodeAuditResult } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
-import { formatClusterName } from '../../backup/proven-snapshot.ts';
 import { UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { formatBytes, formatList, groupDigits, sanitizeRemoteText } from '../../base/text.ts';
 import { temporaryFileName } from '../../platform/make-directory.ts';
 import { createNodeStateMachine } from '../../server/hosted-machine.ts';
 import { customStateMachineName } from '../../storage/data-directory.ts';
 import { displayPath } from '../cluster/files.ts';
-import { checkBackupMatchesCluster } from '../cluster/source-cluster.ts';
+import { checkBackupMatchesCluster, describeClusterIn } from '../cluster/source-cluster.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import type { JsonObject } from '../output/encode.ts';
@@ -115,7 +114,11 @@ async function audit(cli: CliContext, directory: string): Promise<void> {
   const warnings = await checkBackupMatchesCluster(cli, target, genesis);
   const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
   const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
-  const text = joinLines([...texts, `of the cluster ${formatClusterName(genesis)}`]);
+  const name = await describeClusterIn(target, genesis);
+  const text = joinLines([
+    ...texts,
+    `of the cluster ${name}, id ${genesis.clusterId.slice(0, 16)}`,
+  ]);
   await printResult(cli, { directory: shown, ...fields, ...cluster }, text, warnings);
 }
 

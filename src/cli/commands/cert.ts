@@ -5,8 +5,13 @@ import path from 'node:path';
 import { toHex } from '../../base/bytes.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
+import { domainOf } from '../../network/certificates/authority.ts';
 import { installCertificate } from '../../network/certificates/install.ts';
-import { nodeTlsFiles, renewNodeCertificates } from '../../network/certificates/files.ts';
+import {
+  nodeTlsFiles,
+  readRootCa,
+  renewNodeCertificates,
+} from '../../network/certificates/files.ts';
 import {
   signCertRequest,
   validateCertRequest,
@@ -54,6 +59,15 @@ async function create(cli: CliContext): Promise<void> {
     publicKey: toHex(each.publicKey),
   }));
   const domain = cli.flags.trustDomain ?? trustDomainOf(genesis.document.name);
+  const root = cli.flags.trustDomain === undefined ? null : await readRootCa(directory);
+  if (root !== null && domainOf(root) !== `spiffe://${domain}`)
+    throw new CliError(
+      'usage',
+      `the root of this cluster is for ${domainOf(root)}, not ${domain}`,
+      {
+        hint: 'leave --trust-domain out. docs/tls.md says how to change to another authority',
+      },
+    );
   const made = await issueMissingTlsCerts(directory, domain, members, clients);
   const shown = displayPath(directory, cli.cwd);
   const notes =

@@ -3,10 +3,11 @@ import path from 'node:path';
 import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { shellQuote } from '../../base/text.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
+import { clusterFingerprint } from '../../network/public-files.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError } from '../cli-error.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
-import { GENESIS_FILE, loadGenesis, displayPath } from '../cluster/files.ts';
+import { GENESIS_FILE, findGenesisFile, loadGenesis, displayPath } from '../cluster/files.ts';
 import {
   checkGenesisListsOwnKeys,
   describeCluster,
@@ -20,6 +21,7 @@ import {
   clusterStartInstructions,
 } from '../cluster/create.ts';
 import {
+  COMPARE_FINGERPRINT_STEP,
   genesisDifferences,
   genesisFromRequests,
   readGenesisInputs,
@@ -31,7 +33,6 @@ import {
   addressWarnings,
   nodesFromFlags,
   parametersFromFlags,
-  parseClientArguments,
   flagsForNewCluster,
   trustDomainOf,
 } from '../cluster/plan.ts';
@@ -49,7 +50,7 @@ Writes these files:
 Clients are readers, writers or admins. Without --client there is one of each.
 
 With requests, no key is made here. Each party runs join, sends its file to all others, and runs
-the same init in the directory of its keys. Until its node starts, it may repeat that.
+the same init in the directory of its keys. While its node's log is empty, it may repeat that.
 
 A Tangaroa cluster of n nodes tolerates (n-1)/3 nodes that crash or lie. A plain Raft cluster
 tolerates (n-1)/2 nodes that crash, and no node that lies.
@@ -80,6 +81,10 @@ async function init(
       'usage',
       'the configuration of a plain Raft cluster never changes: leave --administrators out',
     );
+  // `change set --encrypted` takes a value, which here would become the name of the directory.
+  const answer = [directory, ...files].find((each) => each === 'yes' || each === 'no');
+  if (flags.encrypted === true && answer !== undefined)
+    throw new CliError('usage', `--encrypted takes no value here: leave '${answer}' out`);
   if (flags.trustDomain !== undefined && tls !== true)
     throw new CliError('usage', '--trust-domain names the domain of certificates: add --tls');
   const trustDomain = tls === true ? (flags.trustDomain ?? trustDomainOf(name)) : undefined;
@@ -96,13 +101,12 @@ async function init(
   if (flags.compare !== undefined)
     throw new CliError('usage', '--compare needs the files with the requests');
   const voters = nodesFromFlags(flags);
-  const clients = flags.client
-    ? parseClientArguments(flags.client)
-    : defaultClients(administrators);
+  const clients = flags.client ?? defaultClients(administrators);
   const plan = { ...settings, voters, clients, trustDomain, encrypted: flags.encrypted === true };
   const target = path.resolve(cwd, directory);
   const shown = displayPath(target, cwd);
-  const { clusterId, document } = await createClusterFiles(cli, target, plan);
+  const genesis = await createClusterFiles(cli, target, plan);
+  const { clusterId, document } = genesis;
   for (const warning of addressWarnings(voters))
     await cli.err.write(`warning: ${warning}. To correct it, remove ${shown} and run init again\n`);
   const { voters: nodes, clients: listed } = document;
@@ -111,6 +115,7 @@ async function init(
   await printResult(cli, fields, `${clusterId}\n`, [
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
     ...faultToleranceWarnings(protocol, voters.length),
+    `fingerprint ${clusterFingerprint(genesis, [])}`,
     ALL_KEYS_ON_ONE_HOST_WARNING,
     ...clusterStartInstructions(target, cwd, document),
   ]);
@@ -131,13 +136,18 @@ async function initFromRequests(
   );
   checkGenesisListsOwnKeys(home, genesis);
   if (flags.compare !== undefined) {
-    const other = await loadGenesis(path.resolve(cwd, flags.compare), flags.compare);
+    const file = await findGenesisFile(flags.compare, cwd);
+    const other = await loadGenesis(file, displayPath(file, cwd));
     const found = genesisDifferences(genesis, other).join('; ') || 'it was not made from requests';
     if (other.clusterId !== genesis.clusterId)
-      throw new CliError('input', `${flags.compare} is of another cluster: ${found}`, {
-        code: 'other-cluster',
-        hint: 'agree on the files and flags, and run init again. Nothing was changed',
-      });
+      throw new CliError(
+        'input',
+        `${flags.compare} is of another cluster, with the fingerprint ${clusterFingerprint(other, [])}: ${found}`,
+        {
+          code: 'other-cluster',
+          hint: 'agree on the files and flags, and run init again. Nothing was changed',
+        },
+      );
   }
   const hasNode = home.keys.some(({ kind }) => kind === 'node');
   // An existing genesis is replaced only if the new cluster lists a key of this directory, as when a party repeats
@@ -159,8 +169,7 @@ async function initFromRequests(
   const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
   await printResult(cli, { directory: home.shown, ...fields }, text, [
     ...genesisWarnings(parties, genesis),
-    ...faultToleranceWarnings(settings.protocol, genesis.document.voters.length),
-    'compare the fingerprint with every other party. If one differs, add --compare with its genesis.json to see why',
+    `${COMPARE_FINGERPRINT_STEP}. If one differs, add --compare with its genesis.json to see why`,
     hasNode
       ? `once all have the same: tangaroa start ${shellQuote(home.shown)}`
       : `there is no key of a node in ${home.shown}, so it serves only clients`,
@@ -176,7 +185,10 @@ export function registerCliCommands(program: CliCommand): void {
     )
     .argument('[dir]', 'a directory that does not exist or is empty', DEFAULT_CLUSTER_DIRECTORY)
     .argument('[request...]', 'the file of each party, from tangaroa join; then dir has your keys')
-    .option('--compare <file>', "with requests: say how another party's genesis.json differs")
+    .option(
+      '--compare <path>',
+      "with requests: say how another party's genesis.json, or its directory, differs",
+    )
     .flags(
       protocolFlag().default('tangaroa'),
       serviceFlag().default('key-value'),

@@ -1,8 +1,6 @@
 /** `tangaroa join`. */
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import path from 'node:path';
-import { formatClusterName } from '../../backup/proven-snapshot.ts';
-import { shellQuote } from '../../base/text.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
@@ -29,16 +27,13 @@ import {
   signJoinRequest,
 } from '../cluster/join-request.ts';
 import { shortHex } from '../cluster/members.ts';
-import {
-  normalizeNodeAddress,
-  parseClientArguments,
-  parseAddressArgument,
-} from '../cluster/plan.ts';
+import { normalizeNodeAddress, parseAddressArgument } from '../cluster/plan.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
+import { parseClientName } from '../input/clients.ts';
+import { singleValue } from '../input/values.ts';
 import { toJson } from '../output/encode.ts';
 import { joinLines } from '../output/text.ts';
-import { withProgramName } from '../printed-commands.ts';
 import type { CliRuntime } from '../runtime.ts';
 
 /** In this command, `--address` and `--client` take a single value. */
@@ -52,7 +47,8 @@ interface JoinFlags {
 const EXAMPLES = `
 Makes keys and prints a request, which contains no secret. Running this again prints a request with
 the same keys. Parties found a cluster from their requests with init. In a running cluster, an
-administrator lists a request with member add, member replace or client add.
+administrator lists a request with member add, member replace, client add or client replace. For a
+listed key that lacks only its certificate, cert issue takes the request.
 
 Then --from fetches genesis.json and epochs.json from any node. change show prints its argument.
 You trust the party that gives you the fingerprint in it, so confirm it with a second party.
@@ -82,28 +78,21 @@ async function joinNode(cli: CliContext<JoinFlags>, directory: string): Promise<
   const name = flags.name ?? path.basename(target).toLowerCase();
   const message = `'${name}' is not a valid name for a node: 1 to 32 of a-z, 0-9 and -`;
   if (!isNodeId(name)) throw new CliError('usage', message, { hint: 'give one with --name' });
-  const key = await readOrCreateKey(path.join(target, NODE_KEY_FILE), 'node', name);
+  const file = path.join(target, NODE_KEY_FILE);
+  const key = await readOrCreateKey(file, 'node', name);
+  if (flags.name !== undefined && key.name !== name)
+    throw new CliError('environment', `${shown} has the key of the node ${key.name}, not ${name}`, {
+      code: 'directory-exists',
+      hint: `name a new directory; or, if no cluster lists that key, delete ${displayPath(file, cwd)}`,
+    });
   const { issuer } = nodeTlsFiles(target);
-  const certificateRequest = await createCertificateSigningRequest(issuer, name, [
+  const certificateRequest = await createCertificateSigningRequest(issuer, key.name, [
     parseUserAddress(address).host,
   ]);
-  await printRequest(
-    cli,
-    key,
-    address,
-    (await formatKeyCreationTime(path.join(target, NODE_KEY_FILE))) + certificateRequest,
-    [
-      '  tangaroa member add FILE',
-      'or, if it takes the place of another node or of one that lost its disk:',
-      '  tangaroa member replace NODE FILE',
-      `do what that command says for ${shown}, and run here:`,
-      `  tangaroa start ${shellQuote(shown)}`,
-    ],
-  );
+  await printRequest(cli, key, address, (await formatKeyCreationTime(file)) + certificateRequest);
 }
 
-async function joinClient(runtime: CliRuntime, directory: string, client: string): Promise<void> {
-  const [{ name } = { name: '' }] = parseClientArguments([client]);
+async function joinClient(runtime: CliRuntime, directory: string, name: string): Promise<void> {
   const target = path.resolve(runtime.cwd, directory);
   const key = await readOrCreateKey(clientKeyFile(target, name), 'client', name);
   const certificateRequest = await createCertificateSigningRequest(
@@ -112,14 +101,7 @@ async function joinClient(runtime: CliRuntime, directory: string, client: string
     [],
   );
   await ensureEtcdClientCert(target, name, key.secretKey);
-  await printRequest(runtime, key, '', certificateRequest, [
-    '  tangaroa client add FILE',
-    'or, if the cluster lists this client with another key:',
-    `  tangaroa client replace ${name} FILE`,
-    'or, if it lists this key, and only the certificate is missing:',
-    '  tangaroa cert issue FILE',
-    `do what that command says for ${displayPath(target, runtime.cwd)}`,
-  ]);
+  await printRequest(runtime, key, '', certificateRequest);
 }
 
 /** G5: fetches the genesis document and the epoch proofs from a node. `from` has the form `host:port/fingerprint`. */
@@ -153,9 +135,7 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
     configurationOfEntry((epochs.at(-1) ?? genesis).entry),
   );
   const notes = [
-    ...(former === null
-      ? []
-      : [`these files replace those of the cluster ${formatClusterName(former)}`]),
+    ...(former === null ? [] : [`these files replace those of the cluster ${former}`]),
     ...unlisted.map(
       ({ kind, name }) =>
         `warning: they do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
@@ -171,21 +151,25 @@ function join(cli: CliContext<JoinFlags>, directory: string): Promise<void> {
 }
 
 async function printRequest(
-  { out, err, program }: CliRuntime,
+  { out, err }: CliRuntime,
   { kind, name, secretKey }: KeyFile,
   address: string,
   certificateRequest: string,
-  next: readonly string[],
 ): Promise<void> {
   const request = signJoinRequest({ join: kind, name, address, certificateRequest }, secretKey);
   await out.write(`${toJson(request)}\n`);
-  const text = joinLines([
-    `the key of ${name} is ${shortHex(request.publicKey)}…`,
-    'to found or restore a cluster, send the line on standard output to all other parties',
-    'to join one that runs, give the line to an administrator, who runs, with it in a file:',
-    ...next,
-  ]);
-  await err.write(withProgramName(text, program));
+  await err.write(
+    joinLines([
+      `the key of ${name} is ${shortHex(request.publicKey)}…`,
+      'send the line on standard output as an attached file: to an administrator, or to all parties of a new cluster',
+    ]),
+  );
+}
+
+function parseRequestedName(text: string, before: string | undefined): string {
+  if (text.includes(':'))
+    throw new InvalidArgumentError('It is only a name: whoever lists the client chooses its role.');
+  return parseClientName(singleValue(text, before));
 }
 
 export function registerCliCommands(program: CliCommand): void {
@@ -198,10 +182,12 @@ export function registerCliCommands(program: CliCommand): void {
       'the data directory of the node; of a client, its cluster',
       DEFAULT_CLUSTER_DIRECTORY,
     )
-    .option('-a, --address <host:port>', 'where the others reach the node')
+    .option('-a, --address <host:port>', 'where the others reach the node', singleValue)
     .option('--name <name>', "the node's name (default: the directory's)")
-    .option('--client <name>', 'a client with this name, and no node')
     .flags(
+      new Option('--client <name>', 'a client with this name, and no node')
+        .argParser(parseRequestedName)
+        .conflicts(['address', 'name']),
       new Option(
         '--from <host:port/fingerprint>',
         "fetch the cluster's public files from this node",

@@ -7,10 +7,10 @@ import { withClient } from '../cluster/session.ts';
 import type { CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { KEY_ENCODING_FLAG, VALUE_ENCODING_FLAGS, clientFlags, valueEncodingOf } from '../flags.ts';
-import { parseBytesArgument, parseKeyArgument } from '../input/values.ts';
+import { parseBytesArgument, parseKeyArgument, singleValue } from '../input/values.ts';
 import { keyValueJson, provenanceJson, displayBytes, displayValue } from '../output/encode.ts';
 import type { JsonObject } from '../output/encode.ts';
-import { missingSealingKeyNotes } from '../output/sealing.ts';
+import { unopenedValueNotes } from '../output/sealing.ts';
 import { printResult } from '../output/text.ts';
 
 const EXAMPLES = `
@@ -38,7 +38,12 @@ async function watchKey(session: CliSession, key: Uint8Array): Promise<void> {
     } else {
       const fields = { ...keyValueJson({ ...answer, key, value }), ...provenanceJson(answer) };
       const text = `${displayValue(value, valueEncodingOf(flags))}\n`;
-      await printResult(session, fields, text, missingSealingKeyNotes([{ value }]));
+      await printResult(
+        session,
+        fields,
+        text,
+        unopenedValueNotes(session.sealer, [{ key, value }]),
+      );
     }
   }
 }
@@ -68,7 +73,10 @@ async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<voi
       const line = `${displayBytes(item.key, flags.keyAs)}\t${text}\n`;
       await printResult(session, { ...keyValueJson(item), ...provenanceJson(page) }, line);
     }
-    for (const note of missingSealingKeyNotes(changed.map(({ item }) => item)))
+    for (const note of unopenedValueNotes(
+      session.sealer,
+      changed.map(({ item }) => item),
+    ))
       await err.write(`${note}\n`);
   }
 }
@@ -97,7 +105,7 @@ export function registerCliCommands(program: CliCommand): void {
       'Prints the value of a key, or the items below a prefix, now and after each change.',
     )
     .argument('[key]')
-    .option('--prefix <prefix>', 'watch all keys that begin with this')
+    .option('--prefix <prefix>', 'watch all keys that begin with this', singleValue)
     .flags(...clientFlags(), KEY_ENCODING_FLAG, ...VALUE_ENCODING_FLAGS)
     .addHelpText('after', EXAMPLES)
     .run(watch);

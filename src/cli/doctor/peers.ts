@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { createRejectFrame } from '../../crypto/handshake.ts';
 import { formatAddress, ListenError, parseAddress } from '../../network/address.ts';
 import type { Address } from '../../network/address.ts';
@@ -27,6 +27,7 @@ import type { ClockOffsetBounds } from '../../replica/clocks.ts';
 import { WRITE_COUNTER_FILE } from '../../storage/data-directory.ts';
 import { checkLogClockSkew } from './files.ts';
 import type { NodeUnderDiagnosis } from './files.ts';
+import { describeFingerprint } from '../cluster/files.ts';
 import { faultFinding, okFinding, warningFinding } from './finding.ts';
 import type { DoctorFinding } from './finding.ts';
 import { portInUseFinding } from './ports.ts';
@@ -102,9 +103,7 @@ export async function checkPeers(
     const own = dialed.find(({ id }) => id === self);
     return [
       closed ?? judgeAddress(formatAddress(listen), own, inbound.size > 0),
-      ...peers.map((peer) =>
-        judgePeer(peer, closed === null ? inbound : null, otherClusterAdvice(node)),
-      ),
+      ...peers.map((peer) => judgePeer(peer, closed === null ? inbound : null)),
       judgeGenesis(peers, otherClusterAdvice(node)),
       judgeClock(node, peers),
       ...dialed.flatMap(({ id, logTimeMs }) => checkLogClockSkew(node, id, logTimeMs)).slice(0, 1),
@@ -158,7 +157,6 @@ function judgeAddress(
 function judgePeer(
   { id, address, answer, reason, acceptsLink }: ProbedPeer,
   inbound: ReadonlySet<NodeId> | null,
-  other: string,
 ): DoctorFinding {
   const check = `peer ${id}`;
   const where = `${id} at ${address}`;
@@ -170,7 +168,7 @@ function judgePeer(
       : 'start it, or open its port';
     return warningFinding(check, `${where} does not answer: ${reason}`, closed);
   }
-  const advice = answer === 'cluster' ? other : (ADVICE[answer] ?? LOGS);
+  const advice = ADVICE[answer] ?? LOGS;
   if (!acceptsLink) return faultFinding(check, `${where} refuses: ${reason}`, advice);
   if (inbound === null) return okFinding(check, `${where} answers`);
   if (inbound.has(id)) return okFinding(check, `${where} answers, and reaches this node`);
@@ -188,13 +186,16 @@ const LATER = 'start the others, and try again';
  * The advice if a peer belongs to another cluster. Copying the peer's genesis is only advised if this node has never
  * run, because a log is bound to its cluster.
  */
-function otherClusterAdvice({ directory }: NodeUnderDiagnosis): string {
-  const hasRun = existsSync(join(directory, WRITE_COUNTER_FILE));
-  const right = hasRun ? 'start the directory that was made for it' : 'copy its genesis.json';
-  return `if this node belongs to that cluster, ${right}; otherwise correct the address`;
+function otherClusterAdvice({ directory, genesis, known }: NodeUnderDiagnosis): string {
+  const right = existsSync(join(directory, WRITE_COUNTER_FILE))
+    ? "start the directory that was made for it, or stop this node and repeat init with the others' files and flags"
+    : 'copy its genesis.json';
+  const own = describeFingerprint({ genesis, epochs: known.proofsAfter(0 as Epoch) });
+  return `${own}. If this node belongs to the other one, ${right}; otherwise correct the address`;
 }
 
 const ADVICE: Readonly<Partial<Record<NonNullable<NodeProbeResult['answer']>, string>>> = {
+  cluster: 'see the line about the genesis',
   'unknown-id': 'see tangaroa member list',
   version: 'get certificates if it wants TLS (docs/tls.md), or else upgrade the older of the two',
   'too-many-connections': 'wait a little',

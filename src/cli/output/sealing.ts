@@ -2,7 +2,11 @@
 import { parseSealed } from '../../base/sealed-value.ts';
 import { shellQuote, formatList } from '../../base/text.ts';
 import type { Item } from '../../client/api.ts';
-import { describeMissingSealingKey } from '../../client/sealing/seal-error.ts';
+import {
+  describeMissingSealingKey,
+  MissingSealingKeyError,
+} from '../../client/sealing/seal-error.ts';
+import type { Sealer } from '../../client/sealing/sealer.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
@@ -78,9 +82,19 @@ export function sealingStatusNotes({ prefixes, problem }: SealingStatus): readon
   ];
 }
 
-export function missingSealingKeyNotes(items: readonly Pick<Item, 'value'>[]): readonly string[] {
-  const ids = items.flatMap(({ value }) =>
-    typeof value === 'bigint' ? [] : (parseSealed(value)?.keyId ?? []),
-  );
-  return [...new Set(ids)].map((id) => `note: values are ${describeMissingSealingKey(id)}`);
+/** Explains why values have stayed sealed: once for each missing sealing key, and once for each other value. */
+export function unopenedValueNotes(
+  sealer: Sealer | undefined,
+  items: readonly Pick<Item, 'key' | 'value'>[],
+): readonly string[] {
+  const notes = items.flatMap(({ key, value }) => {
+    const keyId = typeof value === 'bigint' ? undefined : parseSealed(value)?.keyId;
+    if (keyId === undefined) return [];
+    const why = sealer?.whyUnopened(key, keyId);
+    const isMissing =
+      why === undefined ||
+      (why instanceof MissingSealingKeyError && sealer?.faultFor(key) === undefined);
+    return [`note: ${isMissing ? `values are ${describeMissingSealingKey(keyId)}` : why.message}`];
+  });
+  return [...new Set(notes)];
 }

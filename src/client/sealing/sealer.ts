@@ -185,22 +185,26 @@ export class Sealer {
       const opened = decryptValue(box, { secret, nonce, name: key });
       if (opened !== null) return opened;
     }
+    throw this.whyUnopened(key, keyId);
+  }
+
+  /** Explains why a value of `key` that names the sealing key `keyId` has stayed sealed. */
+  whyUnopened(key: Uint8Array, keyId: string): SealError {
     const name = nameOf(key);
+    if (this.#openingKeys(key).some(({ id }) => id === keyId))
+      return new SealError(
+        `the value of ${name} was changed, or written for another key: the sealing key ${keyId} does not open it`,
+      );
     const foreign = this.#ringWith(keyId);
-    if (known.length === 0 && foreign !== undefined)
-      throw new SealError(
+    if (foreign !== undefined)
+      return new SealError(
         `the value of ${name} is forged or misplaced: its sealing key ${keyId} belongs to the prefix ${sanitize(fromUtf8(foreign.prefix) ?? '')}`,
       );
-    if (known.length === 0) {
-      const fault = this.faultFor(key);
-      const why =
-        fault === undefined
-          ? describeMissingSealingKey(keyId)
-          : `sealed with the sealing key ${keyId}: ${fault}`;
-      throw new MissingSealingKeyError(`the value of ${name} is ${why}`);
-    }
-    throw new SealError(
-      `the value of ${name} was changed, or written for another key: the sealing key ${keyId} does not open it`,
-    );
+    const fault = this.faultFor(key);
+    const why =
+      fault === undefined
+        ? describeMissingSealingKey(keyId)
+        : `sealed with the sealing key ${keyId}: ${fault}`;
+    return new MissingSealingKeyError(`the value of ${name} is ${why}`);
   }
 }

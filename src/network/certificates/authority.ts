@@ -84,7 +84,7 @@ export async function issueCertFromNodeCa(
 }
 
 /** In SPIFFE, an authority has one URI, which names its trust domain. */
-function domainOf({ certificate }: CertificateAndKey): string {
+export function domainOf({ certificate }: CertificateAndKey): string {
   const [uri = ''] = subjectAltNamesOf(new X509Certificate(certificate)).uris;
   return uri;
 }

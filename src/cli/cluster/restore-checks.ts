@@ -1,0 +1,158 @@
+/** B3: compares a restored cluster with the old one, before `restore` writes anything. */
+import { equalBytes, toHex } from '../../base/bytes.ts';
+import { changeSpaceLimits } from '../../base/space-limit.ts';
+import { formatList, shellQuote } from '../../base/text.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
+import type { Epoch } from '../../consensus/model/ids.ts';
+import { faultsTolerated } from '../../consensus/model/quorum.ts';
+import { isDirectoryOfCluster } from '../../server/old-cluster.ts';
+import type { RestoreSource } from '../../server/restore-source.ts';
+import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
+import { CliError } from '../cli-error.ts';
+import type { CliFlags } from '../command.ts';
+import { listConfigChanges } from '../output/configuration.ts';
+import type { GenesisInputs, GenesisSettings } from './genesis-inputs.ts';
+import { listConfigurations } from './members.ts';
+import type { ConfigurationList } from './members.ts';
+import { parametersFromFlags } from './plan.ts';
+
+type InheritedSettings = Required<
+  Pick<GenesisSettings, 'protocol' | 'service' | 'name' | 'parameters'>
+> &
+  Pick<Configuration, 'sealed' | 'administrators' | 'limits'>;
+
+/** The settings of the old cluster, as far as the flags do not change them. */
+export function inheritedSettings(
+  flags: CliFlags,
+  { genesis: { document }, configuration }: RestoreSource,
+): InheritedSettings {
+  return {
+    protocol: document.protocol,
+    service: document.service,
+    name: flags.name ?? document.name,
+    sealed: configuration.sealed,
+    administrators: flags.administrators ?? configuration.administrators,
+    limits: changeSpaceLimits(configuration.limits, flags.limits ?? []),
+    parameters: parametersFromFlags(flags, configuration.parameters),
+  };
+}
+
+/** The configurations that the old cluster's directory (`old`) records, and the source lacks. The newest is last. */
+export async function laterConfigurations(
+  source: RestoreSource,
+  old: string,
+): Promise<ConfigurationList> {
+  if (!(await isDirectoryOfCluster(source, old))) return [];
+  const { proofs } = await readEpochsFileLeniently(old, source.genesis);
+  return listConfigurations(source.genesis, proofs).slice(source.configuration.epoch + 1);
+}
+
+/**
+ * Refuses files that are left over from the old cluster. A key that it has replaced may be stolen, and a node's current
+ * key belongs to its old log.
+ *
+ * @throws CliError
+ */
+export function refuseOutdatedRequests(
+  { requests }: GenesisInputs,
+  { genesis, epochs, configuration }: RestoreSource,
+  later: ConfigurationList,
+): void {
+  const earlier = [...listConfigurations(genesis, epochs.proofsAfter(0 as Epoch)), configuration];
+  const all = [...earlier, ...later];
+  const keysOf = (clients: Configuration['clients']): ReadonlySet<string> =>
+    new Set(clients.map(({ publicKey }) => toHex(publicKey)));
+  const ofNodes = new Set(
+    all
+      .flatMap(({ members }) => members)
+      .flatMap(({ publicKey, nextKey }) => [publicKey, nextKey ?? publicKey].map(toHex)),
+  );
+  const ofClients = keysOf(all.flatMap(({ clients }) => clients));
+  const valid = keysOf([configuration, ...later.slice(-1)].flatMap(({ clients }) => clients));
+  for (const { join, name, publicKey, file } of requests) {
+    const isRevoked = ofClients.has(publicKey) && (join === 'node' || !valid.has(publicKey));
+    if (!isRevoked && !ofNodes.has(publicKey)) continue;
+    throw new CliError(
+      'input',
+      `${file} is out of date: the old cluster has used the key that it names for the ${join} ${name}`,
+      {
+        code: 'bad-request',
+        hint: 'have its party run tangaroa join in a new directory, and send the new file',
+      },
+    );
+  }
+}
+
+/**
+ * Refuses voters that tolerate fewer faults than the old ones, as `member remove` does. A forgotten file or address is
+ * the likely cause, so `--nodes` permits it, too.
+ *
+ * @throws CliError
+ */
+export function refuseWeakerCluster(
+  { allowFaults, nodes, request }: CliFlags,
+  old: Configuration,
+  { voters }: Configuration,
+): void {
+  const [before, after] = [faultsTolerated(old.voters.length), faultsTolerated(voters.length)];
+  if (after >= (allowFaults ?? (nodes === undefined ? before : 0))) return;
+  const all = request === undefined ? 'the --address of every node' : 'the file of every party';
+  throw new CliError(
+    'input',
+    `the new cluster would have ${voters.length} of ${old.voters.length} voters, and tolerate fewer faults: f falls from ${before} to ${after}`,
+    { code: 'fewer-faults', hint: `name ${all}, or pass --allow-faults ${after}` },
+  );
+}
+
+/** Describes how the new cluster differs from the old one. Standbys are left out, because they get a warning. */
+export function describeRestoreDifferences(
+  old: Configuration,
+  next: Configuration,
+): readonly string[] {
+  const { standbys, suspended, target, deadAfterMs, replacesConvicted } = next;
+  // Every client gets a new id (C1), which is no difference to an operator.
+  const clients = old.clients.map((client) => {
+    const same = next.clients.find(({ publicKey }) => equalBytes(publicKey, client.publicKey));
+    return { ...client, id: same?.id ?? client.id };
+  });
+  const comparable = {
+    ...old,
+    clients,
+    standbys,
+    suspended,
+    target,
+    deadAfterMs,
+    replacesConvicted,
+  };
+  const gone = old.voters.filter((id) => !next.voters.includes(id));
+  const [before, after] = [old, next].map(({ voters }) => faultsTolerated(voters.length)) as [
+    number,
+    number,
+  ];
+  return [
+    'every node has a new key',
+    ...(gone.length === 0
+      ? []
+      : [`${formatList(gone)} ${gone.length === 1 ? 'is' : 'are'} left out`]),
+    ...listConfigChanges(comparable, next),
+    ...(after < before ? [`it tolerates fewer faults: f falls from ${before} to ${after}`] : []),
+  ];
+}
+
+/** W1: warns of nodes that had their own etcd client, and have none in the new cluster. */
+export function lostNodeClientWarnings(
+  { genesis, configuration: old }: RestoreSource,
+  next: Configuration,
+): readonly string[] {
+  if (genesis.document.service !== 'etcd') return [];
+  const lost = old.clients.filter(
+    ({ name }) =>
+      next.voters.some((id) => id === name) && next.clients.every((each) => each.name !== name),
+  );
+  if (lost.length === 0) return [];
+  const flags = lost.map(({ name, role }) => `--client ${shellQuote(`${name}:${role}`)}`);
+  return [
+    `warning: no file has the etcd client of ${formatList(lost.map(({ name }) => name))}, and a node without one cannot start with --etcd. ` +
+      `Its party adds it: tangaroa join DIRECTORY --client NODE >> FILE. Then all run this with ${flags.join(' ')}`,
+  ];
+}
