@@ -101,8 +101,8 @@ export interface ClusterOverview extends ReportedFields {
 
 const KEY_CHARACTERS = 32;
 const CLIENTS_LISTED_MAX = 100;
-/** A node counts as ready with up to this many unapplied entries, because applying them takes only a moment. */
-const READY_LAG_MAX = 1_024;
+/** So many entries may be under way even at a node that was idle a moment ago. */
+const ENTRIES_UNDER_WAY = 8;
 
 /**
  * Builds a node's overview from its `report`. `view` contains only that report. `earlier` is a view that is at least
@@ -144,7 +144,7 @@ export function buildOverview(
     lacksKeysFor: [],
     dashboards: [],
     stalled,
-    notReady: notReadyReasons(report, view, stalled),
+    notReady: notReadyReasons(report, view, stalled, backlogOf(report, view, earlier)),
     members: members.map(({ id, address, publicKey }) => ({
       id,
       address,
@@ -202,23 +202,37 @@ function positionsOf(
   };
 }
 
+/**
+ * How many committed entries the node has yet to apply; 0 if that takes only a moment. Entries differ a millionfold in
+ * size, so time decides: the node must have applied what it knew of in the earlier view, and keep pace with the rest.
+ */
+function backlogOf(report: StatusReport, view: ClusterView, earlier: ClusterView): number {
+  // The log is certified up to an index that f+1 voters report as prepared, because at least one of them is honest, and
+  // holds the certificate.
+  const certifiedIn = ({ core }: StatusReport): number =>
+    Math.max(
+      core.committed.index,
+      highestValueOfBlockingSet(
+        view.configuration.voters,
+        (id) => core.progress.find(({ node }) => node === id)?.prepared ?? 0,
+      ),
+    );
+  const before = earlier.reports.get(report.core.id as NodeId) ?? report;
+  const { index: applied } = report.applied;
+  const backlog = certifiedIn(report) - applied;
+  const pace = Math.max(ENTRIES_UNDER_WAY, applied - before.applied.index);
+  return applied >= certifiedIn(before) && backlog <= pace ? 0 : backlog;
+}
+
 function notReadyReasons(
   report: StatusReport,
   view: ClusterView,
   stalled: ClusterDiagnosis | null,
+  backlog: number,
 ): readonly string[] {
-  const { state, core, applied, snapshots } = report;
+  const { state, snapshots } = report;
   const unserved = describeEtcdOutage(report);
   const { leader } = confirmedLeaderAndTerm(view);
-  const preparedBy = (id: NodeId): number =>
-    core.progress.find(({ node }) => node === id)?.prepared ?? 0;
-  // The log is certified up to an index that f+1 voters report as prepared, because at least one of them is honest, and
-  // holds the certificate.
-  const certified = Math.max(
-    core.committed.index,
-    highestValueOfBlockingSet(view.configuration.voters, preparedBy),
-  );
-  const lag = certified - applied.index;
   return [
     ...(state === 'running' ? [] : [`the node is ${state}`]),
     ...(stalled === null ? [] : [stalled.text]),
@@ -228,8 +242,10 @@ function notReadyReasons(
     ...(snapshots?.fetching ? [`the node ${describeSnapshotDownload(snapshots.fetching)}`] : []),
     // The outage of the etcd API is omitted if the cluster is stalled, because the stall already explains it.
     ...(unserved === null || stalled !== null ? [] : [`the node ${unserved}`]),
-    ...(lag <= READY_LAG_MAX
+    ...(backlog <= 0
       ? []
-      : [`the node has ${groupDigits(lag)} committed entries to apply`]),
+      : [
+          `the node has ${groupDigits(backlog)} committed ${backlog === 1 ? 'entry' : 'entries'} to apply`,
+        ]),
   ];
 }

@@ -77,6 +77,17 @@ test('a node that is far behind is not ready, but a single lying peer cannot mak
   );
 });
 
+test('a node is not ready while even one entry stays unapplied, because entries may be large', async () => {
+  await using stage = await new AdminPortFixture().start();
+  stage.node.said = {
+    progress: ['node2', 'node3'].map((node) => ({ node, accepted: 812, prepared: 812 })),
+  };
+  await until(async () => (await stage.get('/readyz')).status === 503);
+  expect((await stage.get('/readyz')).text).toBe(
+    'not ready\nthe node has 1 committed entry to apply\n',
+  );
+});
+
 test('a node that is still opening is live, but not ready', async () => {
   await using stage = await new AdminPortFixture().start(false);
   expect(await stage.get('/livez')).toMatchObject({ status: 200 });
