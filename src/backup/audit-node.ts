@@ -1,6 +1,5 @@
 /** B5: checks the directory of a stopped node, without changing it. */
-import { existsSync } from 'node:fs';
-import { copyFile, mkdir, rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RawMachine } from '../machine/raw.ts';
@@ -8,7 +7,7 @@ import { causesOf, errorCodes } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { WRITE_COUNTER_FILE, customStateMachineName } from '../storage/data-directory.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
-import { FileWriteCounter } from '../storage/write-counter.ts';
+import { readWriteCounter } from '../storage/write-counter.ts';
 import { readDurableVoterState } from '../storage/voter-state.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { auditLog } from './audit-log.ts';
@@ -55,7 +54,7 @@ export async function auditNode(
   try {
     await using node = await openStoppedNode(path, scratch);
     const verifier = backupVerifyContextFor([node]);
-    const log = await readUndamaged(node, verifier, scratch);
+    const log = await readUndamaged(node, verifier);
     const choice = await chooseRecoveryChain([log], verifier);
     const { epochs, certified } = choice;
     const checked = await auditLog(log, verifier, (...at) => onProgress('checked', ...at));
@@ -85,28 +84,23 @@ export async function auditNode(
 async function readUndamaged(
   node: StoppedNode,
   verifier: BackupVerifyContext,
-  scratch: string,
 ): Promise<StoppedNodeLog> {
   const { path, database, damage } = node;
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
   const log = await readStoppedNodeLog(node, null, verifier);
-  const [file, copy] = [join(path, WRITE_COUNTER_FILE), join(scratch, WRITE_COUNTER_FILE)];
-  // A missing file is no error, because a node creates it when it starts.
-  if (existsSync(file)) await copyFile(file, copy);
-  const mark = new FileWriteCounter(copy);
-  try {
-    const { genesis, context } = verifier;
-    const { owner, recovered } = log;
-    await readDurableVoterState(database, {
-      genesis,
-      context,
-      owner,
-      mark,
-      applied: recovered.committed,
-    });
-  } finally {
-    mark.close();
-  }
+  const mark = {
+    writes: readWriteCounter(join(path, WRITE_COUNTER_FILE)),
+    advance: () => undefined,
+  };
+  const { genesis, context } = verifier;
+  const { owner, recovered } = log;
+  await readDurableVoterState(database, {
+    genesis,
+    context,
+    owner,
+    mark,
+    applied: recovered.committed,
+  });
   return log;
 }
 

@@ -15,6 +15,7 @@ import {
 } from '../storage/data-directory.ts';
 import { toDiskError } from '../storage/disk-error.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
+import { COMMITTED_REPLACEMENTS } from '../storage/level-files.ts';
 import { NODE_KEY_FILES } from '../storage/node-keys.ts';
 import { BackupError } from './backup-error.ts';
 
@@ -34,7 +35,10 @@ const SMALL_FILES = [
   ...NODE_KEY_FILES,
 ];
 const SMALL_BYTES_MAX = 1_048_576;
-const FOLDERS = ['log', 'state', SNAPSHOTS_DIRECTORY, BACKUP_LOCK_DIRECTORY];
+const DATABASE_FOLDERS = ['log', 'state'].flatMap((part) =>
+  ['', ...COMMITTED_REPLACEMENTS].map((name) => join(part, name)),
+);
+const FOLDERS = [...DATABASE_FOLDERS, SNAPSHOTS_DIRECTORY, BACKUP_LOCK_DIRECTORY];
 
 /**
  * Checks the type and size of every file that a command may open in `directory`.

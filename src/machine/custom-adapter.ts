@@ -117,6 +117,7 @@ class CustomMachineAdapter implements RawMachine {
       await store.cancel();
       return errorResult('query-timeout');
     }
+    if (store.hasScans) await store.closeScans();
     if (code === 'too-many-operations') {
       const text = `a command took more than ${limits.commandStepsMax} steps: split it into smaller commands`;
       this.#report('command-failed', new Error(text));

@@ -110,6 +110,15 @@ export class CustomMachineStore implements Store {
    */
   async cancel(): Promise<void> {
     this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
+    await this.closeScans();
+  }
+
+  get hasScans(): boolean {
+    return this.#scans.length > 0;
+  }
+
+  /** D9: only a closed scan is known to be complete, and a machine may abandon one without closing it. */
+  async closeScans(): Promise<void> {
     await Promise.all(this.#scans.map((rows) => rows.return()));
   }
 

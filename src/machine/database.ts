@@ -40,6 +40,7 @@ export interface MachineDatabase extends DatabaseWithSnapshots {
 export interface DatabaseIterator {
   /** The next pairs, at most `size`; none at the end. */
   nextv(size: number): Promise<readonly (readonly [Uint8Array, Uint8Array])[]>;
+  /** D9: rejects if pairs were skipped. So a reader that stops before the end must await this before it answers. */
   close(): Promise<void>;
 }
 

@@ -93,7 +93,9 @@ export class ScanPrefetcher {
   }
 
   #drop(count: number): void {
-    this.#closing.push(...this.#begun.splice(0, count).map(({ iterator }) => iterator.close()));
+    // Nobody has used their rows, so it does not matter whether those were complete (D9).
+    for (const { iterator } of this.#begun.splice(0, count))
+      this.#closing.push(iterator.close().catch(() => undefined));
   }
 }
 

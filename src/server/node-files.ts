@@ -15,6 +15,7 @@ import { SnapshotRangeTracker } from '../replica/snapshots/snapshot-layout.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { checkNodeKeyListed } from '../storage/data-directory.ts';
 import { DiskError } from '../storage/disk-error.ts';
+import { DAMAGED_DIRECTORY } from '../storage/level-files.ts';
 import { openNodeLog } from '../storage/level-log.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { dropIncompleteState } from '../storage/restore-state.ts';
@@ -70,7 +71,11 @@ export async function openNodeFiles(
     )
     .catch(rethrowAsReplicaFailure('machine-failed'));
   if (damage.state !== null)
-    log('warn', 'state-damaged', `the state is rebuilt, because it was damaged: ${damage.state}`);
+    log(
+      'warn',
+      'state-damaged',
+      `the state is rebuilt, because it was damaged: ${damage.state}. Its old files stay in state/${DAMAGED_DIRECTORY} until then`,
+    );
   const loaded = await openNodeLog(data, { machine, context }).catch(
     rethrowAsReplicaFailure('store-failed'),
   );

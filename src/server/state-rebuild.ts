@@ -1,35 +1,34 @@
 /**
  * D8: rebuilds a state that an earlier release has written, because LevelDB may have restored old values in it (D7).
- * This file decides whether to rebuild, and reports the progress. The rebuild itself is the same as after the loss of
- * the state (K4, D4).
+ * The new state is built beside the old one, from the node's snapshot and log.
  */
-import { rm, statfs } from 'node:fs/promises';
+import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errorText } from '../base/text.ts';
 import { limits } from '../base/limits.ts';
+import { errorText } from '../base/text.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
+import { openExecutor } from '../machine/executor.ts';
 import { readAppliedPosition } from '../machine/layout.ts';
-import { nativeDigest } from '../platform/native-crypto.ts';
+import type { RawMachine } from '../machine/raw.ts';
+import { nativeDigest as digest } from '../platform/native-crypto.ts';
 import { rethrowAsReplicaFailure } from '../replica/failure.ts';
-import type { Clock, CompactableLogStore, Logger } from '../replica/ports.ts';
-import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
+import { toEntryToExecute } from '../replica/machine-entry.ts';
+import type { Clock, CompactableLogStore, LoadedLog } from '../replica/ports.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
-import { directorySize } from '../storage/disk-use.ts';
+import { buildReplacement } from '../storage/databases.ts';
+import type { NodeDatabase } from '../storage/databases.ts';
+import { toDiskError } from '../storage/disk-error.ts';
+import { directorySize, formatMebibytes, spaceToRewrite } from '../storage/disk-use.ts';
 import { openNodeLog } from '../storage/level-log.ts';
 import { DamageError } from '../storage/log-errors.ts';
-import { listArchivedStates, type ArchivedState } from '../storage/outdated-state.ts';
+import { stampStateWithRelease } from '../storage/outdated-state.ts';
+import { restoreState } from '../storage/restore-state.ts';
+import { withAutoCompaction } from '../storage/state-database.ts';
 import { decodeManifest } from '../wire/snapshot.ts';
 import type { NodeFilesDeps } from './node-files.ts';
 import { createReplicaFactory } from './protocols.ts';
 
-const MIB = 1_048_576;
-/**
- * The disk space that a rebuild needs: `factor` times the old state's size, plus `extraBytes` for compactions and the
- * log's growth.
- */
-const SPACE = { factor: 1.25, extraBytes: 32 * MIB } as const;
-const CHECK_MS = 500;
 const REPORT_MS = 2_000;
 const OUTDATED =
   'an earlier release wrote the state, and its LevelDB could restore deleted keys and old values';
@@ -37,202 +36,134 @@ const OUTDATED =
 export interface StateRebuildDeps extends NodeFilesDeps {
   readonly clock: Clock;
   readonly stop: AbortSignal;
+  readonly machine: RawMachine;
 }
 
+/** The snapshot or the log lacks something that the rebuild needs. */
+class MissingDataError extends Error {}
+
 /**
- * Archives an outdated state, so that the node rebuilds it. If a rebuild is impossible, the node keeps the state, and
- * tries again at its next start.
+ * Builds the state that replaces an outdated one when the data directory is next opened, and returns whether that
+ * succeeded. Otherwise the node keeps its state, and tries again at its next start.
  *
- * @throws ReplicaHostFailure, DiskError
+ * @throws ReplicaHostFailure if the old state or the log cannot be opened
  */
-export async function replaceOutdatedState(
-  data: DataDirectory,
-  deps: StateRebuildDeps,
-): Promise<void> {
-  if (!data.isStateOutdated) return;
-  const { log } = deps;
+export async function rebuildState(data: DataDirectory, deps: StateRebuildDeps): Promise<boolean> {
   const applied = await Promise.resolve(data.state)
     .then(positionOf)
     .catch(rethrowAsReplicaFailure('machine-failed'));
-  if (applied.index > 0) {
-    log('info', 'rebuilding', `${OUTDATED}: checking whether the node can rebuild it`);
-    const obstacle =
-      (await checkFreeSpace(data.path)) ?? (await findMissingData(data, applied, deps));
-    if (obstacle !== null) {
-      const text = `${OUTDATED}. The node goes on with this state, because it cannot rebuild it: ${obstacle}`;
-      return log('error', 'rebuild-postponed', text);
-    }
+  const { naming } = (deps.compose ?? createReplicaFactory)(data, deps.ed25519);
+  const context = { clusterId: data.genesis.clusterId, digest, naming };
+  const opening = openNodeLog(data, { machine: { applied }, context });
+  const loaded = await opening.catch(rethrowAsReplicaFailure('store-failed'));
+  // An empty database can replace a state that is empty, or older than the log's first entry (K4).
+  const isNeeded = applied.index >= (loaded.store.base?.header.index ?? 1);
+  const path = join(data.path, 'state');
+  // The snapshot may be far larger than the state, if many records were deleted since.
+  const sizes = await Promise.all([path, join(data.path, 'snapshots')].map(directorySize));
+  const space = spaceToRewrite(Math.max(...sizes));
+  const postpone = (obstacle: string): false => {
+    const text = `${OUTDATED}. The node goes on with this state, because it cannot rebuild it: ${obstacle}`;
+    deps.log('error', 'rebuild-postponed', text);
+    return false;
+  };
+  const lacksSpace = (found: string): false =>
+    postpone(
+      `that needs about ${formatMebibytes(space)} on the disk of ${path}, and ${found}. Free some space, and restart the node`,
+    );
+  try {
+    const free = await freeBytes(path);
+    if (isNeeded && free < space) return lacksSpace(`${formatMebibytes(free)} are free`);
+    await buildReplacement(path, 'state', async (database, staging) => {
+      if (isNeeded) {
+        deps.log('info', 'rebuilding', progressText(0, applied));
+        await restoreSnapshot(database, data, loaded.store, deps.stop);
+        await replayLog(database, loaded, applied, deps);
+      }
+      await stampStateWithRelease(staging);
+    });
+    return true;
+  } catch (error) {
+    deps.stop.throwIfAborted();
+    if (toDiskError(path, error).code === 'disk-full') return lacksSpace('the disk got full');
+    return postpone(describeObstacle(data, error));
   }
-  await data.setStateAside(applied.index);
 }
 
-function positionOf(state: DataDirectory['state']): Position {
+function positionOf(state: NodeDatabase): Position {
   const { index, hash } = readAppliedPosition(state);
   return { index: index as LogIndex, hash: hash as Hash };
 }
 
-async function checkFreeSpace(directory: string): Promise<string | null> {
-  const { bavail, bsize, blocks } = await statfs(directory);
-  const needed = SPACE.factor * (await directorySize(join(directory, 'state'))) + SPACE.extraBytes;
-  // Skips the check if the file system reports no size, as some network file systems do.
-  if (blocks === 0 || bavail * bsize >= needed) return null;
-  const free = Math.floor((bavail * bsize) / MIB);
-  return `that needs ${Math.ceil(needed / MIB)} MiB on the disk of ${directory}, and ${free} MiB are free. Free some space, and restart the node`;
+/**
+ * An estimate, which only spares the disk an attempt that would fill it. Some network file systems report no size, and
+ * on virtiofs `bsize` is 256 times the unit of `bavail`.
+ */
+async function freeBytes(path: string): Promise<number> {
+  const { bavail, bsize, blocks } = await statfs(path);
+  return blocks === 0 ? Infinity : bavail * bsize;
 }
 
-/** Reads everything that the rebuild will need. Returns what is missing, or null. */
-async function findMissingData(
+async function restoreSnapshot(
+  database: NodeDatabase,
   data: DataDirectory,
-  applied: Position,
-  deps: StateRebuildDeps,
-): Promise<string | null> {
-  const { naming } = (deps.compose ?? createReplicaFactory)(data, deps.ed25519);
-  const context = { clusterId: data.genesis.clusterId, digest: nativeDigest, naming };
-  const opening = openNodeLog(data, { machine: { applied }, context });
-  const { store } = await opening.catch(rethrowAsReplicaFailure('store-failed'));
-  // A state that is older than the log's first entry needs no check, because the node would replace it anyway (K4).
-  if (applied.index < (store.base?.header.index ?? 0)) return null;
-  const problem =
-    (await checkSnapshot(store, await data.openParts(), deps.stop)) ??
-    (await checkLog(store, applied, deps.stop).catch(rethrowAsReplicaFailure('store-failed')));
-  deps.stop.throwIfAborted();
-  if (problem === null) return null;
-  const isRaft = data.genesis.document.protocol === 'raft';
-  const hasPeers = !isRaft && data.known.configuration.members.length > 1;
-  const advice = hasPeers
-    ? "While all other nodes are up, stop this one, delete its directory 'state', and start it: it gets what it lacks from its peers"
-    : isRaft
-      ? 'Export the data, and import it into a new cluster'
-      : 'Restart the node after its next snapshot, or take a backup and restore it';
-  return `${problem}. ${advice}`;
-}
-
-async function checkSnapshot(
   { base }: CompactableLogStore,
-  parts: SnapshotPartStore,
   stop: AbortSignal,
-): Promise<string | null> {
+): Promise<void> {
   const named = base?.checkpoints[0]?.statement;
-  if (named === undefined) return null;
-  const problem = `its snapshot at entry ${named.index} is incomplete or damaged`;
-  const bytes = await parts.read(named.snapshot);
-  const manifest = bytes === null ? null : decodeManifest(bytes);
-  if (manifest?.ok !== true) return problem;
-  for (const part of manifest.value.parts)
-    if (stop.aborted || (await parts.read(part)) === null) return problem;
-  return null;
+  if (named === undefined) return;
+  const parts = await data.openParts();
+  const read = async (part: Hash): Promise<Uint8Array | null> =>
+    stop.aborted ? null : parts.read(part);
+  const bytes = await read(named.snapshot);
+  const manifest = bytes && decodeManifest(bytes);
+  const store = { has: (part: Hash) => parts.has(part), read };
+  if (!manifest?.ok || !(await restoreState(manifest.value, named.hash, { database, store })))
+    throw new MissingDataError(`its snapshot at entry ${named.index} is incomplete or damaged`);
 }
 
-async function checkLog(
-  store: CompactableLogStore,
-  applied: Position,
-  stop: AbortSignal,
-): Promise<string | null> {
-  const { fetchEntriesMax, fetchBytesMax } = limits;
-  let next = (store.base?.checkpoints[0]?.statement.index ?? 0) + 1;
-  try {
-    while (next <= applied.index && !stop.aborted) {
-      const from = next as LogIndex;
-      const entries = await store.readCommitted(from, applied, fetchEntriesMax, fetchBytesMax);
-      if (entries.length === 0) return `its log lacks entry ${next}`;
-      next += entries.length;
+async function replayLog(
+  database: NodeDatabase,
+  { store, epochs }: LoadedLog,
+  last: Position,
+  { machine, clock, log, stop }: StateRebuildDeps,
+): Promise<void> {
+  const compacting = withAutoCompaction(database, () => performance.now());
+  const executor = await openExecutor({ database: compacting, digest, machine });
+  let reportedMs = -Infinity;
+  while (executor.applied.index < last.index) {
+    stop.throwIfAborted();
+    const { index } = executor.applied;
+    const nowMs = clock.now().monotonicMs;
+    if (index > 0 && nowMs - reportedMs >= REPORT_MS) {
+      reportedMs = nowMs;
+      log('info', 'rebuilding', progressText(index, last), { applied: index, entries: last.index });
     }
-    return null;
-  } catch (error) {
-    if (error instanceof DamageError) return `in its log, ${error.record} ${error.reason}`;
-    throw error;
+    const from = (index + 1) as LogIndex;
+    const entries = await store.readCommitted(
+      from,
+      last,
+      limits.fetchEntriesMax,
+      limits.fetchBytesMax,
+    );
+    if (entries.length === 0) throw new MissingDataError(`its log lacks entry ${from}`);
+    for (const entry of entries)
+      await executor.apply(toEntryToExecute(entry, epochs.configurationOf(entry.header.epoch)));
   }
 }
 
-/** Reports the progress of a rebuild, also after a restart, and deletes the old state once the new one has caught up. */
-export class StateRebuildMonitor {
-  readonly #data: Pick<DataDirectory, 'path' | 'state'>;
-  readonly #log: Logger;
-  readonly #clock: Clock;
-  readonly #old: readonly ArchivedState[];
-  /** The index of the last entry that the old state had applied. */
-  readonly #target: number;
-  readonly #stopTimer: () => void;
-  #hasEnded = false;
-  #reportedMs = -Infinity;
-  #runningCheck: Promise<void> | null = null;
+function progressText(applied: number, last: Position): string {
+  return `rebuilding the state: ${applied} of ${last.index} entries are applied`;
+}
 
-  /** Returns null if no rebuild is in progress. */
-  static async start(
-    data: DataDirectory,
-    deps: StateRebuildDeps,
-  ): Promise<StateRebuildMonitor | null> {
-    const old = await listArchivedStates(data.path);
-    return old.length === 0 ? null : new StateRebuildMonitor(data, old, deps);
-  }
-
-  private constructor(
-    data: DataDirectory,
-    old: readonly ArchivedState[],
-    { log, clock }: StateRebuildDeps,
-  ) {
-    this.#data = data;
-    this.#log = log;
-    this.#clock = clock;
-    this.#old = old;
-    this.#target = Math.max(...old.map(({ applied }) => applied));
-    const check = (): void => {
-      this.#runningCheck ??= this.#check().finally(() => (this.#runningCheck = null));
-    };
-    this.#stopTimer = clock.every(CHECK_MS, check);
-    check();
-  }
-
-  /** Why the node is not ready; empty once the state is rebuilt. */
-  get notReady(): readonly string[] {
-    const applied = this.#applied();
-    return this.#hasEnded || applied >= this.#target ? [] : [this.#progress(applied)];
-  }
-
-  /** Call this before the state is closed. */
-  async stop(): Promise<void> {
-    this.#stopTimer();
-    await this.#runningCheck;
-    if (!this.#hasEnded && this.#applied() >= this.#target) await this.#finish();
-    this.#hasEnded = true;
-  }
-
-  /**
-   * The applied index of the new state. It is 0 while that state is empty, being restored from a snapshot, or
-   * unreadable. The node reports an unreadable state elsewhere.
-   */
-  #applied(): number {
-    try {
-      return readAppliedPosition(this.#data.state).index;
-    } catch {
-      return 0;
-    }
-  }
-
-  #progress(applied: number): string {
-    return `rebuilding the state: ${applied} of ${this.#target} entries are applied`;
-  }
-
-  async #check(): Promise<void> {
-    const applied = this.#applied();
-    if (applied >= this.#target) return this.#finish();
-    const nowMs = this.#clock.now().monotonicMs;
-    if (nowMs - this.#reportedMs < REPORT_MS) return;
-    this.#reportedMs = nowMs;
-    const bytes = await directorySize(join(this.#data.path, 'state'));
-    const text = `${this.#progress(applied)}, ${Math.round(bytes / MIB)} MiB are written`;
-    this.#log('info', 'rebuilding', text, { applied, entries: this.#target, bytes });
-  }
-
-  async #finish(): Promise<void> {
-    this.#hasEnded = true;
-    this.#stopTimer();
-    try {
-      for (const { name } of this.#old) await rm(join(this.#data.path, name), { recursive: true });
-      this.#log('info', 'rebuilt', 'the state is rebuilt, and the old one is deleted');
-    } catch (error) {
-      const text = `the state is rebuilt. Delete the old one yourself: ${errorText(error)}`;
-      this.#log('warn', 'rebuilt', text);
-    }
-  }
+function describeObstacle({ genesis, known }: DataDirectory, error: unknown): string {
+  if (!(error instanceof DamageError || error instanceof MissingDataError))
+    return `${errorText(error)}. Correct that, and restart the node`;
+  const problem =
+    error instanceof DamageError ? `in its log, ${error.record} ${error.reason}` : error.message;
+  if (genesis.document.protocol === 'raft')
+    return `${problem}. Export the data, and import it into a new cluster`;
+  return known.configuration.members.length > 1
+    ? `${problem}. While all other nodes are up, stop this one, empty its directory 'state', and start it: it gets what it lacks from its peers`
+    : `${problem}. Restart the node after its next snapshot, or take a backup and restore it`;
 }

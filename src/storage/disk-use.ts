@@ -9,6 +9,16 @@ import type { DiskUsage } from '../wire/report.ts';
 import type { NodeStorage } from './node-storage.ts';
 
 const INTERVAL_MS = 10_000;
+const MIB = 1_048_576;
+
+/** The free space for writing a database of this size again, with room for its journals and compactions. */
+export function spaceToRewrite(bytes: number): number {
+  return 1.25 * bytes + 32 * MIB;
+}
+
+export function formatMebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / MIB)} MiB`;
+}
 
 /** The total size of the files directly in a folder. Files that are deleted during the scan are skipped. */
 export async function directorySize(folder: string): Promise<number> {

@@ -1,45 +1,53 @@
-/** Reads LevelDB's manifest: a journal whose records are edits to the set of tables (LevelDB's db/version_edit.cc). */
-import { checkLevelDbJournal, journalFragmentsOf, matchesJournalChecksum } from './journal.ts';
-import { LevelDbDecoder, nullOnRangeError } from './tables.ts';
+/** Reads LevelDB's manifest: a journal whose writes are edits to the set of tables (LevelDB's db/version_edit.cc). */
+import { readJournal } from './journal.ts';
+import { LevelDbDecoder, nullOnRangeError } from './level-encoding.ts';
 
-const NEW_TABLE = 7;
-/** The fields that follow each tag. LevelDB's `enum Tag` names them; all but `NEW_TABLE` are only skipped. */
-const FIELDS: Readonly<Record<number, readonly ('number' | 'bytes')[]>> = {
-  1: ['bytes'],
-  2: ['number'],
+const [JOURNAL, DELETED_TABLE, NEW_TABLE] = [2, 6, 7];
+/** The fields that follow each tag of LevelDB's `enum Tag`. */
+const FIELDS: Readonly<Record<number, readonly ('number' | 'string')[]>> = {
+  1: ['string'],
+  [JOURNAL]: ['number'],
   3: ['number'],
   4: ['number'],
-  5: ['number', 'bytes'],
-  6: ['number', 'number'],
-  // The level, the table's number, its size, and its first and last key.
-  [NEW_TABLE]: ['number', 'number', 'number', 'bytes', 'bytes'],
+  5: ['number', 'string'],
+  // The level, and the table's number.
+  [DELETED_TABLE]: ['number', 'number'],
+  // The same, then the table's size, and its first and last key.
+  [NEW_TABLE]: ['number', 'number', 'number', 'string', 'string'],
   9: ['number'],
 };
 
-/**
- * The numbers of all tables that a manifest has ever listed, or null if it is damaged. LevelDB lists a table only
- * after syncing it, so a crash cannot have left one of these unfinished.
- */
-export function finishedTableNumbers(manifest: Buffer): ReadonlySet<number> | null {
-  // `isDamaged` does not apply, because it also checks sequence numbers, with which a manifest's records do not begin.
-  const { end } = checkLevelDbJournal(manifest);
-  const fragments = [...journalFragmentsOf(manifest.subarray(0, end))];
-  if (!fragments.every((each) => matchesJournalChecksum(manifest, each))) return null;
-  const edits = Buffer.concat(fragments.map((each) => manifest.subarray(each.start, each.end)));
-  return nullOnRangeError(() => readNewTables(new LevelDbDecoder(edits)));
+export interface LevelDbManifest {
+  /** The size of each table, by its number. LevelDB lists a table only after syncing it. */
+  readonly tables: ReadonlyMap<number, number>;
+  /** The number of the first journal whose writes are in no table. */
+  readonly journal: number;
+  readonly isTorn: boolean;
+}
+
+/** Returns null if the manifest is damaged. */
+export function readManifest(file: Buffer): LevelDbManifest | null {
+  const { writes, isTorn } = readJournal(file);
+  if (!writes.every(({ isIntact }) => isIntact)) return null;
+  const edits = new LevelDbDecoder(Buffer.concat(writes.map(({ bytes }) => bytes)));
+  return nullOnRangeError(() => ({ ...applyEdits(edits), isTorn }));
 }
 
 /** @throws RangeError */
-function readNewTables(edits: LevelDbDecoder): ReadonlySet<number> {
-  const tables = new Set<number>();
+function applyEdits(edits: LevelDbDecoder): Omit<LevelDbManifest, 'isTorn'> {
+  const tables = new Map<number, number>();
+  let journal: number | null = null;
   while (!edits.isAtEnd) {
     const tag = edits.varint();
     const fields = FIELDS[tag];
     if (fields === undefined) throw new RangeError('an unknown tag');
-    const [, table] = fields.map((kind) =>
-      kind === 'number' ? edits.varint() : edits.take(edits.varint()),
+    const [first = 0, table = 0, size = 0] = fields.map((kind) =>
+      kind === 'number' ? edits.varint() : edits.string().length,
     );
-    if (tag === NEW_TABLE) tables.add(table as number);
+    if (tag === JOURNAL) journal = first;
+    else if (tag === DELETED_TABLE) tables.delete(table);
+    else if (tag === NEW_TABLE) tables.set(table, size);
   }
-  return tables;
+  if (journal === null) throw new RangeError('no journal');
+  return { tables, journal };
 }

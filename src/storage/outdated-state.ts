@@ -1,23 +1,13 @@
 /**
- * D8: detects and archives a state that an earlier release has written, so that the node can rebuild it.
+ * D8: detects a state that an earlier release has written, and deletes states that the node no longer needs.
  *
- *     state/GUARDED     a copy of LevelDB's file `CURRENT`, which changes at each opening. If the two differ, the
- *                       state was last opened by a release without the LevelDB workaround (D7), as after a downgrade.
- *     state.old-4711/   the archived state, which ends with entry 4711
+ * `state/GUARDED` is a copy of LevelDB's file `CURRENT`, which changes at each opening. If the two differ, the state
+ * was last opened by a release without the LevelDB workaround (D7), as after a downgrade.
  */
-import { readdir, readFile, rename, rm } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile, syncDirectory } from '../platform/replace-file.ts';
-import { LEVELDB_CURRENT_FILE } from './databases.ts';
-
-const GUARDED = 'GUARDED';
-const OLD_STATE = /^state\.old-(\d{1,16})$/u;
-
-export interface ArchivedState {
-  readonly name: string;
-  /** The last entry that the state contains. */
-  readonly applied: number;
-}
+import { replaceFile } from '../platform/replace-file.ts';
+import { DAMAGED_DIRECTORY, GUARDED_FILE, LEVELDB_CURRENT_FILE } from './level-files.ts';
 
 /** Whether a release without D7 was the last to open the state. Call this before the state is opened. */
 export async function isStateFromEarlierRelease(directory: string): Promise<boolean> {
@@ -25,33 +15,23 @@ export async function isStateFromEarlierRelease(directory: string): Promise<bool
   const read = (name: string): Promise<string | null> =>
     readFile(join(directory, 'state', name), 'latin1').catch(() => null);
   const current = await read(LEVELDB_CURRENT_FILE);
-  return current !== null && current !== (await read(GUARDED));
+  return current !== null && current !== (await read(GUARDED_FILE));
 }
 
 /**
- * Records that this release was the last to open the state. Call this after each opening of a state that is not
- * outdated.
+ * Records that this release was the last to open the state in `path`. Call this after each opening of a state that is
+ * not outdated.
  */
-export async function stampStateWithRelease(directory: string): Promise<void> {
-  const state = join(directory, 'state');
-  await replaceFile(join(state, GUARDED), await readFile(join(state, LEVELDB_CURRENT_FILE)));
+export async function stampStateWithRelease(path: string): Promise<void> {
+  await replaceFile(join(path, GUARDED_FILE), await readFile(join(path, LEVELDB_CURRENT_FILE)));
 }
 
 /**
- * Renames the state, which must be closed, to `state.old-<applied>`. The rename is atomic, so a crash cannot lose the
- * state.
+ * Deletes a damaged state (D6), and those that release 0.4.0 renamed to `state.old-N` before a rebuild. Call this once
+ * the node's state has caught up with its log.
  */
-export async function archiveState(directory: string, applied: number): Promise<void> {
-  const [state, old] = [join(directory, 'state'), join(directory, `state.old-${applied}`)];
-  // An earlier attempt may have left an archive of the same name. It covers the same entries, so it can be replaced.
-  await rm(old, { recursive: true, force: true });
-  await rename(state, old);
-  await syncDirectory(directory);
-}
-
-export async function listArchivedStates(directory: string): Promise<readonly ArchivedState[]> {
-  return (await readdir(directory)).flatMap((name) => {
-    const [, applied] = OLD_STATE.exec(name) ?? [];
-    return applied === undefined ? [] : [{ name, applied: Number(applied) }];
-  });
+export async function deleteFormerStates(directory: string): Promise<void> {
+  const renamed = (await readdir(directory)).filter((name) => /^state\.old-\d+$/u.test(name));
+  for (const name of [join('state', DAMAGED_DIRECTORY), ...renamed])
+    await rm(join(directory, name), { recursive: true, force: true });
 }

@@ -75,7 +75,13 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
   async #write(digest: Hash, bytes: Uint8Array): Promise<void> {
     await this.#deleting;
     const path = join(this.#path, digest);
-    await writeFile(`${path}${UNFINISHED}`, bytes, { flush: true });
+    await writeFile(`${path}${UNFINISHED}`, bytes, { flush: true }).catch(
+      async (error: unknown) => {
+        // The log needs what is left of a full disk.
+        await rm(`${path}${UNFINISHED}`, { force: true });
+        throw error;
+      },
+    );
     await rename(`${path}${UNFINISHED}`, path);
     await syncDirectory(this.#path);
     this.#names.add(digest);

@@ -88,9 +88,10 @@ export async function restoreState(
     batch = database.batch();
     bytes = 0;
   }
+  if (!reader.isAtEnd) return false;
   const applied = { index: header.index, hash, digest: stateDigest };
   batch.put(APPLIED_POSITION_KEY, APPLIED_POSITION_LAYOUT.encode(new ByteWriter(), applied));
   await batch.write();
   await flushMemtable(database);
-  return reader.isAtEnd;
+  return true;
 }

@@ -10,13 +10,16 @@
  * - `SafeLevelDb` flushes the memtable, at a moment when writes are paused and every open snapshot is up to date.
  * - An iterator pins its tables, and needs no snapshot once it exists. So long scans do not delay a flush.
  *
+ * They also report the errors that classic-level hides: those of iterators (D9) and of flushes.
+ *
  * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
  */
-import { readdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
+import { CheckedIterator, FailureLatch } from './checked-iterator.ts';
+import { listDatabaseFiles } from './level-files.ts';
 import type { LogBatch, DatabaseScanRange } from './log-database.ts';
 import { LevelDbSnapshotTracker } from './open-snapshots.ts';
 import type { StateIteratorOptions, SeekingIterator } from './restore-state.ts';
@@ -52,7 +55,6 @@ const RECORD_BYTES = 24;
 const CLEAR_BATCH = { rows: 4_096, bytes: 131_072 } as const;
 /** No key is this high, so a compaction from here only flushes the memtable. */
 const BEYOND_ALL_KEYS = Uint8Array.of(0xff);
-const JOURNAL = /^(\d+)\.log$/u;
 /**
  * No-op replacements for a snapshot's reference counting. With them, abstract-level can close the snapshot while an
  * iterator created from it continues.
@@ -62,6 +64,8 @@ const NO_REFERENCE_COUNT = { ref: (): void => undefined, unref: (): void => unde
 class RegisteredSnapshot implements DatabaseSnapshot {
   readonly inner: LevelSnapshot;
   readonly #unregister: () => void;
+  /** D9: an incomplete read fails the query, even if its state machine has caught the error. */
+  readonly failure = new FailureLatch();
 
   constructor(level: RawLevelDb, snapshots: LevelDbSnapshotTracker) {
     this.#unregister = snapshots.register();
@@ -73,13 +77,10 @@ class RegisteredSnapshot implements DatabaseSnapshot {
     }
   }
 
-  close(): Promise<void> {
-    return this.inner.close().finally(this.#unregister);
+  async close(): Promise<void> {
+    await this.inner.close().finally(this.#unregister);
+    this.failure.throwIfSet();
   }
-}
-
-function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
-  return (snapshot as RegisteredSnapshot).inner;
 }
 
 /**
@@ -89,6 +90,8 @@ function innerOf(snapshot: DatabaseSnapshot): LevelSnapshot {
 export class SafeLevelDbReader implements AsyncDisposable {
   readonly #level: RawLevelDb;
   readonly #snapshots: LevelDbSnapshotTracker;
+  /** D9: set by a failed write, or by an incomplete read without a snapshot. All later writes then fail. */
+  protected readonly failure: FailureLatch = new FailureLatch();
 
   constructor(level: RawLevelDb, snapshots: LevelDbSnapshotTracker) {
     this.#level = level;
@@ -112,7 +115,7 @@ export class SafeLevelDbReader implements AsyncDisposable {
     options?: Pick<StateIteratorOptions, 'snapshot'>,
   ): Uint8Array | undefined {
     if (options?.snapshot === undefined) return this.#level.getSync(key);
-    return this.#level.getSync(key, { snapshot: innerOf(options.snapshot) });
+    return this.#level.getSync(key, { snapshot: (options.snapshot as RegisteredSnapshot).inner });
   }
 
   /** Takes a snapshot. Use it only for short reads, because writes may have to wait until it is closed. */
@@ -122,18 +125,20 @@ export class SafeLevelDbReader implements AsyncDisposable {
 
   iterator(options: StateIteratorOptions & DatabaseScanRange): SeekingIterator {
     const level = this.#level;
+    const open = (snapshot: LevelSnapshot, failure: FailureLatch): SeekingIterator =>
+      new CheckedIterator((signal) => level.iterator({ ...options, snapshot, signal }), failure);
     if (options.snapshot !== undefined) {
-      const snapshot = innerOf(options.snapshot);
+      const { inner: snapshot, failure } = options.snapshot as RegisteredSnapshot;
       // `ref` throws if the snapshot is closed. Without this check, classic-level would read freed memory.
       snapshot.ref();
       snapshot.unref();
-      return level.iterator({ ...options, snapshot });
+      return open(snapshot, failure);
     }
     // Pass a temporary snapshot and close it at once. Otherwise classic-level would take its own, and keep it open as
     // long as the iterator.
     const own = new RegisteredSnapshot(level, this.#snapshots);
     try {
-      return level.iterator({ ...options, snapshot: Object.assign(own.inner, NO_REFERENCE_COUNT) });
+      return open(Object.assign(own.inner, NO_REFERENCE_COUNT), this.failure);
     } finally {
       void own.close();
     }
@@ -203,7 +208,9 @@ export class SafeLevelDb extends SafeLevelDbReader {
             this.#isJournalListed = true;
           }
           this.#memtableBytes += bytes;
-          await batch.write({ sync });
+          this.failure.throwIfSet();
+          // LevelDB would append later writes to a torn one, where it cannot read them again.
+          await batch.write({ sync }).catch((error: unknown) => this.failure.raise(error));
           for (const reader of this.#readers) reader.countWrite();
         }),
     };
@@ -225,7 +232,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
     }
   }
 
-  /** Flushes the memtable, and compacts the tables of a range. Writes continue meanwhile. */
+  /** Flushes the memtable, and compacts the tables of a range. Writes continue meanwhile. @throws if the flush fails */
   async compactRange(start: Uint8Array, end: Uint8Array): Promise<void> {
     for (;;) {
       const compaction = await this.#enqueue(() => this.#startCompaction(start, end, PAUSE_MS));
@@ -248,10 +255,9 @@ export class SafeLevelDb extends SafeLevelDbReader {
     const waitMs = tables() < TABLES_DURING_QUERY_MAX ? PAUSE_MS : Infinity;
     const flush = await this.#startCompaction(BEYOND_ALL_KEYS, BEYOND_ALL_KEYS, waitMs);
     if (flush === null) return;
-    // A flush error can be ignored here, because LevelDB reports it at the next write.
+    // LevelDB reports a failed table at the next write. Without a new journal, the flush is tried again later.
     this.#flushing = flush.ended.catch(() => undefined).then(() => void (this.#flushing = null));
-    if (tables() >= TABLES_DURING_QUERY_MAX)
-      throw new Error('LevelDB cannot create a new journal: check the limit of open files');
+    if (tables() >= TABLES_DURING_QUERY_MAX) throw newJournalError();
   }
 
   /**
@@ -265,9 +271,9 @@ export class SafeLevelDb extends SafeLevelDbReader {
     waitMs: number,
   ): Promise<{ readonly ended: Promise<void> } | null> {
     if (!(await this.#awaitSnapshots(waitMs))) return null;
-    const journal = await this.#newestJournal();
+    const journal = Math.max(...(await this.#journals()));
     this.#isJournalListed = false;
-    const ended = this.#level.compactRange(start, end);
+    const ended = this.#level.compactRange(start, end).then(() => this.#checkFlushed(journal));
     const progress = { hasEnded: false };
     const onEnded = (): void => void (progress.hasEnded = true);
     ended.then(onEnded, onEnded);
@@ -275,7 +281,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
       const isLastCheck = progress.hasEnded;
       // If the directory cannot be read, keep waiting: writes must not resume before the compaction has replaced the
       // memtable or has ended.
-      if ((await this.#newestJournal().catch(() => journal)) > journal) break;
+      if ((await this.#journals().catch(() => [])).some((each) => each > journal)) break;
       if (isLastCheck) return { ended };
       await sleep(1);
     }
@@ -296,11 +302,21 @@ export class SafeLevelDb extends SafeLevelDbReader {
     return true;
   }
 
-  async #newestJournal(): Promise<number> {
-    const names = await readdir(this.#level.location);
-    return names.reduce(
-      (newest, name) => Math.max(newest, Number(JOURNAL.exec(name)?.[1] ?? 0)),
-      0,
-    );
+  /** `compactRange` reports no errors. But LevelDB deletes a journal only after its writes are in a synced table. */
+  async #checkFlushed(journal: number): Promise<void> {
+    if (!(await this.#journals()).includes(journal)) return;
+    // LevelDB reports why a table has failed only to a write. This one changes nothing.
+    await this.#level.del(BEYOND_ALL_KEYS);
+    throw newJournalError();
   }
+
+  async #journals(): Promise<readonly number[]> {
+    return (await listDatabaseFiles(this.#level.location)).journals.map(({ number }) => number);
+  }
+}
+
+function newJournalError(): Error {
+  const text =
+    'LevelDB cannot create a new journal: check the free space, and the limit of open files';
+  return Object.assign(new Error(text), { code: 'LEVEL_IO_ERROR' });
 }

@@ -8,16 +8,17 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fsync,
   fsyncSync,
   ftruncateSync,
   openSync,
-  readSync,
+  readFileSync,
   writeSync,
 } from 'node:fs';
 import { promisify } from 'node:util';
 import { utf8 } from '../base/bytes.ts';
-import { crc32c } from './journal.ts';
+import { crc32c } from './level-encoding.ts';
 
 export interface LogWriteCounter {
   /** The number of writes known to be durable; 0 if unknown. */
@@ -32,6 +33,13 @@ function checksumOf(digits: string): string {
   return crc32c(utf8(digits)).toString(16).padStart(8, '0');
 }
 
+/** A missing or damaged file counts as zero writes, so the node relies on the log alone. */
+export function readWriteCounter(path: string): number {
+  const text = existsSync(path) ? readFileSync(path).toString('latin1', 0, 64) : '';
+  const { digits = '', check } = LINE.exec(text)?.groups ?? {};
+  return check === checksumOf(digits) ? Number(digits) : 0;
+}
+
 export class FileWriteCounter implements LogWriteCounter {
   readonly #file: number;
   writes: number;
@@ -39,12 +47,8 @@ export class FileWriteCounter implements LogWriteCounter {
 
   /** @throws errors of the file system */
   constructor(path: string) {
+    this.writes = readWriteCounter(path);
     this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
-    const bytes = Buffer.alloc(64);
-    const text = bytes.toString('latin1', 0, readSync(this.#file, bytes));
-    const { digits = '', check } = LINE.exec(text)?.groups ?? {};
-    // A damaged file counts as zero writes, so the node relies on the log alone.
-    this.writes = check === checksumOf(digits) ? Number(digits) : 0;
     if (this.writes > 0) return;
     // Give the file its final size now, so that later writes only overwrite it.
     ftruncateSync(this.#file, 0);

@@ -1,5 +1,5 @@
 /** D8: a node rebuilds a state that an earlier release has written. */
-import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -14,7 +14,8 @@ import { classicLevel } from '../storage/fixtures.ts';
 
 let stage: BackupFixture;
 const inNode = (...names: string[]): string => stage.path('old/node1', ...names);
-const oldStates = (): string[] => readdirSync(inNode()).filter((name) => name.startsWith('state.'));
+const newStates = (): string[] =>
+  readdirSync(inNode('state')).filter((name) => name.startsWith('new.'));
 const MACHINE = {
   ...COUNTER_MACHINE,
   query: (key, state) => state.get(key) ?? '',
@@ -63,11 +64,11 @@ test('D8: the state is rebuilt once after each opening by an earlier release, an
     await node.stop();
     expect(about()).toMatch(isOpened ? /0 of \d+ entries[^]*old one is deleted$/u : /^$/u);
     expect(out.includes('an earlier release wrote the state')).toBe(isOpened);
-    expect(oldStates()).toEqual([]);
+    expect(newStates()).toEqual([]);
   }
 });
 
-test('D8: /readyz shows the progress, and a rebuild resumes after a crash', async () => {
+test('D8: /readyz shows the progress, and a rebuild starts again after a crash', async () => {
   await openAsEarlierRelease();
   const [port = 0] = await findFreePorts('127.0.0.1', 1);
   let resume = (): void => undefined;
@@ -80,7 +81,7 @@ test('D8: /readyz shows the progress, and a rebuild resumes after a crash', asyn
   await expect
     .poll(readyz, { timeout: 60_000 })
     .toMatch(/^not ready\n[^]*rebuilding the state: [1-9]\d* of \d+ entries/u);
-  expect(oldStates()).toHaveLength(1);
+  expect(newStates()).toHaveLength(1);
   // The files of this moment are those that a crash would leave.
   cpSync(inNode(), stage.path('crashed'), { recursive: true });
   resume();
@@ -89,7 +90,7 @@ test('D8: /readyz shows the progress, and a rebuild resumes after a crash', asyn
   cpSync(stage.path('crashed'), inNode(), { recursive: true });
   await using _ = await start();
   expect([await read('visits'), await read('deleted')]).toEqual(['5', '']);
-  await expect.poll(oldStates, { timeout: 60_000 }).toEqual([]);
+  await expect.poll(newStates, { timeout: 60_000 }).toEqual([]);
 });
 
 test.for<[string, () => Promise<void> | void, RegExp]>([
@@ -112,7 +113,7 @@ test.for<[string, () => Promise<void> | void, RegExp]>([
         syncBuiltinESMExports();
       });
     },
-    /needs 33 MiB on the disk of .*, and 0 MiB are free\. Free some space/u,
+    /needs about 33 MiB on the disk of .*, and 0 MiB are free\. Free some space/u,
   ],
 ])('D8: the node keeps its state if %s', async ([, prepare, reason]) => {
   await openAsEarlierRelease();
@@ -120,7 +121,7 @@ test.for<[string, () => Promise<void> | void, RegExp]>([
   for (let starts = 0; starts < 2; starts++) {
     await using started = await start();
     expect(started.about()).toMatch(reason);
-    expect([await read('visits'), oldStates()]).toEqual(['5', []]);
+    expect([await read('visits'), newStates()]).toEqual(['5', []]);
   }
 });
 
@@ -140,5 +141,26 @@ test('D8: the state is kept if the log lacks an entry', async () => {
   const starting = startNode({ store: inNode(), machine: MACHINE }, { log, stop: stop.signal });
   await expect(starting).rejects.toMatchObject({ code: 'ABORT_ERR' });
   expect(lines.join()).toMatch(/cannot rebuild it: in its log, entry \d+ .*is missing/u);
-  expect([oldStates(), existsSync(inNode('state/CURRENT'))]).toEqual([[], true]);
+  expect([newStates(), existsSync(inNode('state/CURRENT'))]).toEqual([[], true]);
+});
+
+test('D8: a state that release 0.4.0 had set aside is deleted once the node has a state', async () => {
+  mkdirSync(inNode('state.old-7'));
+  await using _ = await start();
+  expect(existsSync(inNode('state.old-7'))).toBe(false);
+});
+
+test('D6: a damaged state stays on the disk while nothing can replace it', async () => {
+  const tables = readdirSync(inNode('state')).filter((name) => name.endsWith('.ldb'));
+  rmSync(inNode('state/CURRENT'));
+  cpSync(inNode('snapshots'), stage.path('snapshots'), { recursive: true });
+  rmSync(inNode('snapshots'), { recursive: true });
+  const stop = new AbortController();
+  const log = (_: string, code: string): void => void (code === 'restoring' && stop.abort());
+  const starting = startNode({ store: inNode(), machine: MACHINE }, { log, stop: stop.signal });
+  await expect(starting).rejects.toMatchObject({ code: 'ABORT_ERR' });
+  expect(readdirSync(inNode('state/damaged'))).toEqual(expect.arrayContaining(tables));
+  cpSync(stage.path('snapshots'), inNode('snapshots'), { recursive: true });
+  await using _ = await start();
+  expect([await read('visits'), existsSync(inNode('state/damaged'))]).toEqual(['5', false]);
 });

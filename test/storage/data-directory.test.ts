@@ -20,6 +20,7 @@ import {
   useTempDirectory,
   openWhole,
   LOG_OPTIONS,
+  termRecord,
 } from './fixtures.ts';
 import { keysOf, put } from './records.ts';
 
@@ -149,7 +150,7 @@ describe('the data directory', () => {
     for (const damage of [tableIsGone, isNoted]) {
       await fill();
       await damage();
-      for (const found of [/missing files/u, null]) {
+      for (const found of [/has no file|missing files/u, null]) {
         await using directory = await openDataDirectory(path);
         if (found === null) expect(directory.damage.state).toBeNull();
         else expect(directory.damage.state).toMatch(found);
@@ -171,17 +172,17 @@ describe('the data directory', () => {
     expect(await keysOf(directory.state)).toEqual([Buffer.from('synced')]);
   });
 
-  test('D6: a log counts as damaged until its promises are proven', async () => {
+  test('D6: a log counts as damaged until it has been checked', async () => {
     {
       await using directory = await openDataDirectory(path);
-      await put(directory.log, utf8('kept'), utf8('1'));
+      const { store } = await openWhole(directory.log, { ...LOG_OPTIONS, mark: directory.mark });
+      await store.write([termRecord(1)]);
     }
     for (const name of await readdir(join(path, 'log')))
       if (name.startsWith('MANIFEST')) await rm(join(path, 'log', name));
     for (let start = 0; start < 2; start++) {
       await using directory = await openDataDirectory(path);
-      expect(directory.damage.log).toMatch(/MANIFEST-\d+: No such file/u);
-      expect(directory.log.getSync(utf8('kept'))).toBeDefined();
+      expect(directory.damage.log).toMatch(/has no file MANIFEST-\d+/u);
     }
     await clearDamageMarker(join(path, 'log'));
     await using directory = await openDataDirectory(path);

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { beforeEach, expect, test } from 'vitest';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
-import { checkDirectoryUnlocked } from '../../src/storage/databases.ts';
+import { checkDirectoryUnlocked } from '../../src/storage/level-lock.ts';
 import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
 import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
 
@@ -19,7 +19,7 @@ useTempDirectory((parent) => (path = join(parent, 'node')));
 beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
 function codeInAnotherProcess(): string {
-  const program = `import('${BUILT}databases.js').then(({ checkDirectoryUnlocked }) => checkDirectoryUnlocked(process.argv[1]))
+  const program = `import('${BUILT}level-lock.js').then(({ checkDirectoryUnlocked }) => checkDirectoryUnlocked(process.argv[1]))
     .then(() => 'free', ({ code }) => code).then((code) => process.stdout.write(code))`;
   return execFileSync(process.execPath, ['-e', program, path], { encoding: 'utf8' });
 }

@@ -1,160 +1,223 @@
-/** D6: tests that a starting node recovers everything that is left of a log, whatever damaged its files. */
-import { execFileSync, spawn } from 'node:child_process';
+/** D6: what the check of LevelDB's files finds, and what a repair recovers. `disk-faults.test.ts` tests whole starts. */
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  closeSync,
-  constants,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from 'node:fs';
+import fs from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import { writeDamageMarker, openNodeDatabase } from '../../src/storage/databases.ts';
-import { readLogValue } from '../../src/storage/log-database.ts';
+import { openNodeDatabase, writeDamageMarker } from '../../src/storage/databases.ts';
+import { checkDatabase } from '../../src/storage/level-check.ts';
+import { crc32c } from '../../src/storage/level-encoding.ts';
+import { copyDatabaseFiles } from '../../src/storage/level-files.ts';
+import { checkDirectoryUnlocked } from '../../src/storage/level-lock.ts';
+import { scanLogRange } from '../../src/storage/log-database.ts';
 import { useTempDirectory } from './fixtures.ts';
-import { keysOf, put } from './records.ts';
-
-const REPAIR = new URL('../../dist/storage/level-repair.js', import.meta.url).href;
+import { ALL_KEYS, databaseFiles } from './records.ts';
 
 let directory = '';
 useTempDirectory((fresh) => (directory = fresh));
 
-/**
- * Opens the log like one process of a node, returns its content, and adds a record. LevelDB makes a table of the record
- * at the next start.
- */
-async function live(added: string | null): Promise<readonly string[]> {
-  const { database } = await openNodeDatabase(directory, 'log');
-  try {
-    const found = (await keysOf(database)).map((key) => Buffer.from(key).toString());
-    if (added !== null) await put(database, utf8(added), utf8('value'));
-    return found;
-  } finally {
-    await database.close();
+const inLog = (...names: string[]): string => join(directory, 'log', ...names);
+const newest = (pattern: RegExp): string =>
+  inLog(
+    fs
+      .readdirSync(inLog())
+      .filter((name) => pattern.test(name))
+      .sort()
+      .at(-1)!,
+  );
+const [TABLE, JOURNAL, MANIFEST] = [/\.ldb$/u, /^\d+\.log$/u, /^MANIFEST/u];
+
+type Write = readonly [key: string, value: string | null];
+
+/** Opens the log, returns its content, and writes to it. LevelDB makes a table of the writes at the next opening. */
+async function live(writes: readonly Write[] = [], at = directory) {
+  const { database, damage } = await openNodeDatabase(at, 'log');
+  await using _ = database;
+  const records: Record<string, string> = {};
+  for await (const [key, value] of scanLogRange(database, ALL_KEYS))
+    records[Buffer.from(key).toString()] = Buffer.from(value).toString();
+  for (const [key, value] of writes) {
+    const batch = database.batch();
+    if (value === null) batch.del(utf8(key));
+    else batch.put(utf8(key), utf8(value));
+    await batch.write();
   }
+  return { records, damage };
 }
 
-/** Three tables with one record each. */
-async function makeTables(): Promise<string> {
-  for (const key of ['first', 'second', 'third']) await live(key);
-  expect(await live(null)).toEqual(['first', 'second', 'third']);
-  return join(directory, 'log');
+function change(file: string, edit: (bytes: Buffer) => unknown): void {
+  const bytes = fs.readFileSync(file);
+  edit(bytes);
+  fs.writeFileSync(file, bytes);
 }
 
-test.each([
-  ['', false],
-  [', also after a repair that was stopped', true],
-])('one flipped bit in a table with one record costs that record%s', async (_, wasStopped) => {
-  const log = await makeTables();
-  const tables = readdirSync(log).filter((name) => name.endsWith('.ldb'));
-  for (const table of tables) {
-    const bytes = readFileSync(join(log, table));
-    const at = bytes.indexOf('second');
-    // After the key, LevelDB stores the kind of its record.
-    if (at >= 0) writeFileSync(join(log, table), bytes.fill(0x41, at + 6, at + 7));
-  }
-  await writeDamageMarker(log, 'a record is not what was written');
-  if (wasStopped) mkdirSync(join(log, 'lost', 'alone'), { recursive: true });
-  expect(await live(null)).toEqual(['first', 'third']);
+/** Records that each fill a block. Snappy compresses every second one. */
+const BLOCKS = Array.from({ length: 40 }, (_, n): Write => {
+  const noise = createHash('shake256', { outputLength: 4_000 }).update(`${n}`).digest('base64');
+  return [`record ${100 + n}`, n % 2 === 0 ? noise : noise.slice(0, 500).repeat(10)];
 });
 
-test('a write with a damaged sequence number does not make LevelDB abort', async () => {
-  const { database } = await openNodeDatabase(directory, 'log');
-  for (const key of ['first', 'second']) await put(database, utf8(key), utf8('value'));
-  await database.close();
-  const log = join(directory, 'log');
-  const journal = join(
-    log,
-    readdirSync(log).find((name) => name.endsWith('.log'))!,
-  );
-  // The highest byte of the first sequence number.
-  writeFileSync(journal, readFileSync(journal).fill(1, 14, 15));
-  expect(await live(null)).toEqual(['first', 'second']);
+test('the checksum is CRC-32C', () => {
+  expect(crc32c(utf8('123456789'))).toBe(0xe306_9283);
+});
+
+test('a repair keeps the newest version of each key, from tables and journals, and no deleted key', async () => {
+  await live([...BLOCKS, ['a', '1'], ['b', '1'], ['c', '1'], ['z', '1']]);
+  await live([
+    ['a', '2'],
+    ['a', '3'],
+    ['b', null],
+    ['z', '2'],
+  ]);
+  await live([
+    ['c', null],
+    ['z', '3'],
+  ]);
+  await writeDamageMarker(inLog(), 'a reason');
+  const records = { ...Object.fromEntries(BLOCKS), a: '3', z: '3' };
+  // The second opening finds the repaired log, which still has to be checked.
+  for (let starts = 0; starts < 2; starts++)
+    expect(await live()).toEqual({ records, damage: 'a reason' });
 });
 
 test.each([
-  { what: 'is impossibly high', writes: [2], byte: 7, value: 1 },
-  { what: 'is impossibly high twice', writes: [1, 2], byte: 7, value: 1 },
-  { what: 'is above the later ones', writes: [1], byte: 3, value: 1 },
-  { what: 'is that of the write before', writes: [2], byte: 0, value: 2 },
-])('the newest value survives if a sequence number $what', async ({ writes, byte, value }) => {
-  const { database } = await openNodeDatabase(directory, 'log');
-  for (const [i, key] of ['a', 'a', 'a', 'b'].entries())
-    await put(database, utf8(key), utf8(`${i}`));
-  await database.close();
-  const log = join(directory, 'log');
-  const journal = join(
-    log,
-    readdirSync(log).find((name) => name.endsWith('.log'))!,
-  );
-  const bytes = readFileSync(journal);
-  // The four writes are equally long, and each sequence number follows a header of 7 bytes.
-  for (const write of writes) bytes[(write * bytes.length) / 4 + 7 + byte] = value;
-  writeFileSync(journal, bytes);
-  await using repaired = (await openNodeDatabase(directory, 'log')).database;
-  expect(await readLogValue(repaired, utf8('a'))).toEqual(utf8('2'));
-});
-
-test('writes stay readable after a repair has adopted a high sequence number from a table', async () => {
-  await live('first');
-  await live(null);
-  const log = join(directory, 'log');
-  const table = join(
-    log,
-    readdirSync(log).find((name) => name.endsWith('.ldb'))!,
-  );
-  const bytes = readFileSync(table);
-  // The highest bit of the sequence number, which ends just before the value.
-  bytes[bytes.indexOf('value') - 1] = 0x80;
-  writeFileSync(table, bytes);
-  await writeDamageMarker(log, 'a record is not what was written');
-  {
-    await using repaired = (await openNodeDatabase(directory, 'log')).database;
-    for (const value of ['old', 'new']) await put(repaired, utf8('a'), utf8(value));
+  ['a table', TABLE],
+  ['the manifest', MANIFEST],
+  ['CURRENT', /^CURRENT$/u],
+])('the check finds a flipped bit in any byte of %s', async (_, pattern) => {
+  await live([
+    ['a', '1'],
+    ['b', '2'],
+  ]);
+  await live();
+  const file = newest(pattern);
+  const whole = fs.readFileSync(file);
+  const unnoticed: number[] = [];
+  for (let at = 0; at < whole.length; at++) {
+    fs.writeFileSync(file, whole.with(at, whole[at]! ^ (1 << (at % 8))));
+    if ((await checkDatabase(inLog(), { hasJournals: true })).damage === null) unnoticed.push(at);
   }
-  await using database = (await openNodeDatabase(directory, 'log')).database;
-  expect(await readLogValue(database, utf8('a'))).toEqual(utf8('new'));
+  // Nothing reads the padding in the footer of a table.
+  const isPadding = (at: number): boolean =>
+    pattern === TABLE && at >= whole.length - 44 && whole[at] === 0;
+  expect(unnoticed.filter((at) => !isPadding(at))).toEqual([]);
 });
 
-describe('the process that repairs', () => {
-  test('loses no table if it is killed', async () => {
-    const log = await makeTables();
-    await writeDamageMarker(log, 'a record is not what was written');
-    const ended = join(directory, 'ended');
-    writeFileSync(ended, '#!/bin/sh\nkill -TERM $$\n', { mode: 0o755 });
-    const { execPath } = process;
-    process.execPath = ended;
-    try {
-      expect(await live(null)).toEqual(['first', 'second', 'third']);
-    } finally {
-      process.execPath = execPath;
-    }
+describe('a damaged table', () => {
+  test.each<[string, (table: Buffer) => unknown, number]>([
+    ['the length of a key, at which LevelDB aborts', (table) => (table[1] = 1), 1],
+    ['a value', (table) => (table[100]! ^= 1), 1],
+    ['some blocks', (table) => table.fill(0xff, 10_000, 16_000), 4],
+    ['the index', (table) => table.fill(0, table.length - 100, table.length - 60), 0],
+    ['the footer and the filter', (table) => table.fill(0xff, table.length - 900), 1],
+  ])('costs only the records that were hit: %s', async (_, edit, lostMax) => {
+    await live(BLOCKS);
+    await live();
+    change(newest(TABLE), edit);
+    const { records, damage } = await live();
+    expect(damage).toMatch(/\.ldb differs/u);
+    expect(BLOCKS.filter(([key, value]) => records[key] !== value).length).toBeLessThanOrEqual(
+      lostMax,
+    );
+    expect(Object.keys(records).length).toBeLessThanOrEqual(BLOCKS.length);
   });
 
-  test('ends with the node, because the next start repairs the same files', async () => {
-    // LevelDB waits for a writer of this journal.
-    const journal = join(directory, '000001.log');
-    execFileSync('mkfifo', [journal]);
-    const script = `import(${JSON.stringify(REPAIR)}).then((all) => all.repairDatabase(process.argv[1]))`;
-    const node = spawn(process.execPath, ['-e', script, directory], { stdio: 'ignore' });
-    const writer = await vi.waitFor(() => openToWrite(journal), { timeout: 60_000 });
-    try {
-      node.kill('SIGKILL');
-      await once(node, 'exit');
-      // No process reads it any more.
-      await vi.waitFor(() => expect(() => closeSync(openToWrite(journal))).toThrow('ENXIO'), 5_000);
-    } finally {
-      closeSync(writer);
-    }
+  test('keeps the other records of a damaged block', async () => {
+    await live([
+      ['a', 'first'],
+      ['b', 'second'],
+      ['c', 'third'],
+    ]);
+    await live();
+    change(newest(TABLE), (table) => table.write('X', table.indexOf('second')));
+    expect((await live()).records).toMatchObject({ a: 'first', c: 'third' });
+  });
+
+  test('is no damage if a crash left it unfinished', async () => {
+    await live([['a', '1']]);
+    fs.writeFileSync(inLog('000099.ldb'), 'unfinished');
+    expect(await live()).toEqual({ records: { a: '1' }, damage: null });
   });
 });
 
-/** @throws ENXIO while nobody reads it */
-function openToWrite(pipe: string): number {
-  return openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK);
-}
+describe('a damaged journal', () => {
+  const WRITES: readonly Write[] = [
+    ['a', '1'],
+    ['a', '2'],
+    ['b', '3'],
+    ['c', '4'],
+  ];
+
+  test('loses no other write by a flipped bit in any byte of one', async () => {
+    await live(WRITES);
+    const [file, whole] = [newest(JOURNAL), fs.readFileSync(newest(JOURNAL))];
+    const saved = join(directory, 'saved');
+    fs.cpSync(inLog(), saved, { recursive: true });
+    for (let at = 0; at < whole.length / WRITES.length; at++) {
+      fs.rmSync(inLog(), { recursive: true });
+      fs.cpSync(saved, inLog(), { recursive: true });
+      change(file, (journal) => (journal[at]! ^= 4));
+      const damage = expect.stringMatching(/\.log differs/u) as string;
+      expect(await live(), `byte ${at}`).toMatchObject({
+        records: { a: '2', b: '3', c: '4' },
+        damage,
+      });
+    }
+  });
+
+  test('is only torn if its last write is incomplete, also where a client has forged a write in it', async () => {
+    await live([['forged', '1']], join(directory, 'other'));
+    const forged = fs.readFileSync(join(directory, 'other/log/000003.log'));
+    {
+      await using database = (await openNodeDatabase(directory, 'log')).database;
+      for (const value of [utf8('1'), Buffer.concat([forged, Buffer.alloc(100)])]) {
+        const batch = database.batch();
+        batch.put(utf8('a'), value);
+        await batch.write();
+      }
+    }
+    fs.truncateSync(newest(JOURNAL), fs.statSync(newest(JOURNAL)).size - 50);
+    expect(await live()).toEqual({ records: { a: '1' }, damage: null });
+  });
+});
+
+test('a torn edit of the manifest is no damage', async () => {
+  await live([['a', '1']]);
+  fs.appendFileSync(newest(MANIFEST), Buffer.of(1, 2, 3, 4, 99, 0, 1, 2));
+  expect(await live()).toEqual({ records: { a: '1' }, damage: null });
+});
+
+test('opening a copy changes no original, not even a table whose number LevelDB gives out again', async () => {
+  await live([['a', '1']]);
+  for (let number = 4; number < 9; number++)
+    fs.writeFileSync(inLog(`00000${number}.ldb`), 'unlisted');
+  const [before, names] = [databaseFiles(inLog()), fs.readdirSync(inLog())];
+  await checkDirectoryUnlocked(directory);
+  await copyDatabaseFiles(inLog(), join(directory, 'copy/log'));
+  expect((await live([], join(directory, 'copy'))).records).toEqual({ a: '1' });
+  expect([databaseFiles(inLog()), fs.readdirSync(inLog())]).toEqual([before, names]);
+});
+
+test('no other process can open the log during a repair', async () => {
+  await live([['a', '1']]);
+  await writeDamageMarker(inLog(), 'a reason');
+  const script = `new (require('classic-level').ClassicLevel)(process.argv[1]).open().catch((error) => console.log(error.cause.code))`;
+  let output = '';
+  const verify = async (): Promise<void> => {
+    const other = spawn(process.execPath, ['-e', script, inLog()]);
+    other.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    await once(other, 'close');
+  };
+  await using _ = (await openNodeDatabase(directory, 'log', { lacksWrites: () => false, verify }))
+    .database;
+  expect(output).toBe('LEVEL_LOCKED\n');
+});
+
+test('a link to a disk that is not mounted is named, and stays', async () => {
+  fs.symlinkSync(join(directory, 'absent'), inLog());
+  await expect(live()).rejects.toThrow(/symbolic link to .*absent, which does not exist/u);
+  expect(fs.lstatSync(inLog()).isSymbolicLink()).toBe(true);
+});

@@ -2,13 +2,9 @@
 import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { errorText } from '../../src/base/text.ts';
 import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
-import { writeDamageMarker } from '../../src/storage/databases.ts';
-import { errorCodes } from '../../src/platform/error-code.ts';
 import { LogError } from '../../src/storage/log-errors.ts';
 import {
   acceptedRecord,
@@ -63,23 +59,6 @@ async function renew(): Promise<void> {
   await cp(whole, path, { recursive: true });
 }
 
-/**
- * Starts like a node: if LevelDB finds damage only when the content is read, the log is repaired before it is opened
- * again.
- */
-async function liveRepaired(): Promise<RecoveredState | LogError> {
-  return live(path)
-    .catch(async (error: unknown) => {
-      if (!errorCodes(error).includes('LEVEL_CORRUPTION')) throw error;
-      await writeDamageMarker(join(path, 'log'), errorText(error));
-      return live(path);
-    })
-    .catch((error: unknown) => {
-      if (error instanceof LogError) return error;
-      throw error;
-    });
-}
-
 async function file(kind: RegExp): Promise<string> {
   const names = (await readdir(join(path, 'log'))).filter((name) => kind.test(name));
   return join(path, 'log', names.sort().at(-1)!);
@@ -132,35 +111,12 @@ test('a table: the newest write has the digest of a promise that is gone', async
     await expect(live(path)).rejects.toThrow(/log is damaged/u);
 });
 
-test('the content of a table: LevelDB reports this, and after its repair the promise is missing', async () => {
+test('the content of a table: the repair finds that a promise is missing', async () => {
   await change(/ldb$/u, (bytes) => void bytes.fill(0xff, 0, 500));
-  await expect(live(path)).rejects.toMatchObject({ code: 'LEVEL_CORRUPTION' });
-  expect(await liveRepaired()).toBeInstanceOf(LogError);
+  await expect(live(path)).rejects.toBeInstanceOf(LogError);
 });
 
 test('the file that names the other files', async () => {
   await rm(await file(/^CURRENT$/u));
   expect((await live(path)).accepted).toEqual(acceptedRecord(tip).record);
-});
-
-test('any flipped bit: all promises are there, or the node does not start', async () => {
-  const names = (await readdir(join(whole, 'log'))).filter((name) => !/^LO(?:G|CK)/u.test(name));
-  await fc.assert(
-    fc.asyncProperty(
-      fc.constantFrom(...names),
-      fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
-      fc.nat(7),
-      async (name, where, bit) => {
-        await renew();
-        const bytes = await readFile(join(path, 'log', name));
-        bytes[Math.floor(where * bytes.length)]! ^= 1 << bit;
-        await writeFile(join(path, 'log', name), bytes);
-        const found = await liveRepaired();
-        if (found instanceof LogError) return;
-        expect(found.term).toEqual(termRecord(1).record);
-        expect(found.accepted).toEqual(acceptedRecord(tip).record);
-      },
-    ),
-    { numRuns: 15 },
-  );
 });

@@ -1,6 +1,8 @@
 /** D7: compares the real LevelDB with a map, under the accesses of a node, and tests when writes wait. */
 import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base/random.ts';
@@ -166,6 +168,17 @@ describe('D7: flushes', () => {
     expect(await contentOf(iterator)).toEqual([]);
   });
 
+  test.for([
+    ['.log', 'cannot create a new journal'],
+    ['.ldb', 'Is a directory'],
+  ] as const)('one that cannot create its %s file fails', async ([ending, reason]) => {
+    const { level, database } = await openGuarded();
+    await writeTables(database, 1);
+    // LevelDB numbers the new journal first, and then the table.
+    mkdirSync(join(level.location, ending === '.log' ? '000004.log' : '000005.ldb'));
+    await expect(database.compactRange(keyOf(0), keyOf(1))).rejects.toThrow(reason);
+  });
+
   test('a closed snapshot cannot be read', async () => {
     const { database } = await openGuarded();
     const snapshot = database.snapshot();
@@ -190,5 +203,61 @@ describe('D7: flushes', () => {
     for (const value of [small, small, TABLE, small, small]) syncs.push(await syncsOfWrite(value));
     await database.compactRange(keyOf(0), keyOf(1));
     expect([...syncs, await syncsOfWrite(small)]).toEqual([1, 0, 0, 1, 0, 1]);
+  });
+});
+
+describe('D9: a read that skips an unreadable block', () => {
+  const RANGE = { ...STATE_RECORDS_RANGE, highWaterMarkBytes: 1_000_000 };
+  async function openDamaged(): Promise<{ level: RawLevelDb; database: SafeLevelDb }> {
+    const level = await openLevel();
+    for (let n = 0; n < 20; n++) await level.put(keyOf(n), Buffer.alloc(5_000, n));
+    await level.compactRange(keyOf(0), keyOf(1));
+    await level.close();
+    const table = join(level.location, filesOf(level, '.ldb')[0]!);
+    writeFileSync(table, readFileSync(table).fill(0xff, 600, 1_100));
+    await level.open();
+    return { level, database: new SafeLevelDb(level, TABLE_BYTES) };
+  }
+
+  test('goes unnoticed by classic-level unless it reaches its end', async () => {
+    const iterator = (await openDamaged()).level.iterator(RANGE);
+    expect((await iterator.nextv(10)).at(-1)?.[0]).not.toEqual(keyOf(9));
+    await iterator.close();
+  });
+
+  test.for([false, true])(
+    'fails when it is closed, and so do later writes (reverse: %s)',
+    async (reverse) => {
+      const { database } = await openDamaged();
+      const iterator = database.iterator({ ...RANGE, lt: keyOf(reverse ? 8 : 20), reverse });
+      await iterator.nextv(reverse ? 5 : 3);
+      await expect(iterator.close()).rejects.toThrow('Corruption');
+      await expect(put(database, keyOf(0), keyOf(0))).rejects.toThrow('Corruption');
+    },
+  );
+
+  test('fails its query, even if the first error is caught, and no other query', async () => {
+    const { database } = await openDamaged();
+    const query = async (gte: Uint8Array): Promise<void> => {
+      const snapshot = database.snapshot();
+      const iterator = database.iterator({ ...RANGE, gte, snapshot });
+      await iterator.nextv(5);
+      await iterator.close().catch(() => undefined);
+      await snapshot.close();
+    };
+    await expect(query(keyOf(0))).rejects.toThrow('Corruption');
+    await query(keyOf(10));
+  });
+
+  test('fails a snapshot (K1) that reads only some ranges', async () => {
+    const frozen = openFrozenState((await openDamaged()).database, 1);
+    await contentOf(frozen.iterator({ gte: keyOf(0), lt: keyOf(10) }));
+    await expect(frozen.close()).rejects.toThrow('Corruption');
+  });
+
+  test('does not seem to have ended when it is repeated', async () => {
+    const iterator = (await openDamaged()).database.iterator(RANGE);
+    for (let reads = 0; reads < 2; reads++)
+      await expect(iterator.nextv(99)).rejects.toThrow('Corruption');
   });
 });

@@ -9,7 +9,7 @@ import { readOwnClientOptions, whyClientLacksTlsCert } from '../../server/cluste
 import { dryRunStartup, type StartupDryRunResult } from '../../server/startup-dry-run.ts';
 import { GENESIS_FILE_NAME, readKeysAndGenesis } from '../../storage/data-directory.ts';
 import type { NodeKeysAndGenesis } from '../../storage/data-directory.ts';
-import { checkDirectoryUnlocked } from '../../storage/databases.ts';
+import { checkDirectoryUnlocked } from '../../storage/level-lock.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { isStateFromEarlierRelease } from '../../storage/outdated-state.ts';

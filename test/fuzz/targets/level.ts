@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openNodeDatabase } from '../../../src/storage/databases.ts';
 import { DiskError } from '../../../src/storage/disk-error.ts';
-import { checkLevelDbJournal } from '../../../src/storage/journal.ts';
+import { readJournal, recordsOfWrite } from '../../../src/storage/journal.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
 import type { FuzzStep } from '../steps.ts';
 import { FuzzInvariantError } from '../target.ts';
@@ -58,16 +58,17 @@ async function filesLike(pattern: RegExp): Promise<readonly Uint8Array[]> {
 
 export const journalsTarget: FuzzTarget = {
   name: 'journals',
-  takes: 'write-ahead logs and manifests: `checkLevelDbJournal`',
-  holds: 'without its unfinished write a journal is as damaged as with it',
+  takes: 'write-ahead logs and manifests: `readJournal`',
+  holds: 'the writes are no longer than the journal, and the last one is intact',
   shape: 'bytes',
   seeds: () => filesLike(/^MANIFEST|\.log$/u),
   run: (input) => {
-    const { isDamaged, end } = checkLevelDbJournal(input);
-    const again = checkLevelDbJournal(input.subarray(0, end));
-    if (again.isDamaged !== isDamaged || again.end !== end)
-      throw new FuzzInvariantError('an unfinished write hides damage');
-    return `${isDamaged} ${end === input.length}`;
+    const { writes, isTorn } = readJournal(Buffer.from(input));
+    const length = writes.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    if (length > input.length || writes.at(-1)?.isIntact === false)
+      throw new FuzzInvariantError('a write is invented, or a torn one counts');
+    const hasRecords = writes.flatMap(recordsOfWrite).length > 0;
+    return `${writes.every(({ isIntact }) => isIntact)} ${isTorn} ${hasRecords}`;
   },
 };
 
@@ -86,7 +87,7 @@ async function openAndRead(directory: string): Promise<FuzzVerdict> {
 /** Each step is a file. `who` selects it, and the bytes are its content. */
 export const databasesTarget: FuzzTarget = {
   name: 'databases',
-  takes: 'whole databases: `openNodeDatabase` after two crashes, and so LevelDB itself (native)',
+  takes: 'whole databases: `openNodeDatabase`, and so LevelDB itself (native)',
   holds: 'a database that opens, repaired perhaps, and reads to its end or refuses in words',
   shape: 'steps',
   seeds: async () => {
@@ -101,8 +102,6 @@ export const databasesTarget: FuzzTarget = {
       mkdirSync(join(directory, 'log'));
       for (const { who, bytes } of decodeSteps(input).slice(0, 16))
         writeFileSync(join(directory, 'log', names[who % names.length] ?? 'CURRENT'), bytes);
-      // Before two crashes have led to a check of the tables, LevelDB may abort (D6).
-      writeFileSync(join(directory, 'log', 'UNCLOSED'), '..');
       return await openAndRead(directory);
     } catch (error) {
       // If LevelDB itself refuses the database, the node stops with its message.

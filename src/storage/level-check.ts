@@ -1,0 +1,84 @@
+/**
+ * D6: checks the files of a database before LevelDB opens them. LevelDB would skip damaged writes of a journal, delete
+ * the tables that a damaged manifest omits, and return wrong records or abort the process at a damaged table.
+ */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readJournal, recordsOfWrite } from './journal.ts';
+import type { LevelRecord } from './level-encoding.ts';
+import { LEVELDB_CURRENT_FILE, listDatabaseFiles } from './level-files.ts';
+import type { NumberedFile } from './level-files.ts';
+import { readManifest } from './manifest.ts';
+import { LevelDbTable } from './tables.ts';
+
+export interface DatabaseCheckOptions {
+  /** Whether the journals count. Those of the state are discarded. */
+  readonly hasJournals: boolean;
+  /** A key whose value the check finds on its way. */
+  readonly key?: Uint8Array;
+}
+
+export type DatabaseCheckResult =
+  | { readonly damage: string }
+  | {
+      readonly damage: null;
+      readonly value: Uint8Array | null;
+      /** The tables that a crash left unfinished or undeleted. */
+      readonly unlisted: readonly NumberedFile[];
+    };
+
+/** Reads all files, and changes none. @throws errors of the file system */
+export async function checkDatabase(
+  path: string,
+  { hasJournals, key }: DatabaseCheckOptions,
+): Promise<DatabaseCheckResult> {
+  const { names, tables, journals } = await listDatabaseFiles(path);
+  const read = (name: string): Promise<Buffer> => readFile(join(path, name));
+  const differs = (name: string): DatabaseCheckResult => ({
+    damage: `${join(path, name)} differs from the file that was written`,
+  });
+  const lacks = (name: string): DatabaseCheckResult => ({ damage: `it has no file ${name}` });
+
+  if (!names.includes(LEVELDB_CURRENT_FILE)) return lacks(LEVELDB_CURRENT_FILE);
+  const [, current] = /^(MANIFEST-\d+)\n$/u.exec(String(await read(LEVELDB_CURRENT_FILE))) ?? [];
+  if (current === undefined) return differs(LEVELDB_CURRENT_FILE);
+  if (!names.includes(current)) return lacks(current);
+  const manifest = readManifest(await read(current));
+  if (manifest === null) return differs(current);
+  // LevelDB deletes a journal or table only after it has synced the edit that replaces the file. So if all files exist
+  // that the manifest names, no synced edit is lost from its end.
+  const hasJournal = journals.some(({ number }) => number === manifest.journal);
+  if (!hasJournal && manifest.isTorn) return differs(current);
+  if (!hasJournal && hasJournals) return lacks(fileName(manifest.journal, 'log'));
+
+  let newest: LevelRecord | undefined;
+  const consider = (record: LevelRecord | undefined): void => {
+    if (record !== undefined && record.sequence > (newest?.sequence ?? -1)) newest = record;
+  };
+  for (const [number, size] of manifest.tables) {
+    const name = fileName(number, 'ldb');
+    if (!names.includes(name)) return lacks(name);
+    const file = await read(name);
+    const table = new LevelDbTable(file);
+    if (file.length !== size || !table.isIntact) return differs(name);
+    consider(key && table.find(key));
+  }
+  let next: number | undefined;
+  for (const { name, number } of journals) {
+    if (!hasJournals || number < manifest.journal) continue;
+    for (const write of readJournal(await read(name)).writes) {
+      if (!write.isIntact) return differs(name);
+      for (const record of recordsOfWrite(write)) {
+        if (record.sequence !== (next ?? record.sequence)) return differs(name);
+        next = record.sequence + 1;
+        if (key !== undefined && record.key.equals(key)) consider(record);
+      }
+    }
+  }
+  const unlisted = tables.filter(({ number }) => !manifest.tables.has(number));
+  return { damage: null, value: newest?.value ?? null, unlisted };
+}
+
+function fileName(number: number, extension: string): string {
+  return `${String(number).padStart(6, '0')}.${extension}`;
+}

@@ -1,0 +1,65 @@
+/**
+ * D6: copies what is left of a damaged log into an empty database. It needs no manifest, and changes no file. Records
+ * from damaged blocks are copied too, because most of them are intact, and each record of the log has its own digest.
+ */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readJournal, recordsOfWrite } from './journal.ts';
+import type { LevelRecord } from './level-encoding.ts';
+import { listDatabaseFiles } from './level-files.ts';
+import type { SafeLevelDb } from './safe-level.ts';
+import { LevelDbTable } from './tables.ts';
+
+const BATCH_BYTES = 1_048_576;
+
+/** One version of each key. The keys are Latin-1 strings, which sort like their bytes. */
+type Versions = Map<string, LevelRecord>;
+
+/**
+ * Merges the tables in the order of their first keys. So only tables that overlap are in memory together, and the new
+ * tables do not overlap, and need no compaction.
+ */
+export async function salvageRecords(path: string, target: SafeLevelDb): Promise<void> {
+  const { tables, journals } = await listDatabaseFiles(path);
+  const read = (name: string): Promise<Buffer> => readFile(join(path, name));
+  const pending: Versions = new Map();
+  // The journals are newer than all tables. Their order decides, because a sequence number may be damaged.
+  for (const { name } of journals)
+    for (const record of readJournal(await read(name)).writes.flatMap(recordsOfWrite))
+      pending.set(record.key.toString('latin1'), { ...record, sequence: Infinity });
+  const starts: { readonly name: string; readonly first: string }[] = [];
+  for (const { name } of tables) {
+    const [first] = [...newestIn(await read(name)).keys()].sort();
+    if (first !== undefined) starts.push({ name, first });
+  }
+  for (const { name, first } of starts.sort((a, b) => (a.first < b.first ? -1 : 1))) {
+    await moveRecords(pending, (key) => key < first, target);
+    for (const [key, record] of newestIn(await read(name)))
+      if (record.sequence > (pending.get(key)?.sequence ?? -1)) pending.set(key, record);
+  }
+  await moveRecords(pending, () => true, target);
+}
+
+function newestIn(table: Buffer): Versions {
+  const oldestFirst = new LevelDbTable(table).records().toReversed();
+  return new Map(oldestFirst.map((record) => [record.key.toString('latin1'), record]));
+}
+
+async function moveRecords(
+  pending: Versions,
+  isFinal: (key: string) => boolean,
+  target: SafeLevelDb,
+): Promise<void> {
+  let [batch, bytes] = [target.batch(), 0];
+  for (const name of [...pending.keys()].filter(isFinal).sort()) {
+    const { key, value } = pending.get(name) as LevelRecord;
+    pending.delete(name);
+    if (value === null) continue;
+    batch.put(key, value);
+    bytes += key.length + value.length;
+    if (bytes < BATCH_BYTES) continue;
+    await batch.write();
+    [batch, bytes] = [target.batch(), 0];
+  }
+  await batch.write();
+}
