@@ -8,7 +8,7 @@
  */
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
-import { root, run, runTool } from './run.mjs';
+import { isClone, requireClone, root, run, runTool } from './run.mjs';
 
 /** @typedef {{ packages: Record<string, { version?: string, optional?: boolean }> }} Lock */
 
@@ -112,6 +112,10 @@ async function build() {
 }
 
 async function main() {
+  const script = (process.env['npm_lifecycle_event'] ?? 'prepare').replace(/^pre(?!pare$)/u, '');
+  // The installed package is built already, so it can start.
+  if (!isClone && ['prepare', 'start'].includes(script)) return;
+  requireClone(`npm run ${script}`);
   const installsOnly = process.argv.includes('--install-only');
   const problem = checkNode() ?? (await install()) ?? (installsOnly ? null : await build());
   if (problem === null) return;

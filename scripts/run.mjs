@@ -3,11 +3,24 @@
  * before `npm ci`.
  */
 import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 /** The repository's top folder, without a slash at the end. */
 export const root = fileURLToPath(new URL('..', import.meta.url)).replace(/[\\/]$/u, '');
+
+/** The installed package has these scripts, but no source. */
+export const isClone = existsSync(`${root}/src`);
+
+/** Ends the process with one sentence, unless it runs in a clone. @param {string} what */
+export function requireClone(what) {
+  if (isClone) return;
+  process.stderr.write(
+    `tangaroa: ${what} needs a clone of the repository, and is not part of the installed package\n`,
+  );
+  process.exit(2);
+}
 
 /**
  * @typedef {object} Finished
@@ -156,7 +169,11 @@ export function runTool(path, args, options) {
  * @param {string} dist where it is compiled to
  */
 export async function runCompiled(name, folder, dist) {
-  const { status, output } = await runTool('typescript/bin/tsc', ['-p', `${folder}/tsconfig.json`]);
+  requireClone(`the ${name}`);
+  // An incremental build rewrites only what has changed, so it does not disturb a program that is running.
+  const incremental = ['--incremental', '--tsBuildInfoFile', `dist/${dist}/.tsbuildinfo`];
+  const project = ['-p', `${folder}/tsconfig.json`, ...incremental];
+  const { status, output } = await runTool('typescript/bin/tsc', project);
   if (status !== 0) {
     process.stderr.write(`tangaroa: the ${name} does not compile\n${output}`);
     process.exit(1);

@@ -105,6 +105,7 @@ describe('the program', () => {
   });
 
   test.each([
+    [['attack', 'all', '--help'], "run 'npm run attack' in a clone of the repository"],
     [['pt'], "unknown command 'pt' (Did you mean put?)"],
     [['put'], "missing required argument 'key'"],
     [['put', 'a', 'b', 'c'], 'too many arguments'],
