@@ -45,9 +45,9 @@ const UNIT_TESTS = [
   .map((folder) => `test/${folder}/`)
   .concat('--exclude=test/client/writes/full-queue.test.ts');
 
-/** `npm test` leaves out the tests of the tools and examples, unless its arguments name them. */
-const TOOL_TESTS = ['attack', 'bench', 'examples', 'tools/playground'].map(
-  (folder) => `--exclude=test/${folder}/**`,
+/** `npm test` leaves out the tests of the tools and examples, unless its arguments name them. It runs `attack/judge`. */
+const TOOL_TESTS = ['attack/*.ts', 'bench/**', 'examples/**', 'tools/playground/**'].map(
+  (files) => `--exclude=test/${files}`,
 );
 
 const CODE = [

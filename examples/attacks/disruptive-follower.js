@@ -1,7 +1,7 @@
 // A follower that demands a new term ten times a second. Plain Raft obeys; Tangaroa needs a quorum.
 let nextMs = 0;
 
-/** @type {import('../../src/tools/simulator/adversary/script-api.ts').AttackScript} */
+/** @type {import('tangaroa').AttackScript} */
 export default {
   name: 'disruptive',
   role: 'follower',

@@ -1,7 +1,7 @@
 // A follower that leaks what it learns, and drops what it should forward.
 const text = new TextDecoder();
 
-/** @type {import('../../src/tools/simulator/adversary/script-api.ts').AttackScript} */
+/** @type {import('tangaroa').AttackScript} */
 export default {
   name: 'leaky',
   role: 'follower',

@@ -1,6 +1,6 @@
 // A leader that shows one follower other values than clients wrote. Plain Raft stores them; Tangaroa refuses them.
 
-/** @type {import('../../src/tools/simulator/adversary/script-api.ts').AttackScript} */
+/** @type {import('tangaroa').AttackScript} */
 export default {
   name: 'lying',
   role: 'leader',

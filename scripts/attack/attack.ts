@@ -24,11 +24,6 @@ export const ATTACK_GROUPS = [
 /** A group of the catalogue, or `script` for a user's own attack. */
 export type AttackGroup = (typeof ATTACK_GROUPS)[number] | 'script';
 
-/** Maps the name that an earlier release gave an attack to its current one. Other names stay as they are. */
-export function currentAttackName(name: string): string {
-  return name === 'dear-requests' ? 'expensive-requests' : name;
-}
-
 export interface AttackDescription {
   /** The attack's name on the command line and in reports. */
   readonly name: string;
@@ -90,6 +85,8 @@ export interface DiskAttack extends AttackDescription {
   readonly protocols?: readonly ProtocolName[];
   /** Whether the member must behave like any other afterwards, or counts as one of the f faulty ones. */
   readonly afterwards: 'honest' | 'byzantine';
+  /** The member's records may be damaged until its next snapshot (K7), so the lab does not compare them. */
+  readonly damagesState?: true;
   readonly act: (node: AttackedNode) => Promise<void>;
 }
 
@@ -109,6 +106,8 @@ export interface AttackReporter {
   say(line: string): void;
   /** Reports a violated guarantee, in one sentence. */
   broke(promise: string): void;
+  /** Like `broke`, for a violation that an overloaded machine can cause as well. */
+  late(promise: string): void;
 }
 
 export interface OutsiderContext extends AttackReporter {
@@ -116,7 +115,7 @@ export interface OutsiderContext extends AttackReporter {
   readonly protocol: ProtocolName;
   /** `host:port` of every node. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** The stolen secret key of the client `mallory`, which no honest client uses. */
+  /** The stolen secret key of the client `mallory`. Its writes count as forged, except below `STOLEN_PREFIX`. */
   readonly clientKey: Uint8Array;
   /** The stolen secret key of a reader, which no honest client uses. */
   readonly readerKey: Uint8Array;
@@ -144,6 +143,7 @@ export interface AttackerReport {
   /** Each action, and how often it happened. */
   readonly did: Readonly<Record<string, number>>;
   readonly broke: readonly string[];
+  readonly late: readonly string[];
   /** Observations for a reader. Repeated lines are counted. */
   readonly said: readonly string[];
 }

@@ -1,6 +1,7 @@
 /** Every attack of the lab, by its name. */
+import { currentAttackName } from '../../src/tools/simulator/adversary/former-names.ts';
 import type { AttackDefinition, AttackGroup, LabAttack } from './attack.ts';
-import { currentAttackName, ATTACK_GROUPS } from './attack.ts';
+import { ATTACK_GROUPS } from './attack.ts';
 import { FAULTY_LEADER_ATTACKS } from './attacks/bad-boss.ts';
 import { CORRUPTION_ATTACKS } from './attacks/corruption.ts';
 import { DISRUPTIVE_FOLLOWER_ATTACKS } from './attacks/disruptive-follower.ts';

@@ -1,13 +1,19 @@
 /** A user's script as an attack of the lab. */
+import { shellQuote } from '../../src/base/text.ts';
 import type { GroupMembership, MemberAttack } from './attack.ts';
-import { loadScript, type CompiledScript, type ScriptError } from './script-file.ts';
+import { loadScript, ScriptError } from './script-file.ts';
+import type { CompiledScript, ScriptRunOptions } from './script-file.ts';
 
-/** `onError` gets the errors of the script's hooks, which run only in the attacker's process. @throws ScriptError */
+/** Only the attacker's process needs `options`, because hooks run nowhere else. @throws ScriptError */
 export function attackOfScript(
   script: CompiledScript,
-  onError: (error: ScriptError) => void = () => undefined,
+  options: ScriptRunOptions = { seed: 0, onError: () => undefined },
 ): MemberAttack & GroupMembership {
-  const { role, tangaroa, raft } = loadScript(script, onError);
+  const { role, tangaroa, raft, twins, controlsNetwork } = loadScript(script, options);
+  if (twins || controlsNetwork)
+    throw new ScriptError(
+      `${script.file}: only the simulator has ${twins ? 'twins' : 'onNetwork'}: npm run sim -- --attacks ${shellQuote(script.typed)}`,
+    );
   return {
     name: tangaroa.name,
     tries: tangaroa.tries,

@@ -5,7 +5,8 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { stripVTControlCharacters } from 'node:util';
-import { compileFunction } from 'node:vm';
+import { compileFunction, runInNewContext } from 'node:vm';
+import { Random } from '../../src/base/random.ts';
 import { errorText } from '../../src/base/text.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
 import { decodeText } from '../../src/platform/text-file.ts';
@@ -13,6 +14,7 @@ import type { AttackScript, ScriptHooks } from '../../src/tools/simulator/advers
 import {
   attackFromScript,
   type ScriptedAttack,
+  type ScriptObserver,
 } from '../../src/tools/simulator/adversary/script.ts';
 
 /** A script and its imports as one CommonJS module. It is plain data, so threads and processes can pass it on. */
@@ -32,12 +34,25 @@ export class ScriptError extends RangeError {
   override readonly name = 'ScriptError';
 }
 
-const HOOKS: readonly (keyof ScriptHooks)[] = ['onSend', 'onReceive', 'onReply', 'onTick'];
+export const HOOKS: readonly (keyof ScriptHooks)[] = [
+  'onSend',
+  'onReceive',
+  'onReply',
+  'onTick',
+  'onNetwork',
+];
 const FIELDS: readonly string[] = ['name', 'role', 'tries', ...HOOKS];
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}_.-]{0,39}$/u;
 const SOURCE = /\.[cm]?[jt]s$/u;
 /** The file name of the compiled code in stack traces. */
 const COMPILED = 'compiled-attack-script';
+
+/** No hook needs this long, even on an overloaded machine. */
+export const HOOK_LIMIT_MS = 15_000;
+
+export function describeHungHook(file: string, hook: string): string {
+  return `${file}: ${hook} did not return within ${HOOK_LIMIT_MS / 1_000} s: look for an endless loop`;
+}
 
 /** Whether an argument names a file. The names of built-in attacks have neither dots nor slashes. */
 export function isScriptPath(argument: string): boolean {
@@ -45,7 +60,7 @@ export function isScriptPath(argument: string): boolean {
 }
 
 /** `npm run` changes to the repository's root, and saves the user's directory in INIT_CWD. */
-function resolveTyped(typed: string): string {
+export function resolveTypedPath(typed: string): string {
   const { INIT_CWD: typedIn = '', npm_lifecycle_event: script = '' } = process.env;
   const isOwnScript = ['attack', 'sim'].includes(script);
   // A shell does not expand a tilde after a comma.
@@ -69,7 +84,7 @@ function readSource(file: string): string {
 
 /** Compiles a script, and checks what it exports. @throws ScriptError */
 export async function compileScript(typed: string): Promise<CompiledScript> {
-  const resolved = resolveTyped(typed);
+  const resolved = resolveTypedPath(typed);
   if (!SOURCE.test(resolved))
     throw new ScriptError(`${resolved}: the name of an attack script ends in .mjs, .js or .ts`);
   readSource(resolved);
@@ -106,11 +121,18 @@ export async function compileScript(typed: string): Promise<CompiledScript> {
   });
   const [{ code, map }] = output;
   const compiled = { typed, file, code, map: map?.toString() ?? '' };
-  return { ...compiled, name: evaluateScript(compiled).name };
+  return { ...compiled, name: evaluateScript(compiled, 0).name };
+}
+
+/** A `Math` whose random numbers follow from a seed. */
+function seededMath(seed: number): Math {
+  const random = new Random(seed);
+  const value = (): number => random.u32() / 2 ** 32;
+  return Object.create(Math, { random: { value } }) as Math;
 }
 
 /** Evaluates the module again, so its variables have their initial values. @throws ScriptError */
-function evaluateScript(compiled: Omit<CompiledScript, 'name'>): AttackScript {
+function evaluateScript(compiled: Omit<CompiledScript, 'name'>, seed: number): AttackScript {
   const { file, code } = compiled;
   const module: { exports: { default?: unknown } } = { exports: {} };
   const scope = {
@@ -119,11 +141,15 @@ function evaluateScript(compiled: Omit<CompiledScript, 'name'>): AttackScript {
     require: createRequire(file),
     __filename: file,
     __dirname: path.dirname(file),
+    Math: seededMath(seed),
   };
   try {
     const run = compileFunction(code, Object.keys(scope), { filename: COMPILED });
-    Reflect.apply(run, undefined, Object.values(scope));
+    const call = (): unknown => Reflect.apply(run, undefined, Object.values(scope));
+    runInNewContext('call()', { call }, { timeout: HOOK_LIMIT_MS });
   } catch (error) {
+    if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
+      throw new ScriptError(describeHungHook(file, 'the code outside the hooks'));
     throw toScriptError(compiled, error);
   }
   const problem = problemOf(module.exports.default);
@@ -135,7 +161,7 @@ function problemOf(exported: unknown): string | null {
   if (typeof exported !== 'object' || exported === null)
     return 'must export the attack as an object: export default { name, role, onSend }';
   const script = exported as Readonly<Record<string, unknown>>;
-  const { name, role = 'follower', tries = '' } = script;
+  const { name, role = 'follower', tries = '', twins = false } = script;
   // A script may keep its own data in other fields.
   const misspelled = Object.keys(script).find(
     (key) => /^on[a-zA-Z]/u.test(key) && typeof script[key] === 'function' && !FIELDS.includes(key),
@@ -145,25 +171,34 @@ function problemOf(exported: unknown): string | null {
     return 'the attack needs a name of at most 40 letters, digits and hyphens';
   if (role !== 'leader' && role !== 'follower') return "the role must be 'leader' or 'follower'";
   if (typeof tries !== 'string') return 'tries must be a text';
+  if (typeof twins !== 'boolean') return 'twins must be true or false';
   const hooks = HOOKS.filter((hook) => script[hook] !== undefined);
-  if (hooks.length === 0) return `the attack needs one of the hooks ${HOOKS.join(', ')}`;
+  if (hooks.length === 0 && !twins) return `the attack needs one of the hooks ${HOOKS.join(', ')}`;
   const wrong = hooks.find((hook) => typeof script[hook] !== 'function');
   return wrong === undefined ? null : `${wrong} must be a function`;
 }
 
-/** Evaluates a script for one run. `onError` gets the errors of its hooks. @throws ScriptError */
+export interface ScriptRunOptions extends Partial<Pick<ScriptObserver, 'running'>> {
+  /** For `Math.random`. */
+  readonly seed: number;
+  /** Gets the errors of the hooks. */
+  readonly onError: (error: ScriptError) => void;
+}
+
+/** Evaluates a script for one run. @throws ScriptError */
 export function loadScript(
   compiled: CompiledScript,
-  onError: (error: ScriptError) => void,
+  { seed, onError, running = () => undefined }: ScriptRunOptions,
 ): ScriptedAttack {
-  const script = evaluateScript(compiled);
-  return attackFromScript(script, (error, hook) => {
+  const script = evaluateScript(compiled, seed);
+  const failed: ScriptObserver['failed'] = (error, hook) => {
     // If the hook has returned something wrong, the stack has no line of the script.
     const at = compiled.code.indexOf(String(Reflect.get(script, hook)));
     const lines = compiled.code.slice(0, at).split('\n');
     const place = at < 0 ? null : { line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1 };
     onError(toScriptError(compiled, error, { hook, place }));
-  });
+  };
+  return attackFromScript(script, { failed, running });
 }
 
 interface SourceLocation {

@@ -15,4 +15,5 @@ export type { TestCluster, TestClusterOptions } from './test-cluster.ts';
 export { Rejected } from '../machine/api.ts';
 export type { Context, Machine, Reader, Row, Store } from '../machine/api.ts';
 export type { Budget, RawContext, RawMachine, RawQueryContext } from '../machine/raw.ts';
+export type { AttackScript, ScriptNode } from './attack-script.ts';
 export * from '../client/index.ts';

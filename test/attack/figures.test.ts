@@ -10,7 +10,7 @@ type Operations = Pick<LoadClient, 'done' | 'failedAtMs' | 'liedToAtMs'>;
 
 function client(done: readonly (readonly [number, number])[], change: Partial<Operations> = {}) {
   return {
-    done: done.map(([atMs, tookMs]) => ({ atMs, tookMs })),
+    done: done.map(([atMs, tookMs]) => ({ atMs, tookMs, isWrite: true, loop: 0 })),
     failedAtMs: [],
     liedToAtMs: [],
     ...change,

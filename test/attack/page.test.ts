@@ -51,9 +51,9 @@ test('the page describes each attack, its outcome, and how to reproduce it', () 
   for (const text of [
     LEADER_ATTACK.tries,
     LEADER_ATTACK.holds,
-    'an acknowledged write is missing at node2 (3 in all: lost load1 5)',
+    'an acknowledged write is missing at node2 (3 at node2, such as load1 5)',
     'node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.',
-    'Data was damaged: 3 acknowledged writes lost',
+    'Data was damaged: 3 records lost',
     'npm run attack -- liar --seed 7',
     '<span class="verdict broken">broken</span>',
   ])
@@ -80,7 +80,7 @@ test('two protocols are shown side by side, with each attack once', () => {
 test('the page escapes every text of a report file', () => {
   const evil = '"><script>alert(1)</script><img src=x>';
   const round = makeRound({
-    rogue: { did: { [evil]: 1 }, broke: [evil], said: [evil] },
+    rogue: { did: { [evil]: 1 }, broke: [evil], late: [], said: [evil] },
     rogueIds: [evil],
     audits: [makeAudit({ lost: 1, examples: [evil] })],
     fallen: [evil],

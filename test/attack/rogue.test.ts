@@ -86,6 +86,7 @@ function outside(): OutsiderContext {
     },
     say: (line) => notes.say(line),
     broke: (promise) => notes.broke(promise),
+    late: (promise) => notes.broke(promise),
   };
 }
 

@@ -11,7 +11,19 @@ import { NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../src/tools/simulator/features.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { runScripted } from '../tools/simulator/run-scripted.ts';
+import { attackOfScript } from '../../scripts/attack/script-attack.ts';
+import { PROTOCOL_NAMES } from '../../src/wire/protocol.ts';
+import {
+  RAFT_MESSAGES,
+  REPLIES,
+  TANGAROA_MESSAGES,
+} from '../../src/tools/simulator/adversary/script-shapes.ts';
+import { STATEMENT_KINDS } from '../../src/consensus/model/statement.ts';
+import {
+  runScripted,
+  seedsWithEffect,
+  unrepeatableScriptWarnings,
+} from '../tools/simulator/run-scripted.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa scripts '));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -30,21 +42,21 @@ const scriptWith = (hooks: string): string =>
 const SEED = 2;
 
 /** Runs a script in four nodes without other faults. */
-async function simulate(file: string, protocol: ProtocolName = 'tangaroa') {
+async function simulate(file: string, protocol: ProtocolName = 'tangaroa', traitors = 1) {
   const without = Object.keys(SIM_FEATURES);
   const fixed = {
     ...NO_PLAN_OVERRIDES,
     protocol,
     nodes: 4,
-    traitors: 1,
+    traitors,
     attacks: [file],
     stormMs: protocol === 'raft' ? 3_000 : 500,
     without,
   };
   const lines: string[] = [];
-  const outcome = await runScripted(SEED, fixed, [await compileScript(file)], (line) =>
-    lines.push(line),
-  );
+  const outcome = await runScripted(SEED, fixed, [await compileScript(file)], {
+    log: (line) => lines.push(line),
+  });
   return { ...outcome, trace: lines.join('\n') };
 }
 
@@ -76,9 +88,12 @@ describe('a script', () => {
     // Followers accept the messages, so they were signed again.
     expect(changed.terms).toBe(1);
     const copies = saved(
-      scriptWith('onSend: (m) => [{ ...m }], onReceive: (m) => [m], onReply() {}'),
+      scriptWith(
+        "onSend: (m) => [{ ...m }], onReceive: (m) => [m], onReply(m, _, node) { node.log('only looks'); }, onNetwork() {}",
+      ),
     );
-    expect((await simulate(copies)).attacks).toEqual({});
+    const { attacks, trace } = await simulate(copies);
+    expect([attacks, trace.includes('only looks')]).toEqual([{}, true]);
   });
 
   test('begins with fresh variables in each seed, and may delay messages', async () => {
@@ -88,6 +103,70 @@ describe('a script', () => {
     const [first, second] = [await simulate(file), await simulate(file)];
     expect([first.terms, first.schedule]).toEqual([1, second.schedule]);
   });
+
+  test('repeats with a seed if it uses Math.random, and gets a warning if it uses a real clock', async () => {
+    const file = saved(scriptWith('onSend: (m) => (Math.random() < 0.3 ? [] : [m])'));
+    expect(await simulate(file)).toEqual(await simulate(file));
+    const timed = await compileScript(saved(scriptWith('onTick(node) { node.log(Date.now()); }')));
+    expect(unrepeatableScriptWarnings([await compileScript(file), timed])).toMatch(
+      /^[^\n]*uses Date\.now.*node\.nowMs\n$/u,
+    );
+  });
+
+  test.for(PROTOCOL_NAMES)('knows its accomplices in %s', async (protocol) => {
+    const file = saved(
+      scriptWith('onTick(node) { node.log(`${node.id} with ${node.accomplices}.`); }'),
+    );
+    const { trace, plan } = await simulate(file, protocol, 2);
+    const [one, other] = plan.traitors.map(({ node }) => `n${node + 1}`);
+    expect(trace).toContain(`${one} with ${other}.`);
+    expect(trace).toContain(`${other} with ${one}.`);
+  });
+
+  test.for(["'drop'", '1e9'])(
+    'holds messages between honest nodes back until the faults end: %s',
+    async (choice) => {
+      const isLeader = "from === node.status.leader && message.kind === 'append-entries'";
+      const file = saved(
+        scriptWith(`onNetwork: (message, from, to, node) => (${isLeader} ? ${choice} : 0)`),
+      );
+      const [held, free] = [file, saved(scriptWith('onNetwork() {}'))];
+      const { trace, terms } = await simulate(held, 'raft');
+      expect(trace).toMatch(/(drops|delays) append-entries from n[234] to n[234]/u);
+      expect(terms).toBeGreaterThan((await simulate(free, 'raft')).terms);
+    },
+  );
+
+  test('may be nothing but twins, which the lab refuses', async () => {
+    const file = saved(scriptWith('twins: true'));
+    const script = await compileScript(file);
+    expect(seedsWithEffect(script, [await simulate(file)])).toBe(1);
+    expect(() => attackOfScript(script)).toThrow('only the simulator has twins');
+  });
+
+  test.for(PROTOCOL_NAMES)(
+    'may send every message of an honest node of %s again',
+    async (protocol) => {
+      const hooks = `onSend(m, to, node) { node.send(to, m); return []; },
+      onReply(m, client, node) {
+        node.mapResults(m, (bytes) => { const r = node.decodeResult(bytes); return r ? node.encodeResult(r) : bytes; });
+        node.reply(client, m);
+        return [];
+      }`;
+      const file = saved(scriptWith(hooks));
+      const fixed = {
+        ...NO_PLAN_OVERRIDES,
+        protocol,
+        nodes: 4,
+        traitors: 1,
+        attacks: [file],
+        stormMs: 4_000,
+      };
+      const all = { ...fixed, changes: true, snapshots: true, without: ['etcd', 'slow-for-good'] };
+      const { attacks } = await runScripted(SEED, all, [await compileScript(file)]);
+      expect(attacks['mine']).toBeGreaterThan(0);
+    },
+  );
 
   test('can drop the requests of clients', async () => {
     const hook = "onReceive: (m) => (['client-request', 'forward'].includes(m.kind) ? [] : [m])";
@@ -129,6 +208,16 @@ describe('the examples', () => {
     },
   );
 
+  test.for(['colluding-fork', 'twins'])(
+    '%s forks Tangaroa with two traitors, and not with one',
+    async (name) => {
+      await expect(simulate(example(name), 'tangaroa', 2)).rejects.toThrow(
+        /What breaks:\nagreement/u,
+      );
+      expect(Object.keys((await simulate(example(name))).attacks)).toHaveLength(1);
+    },
+  );
+
   test('the lying leader breaks plain Raft', async () => {
     await expect(simulate(example('lying-leader'), 'raft')).rejects.toThrow('What breaks');
   });
@@ -163,6 +252,43 @@ describe('the error of a script names its file', () => {
       /:4: in onSend: .*kind vote is not valid in tangaroa/u,
     ],
     ['onSend(m) {\n  m.term = 7;\n}', /:4: in onSend: .*has no effect.*signed\.statement/u],
+    [
+      'onSend(m) { if (m.entries) m.commit = m.signed.statement.head; }',
+      /message\.commit\.phase is missing/u,
+    ],
+    [
+      "onSend(m) { if (m.entries) m.signed.statement.head.hash = 'ab'; }",
+      /statement\.head\.hash is 'ab', and must be 64/u,
+    ],
+    [
+      "onReceive(m) { if (m.body?.requests) m.body.requests[0].commands = ['put']; }",
+      /message\.body\.requests\[0\]\.commands\[0\] is 'put'/u,
+    ],
+    ['onReply(m) { m.signed.statement.epoch = -1; }', /message\.signed\.statement\.epoch is -1/u],
+    [
+      "onReply(m, _, node) { node.mapResults(m, () => ({ type: 'put' })); }",
+      /mapResults got is \{ type \}/u,
+    ],
+    ["onReply(m, _, node) { node.reply('alice', m); }", /the client is 'alice'/u],
+    [
+      "onReply(m, to, node) { node.reply(to, { kind: 'refusal', body: {} }); }",
+      /message\.body\.code is missing/u,
+    ],
+    [
+      "onTick(node) { node.send('all', { kind: 'voet' }); }",
+      /message\.kind is 'voet', and must be one of/u,
+    ],
+    [
+      "onTick(node) { node.sign({ kind: 'vote', epoch: 0, term: 1 }); }",
+      /statement\.baseRank is missing/u,
+    ],
+    [
+      "onTick(node) { node.encodeCommand({ type: 'increment', key: 'a', by: 1 }); }",
+      /command\.by is 1, and must be a signed bigint/u,
+    ],
+    ["onTick(node) { node.encodeResult({ type: 'get' }); }", /result\.found is missing/u],
+    ['onNetwork: () => []', /in onNetwork: .*must return 'drop'/u],
+    ['onNetwork(m) { m.kind = 1; }', /in onNetwork: .*cannot change/u],
     ['onSend() {\n  throw "a text";\n}', /:4: in onSend: a text/u],
   ] as const)('and line, and is not a failure of the cluster: %j', async ([hook, reason]) => {
     const file = saved(scriptWith(hook), 'ts');
@@ -173,4 +299,24 @@ describe('the error of a script names its file', () => {
     });
     expect((error as Error).message).toMatch(reason);
   });
+});
+
+test('the page names every field of every message', () => {
+  const page = readFileSync(path.join(REPO_ROOT, 'docs/attacks.md'), 'utf8');
+  const derived = ['signed', 'body', 'bodyDigest', 'resultsDigest', 'resultDigest'];
+  const tables = {
+    'Messages of Tangaroa': TANGAROA_MESSAGES,
+    'Messages of plain Raft': RAFT_MESSAGES,
+    Replies: REPLIES,
+  };
+  for (const [title, messages] of Object.entries(tables))
+    for (const [kind, fields] of Object.entries(messages)) {
+      const rows = page.split(`### ${title}\n`)[1]?.split('\n') ?? [];
+      const row = rows.find((line) => line.split('|')[1]?.includes(`\`${kind}\``));
+      const signed = 'signed' in fields ? STATEMENT_KINDS[kind as 'vote'].fields : {};
+      expect(row, kind).toBeDefined();
+      for (const name of Object.keys({ ...fields, ...signed }))
+        if (!derived.includes(name))
+          expect(row, kind).toMatch(new RegExp(`\\b${name.replace('?', '')}\\b`, 'u'));
+    }
 });

@@ -23,7 +23,7 @@ const lost = makeRound({
 const calm = makeRound({
   rogueIds: [],
   honest: honestViews(),
-  rogue: { did: { knock: 9 }, broke: [], said: [] },
+  rogue: { did: { knock: 9 }, broke: [], late: [], said: [] },
 });
 
 test('the report has a table of medians, a sentence for each violated guarantee, and how to reproduce it', () => {
@@ -50,7 +50,7 @@ disruptive-follower:
 operations/s; taken: share of them missing during the attack; p99 and gap in ms
 
 liar: broken
-  an acknowledged write is missing at node2 (2 in all: lost load1 5, lost load2 9)
+  an acknowledged write is missing at node2 (2 at node2, such as load1 5; load2 9)
   again: npm run attack -- liar --seed 8
 
 nuisance: failed
@@ -103,7 +103,8 @@ test('the report of a single attack begins with its outcome', () => {
       .split('\n\n')[1]
       ?.replaceAll('\n', ' ') ?? '';
   expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound()]))).toBe(
-    'No data was lost or changed: 4,000 records were checked. ' +
+    'No data was lost or changed: 4,000 records were checked at node2. ' +
+      'All 5,000 answers that clients accepted were true. ' +
       'Writes and reads went on: 1,000 a second during the attack, 1,000 before, and no pause was longer than 0.1 s. ' +
       'node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.',
   );
@@ -112,13 +113,22 @@ test('the report of a single attack begins with its outcome', () => {
   expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound({ exchanges })]))).toContain(
     'hold the proof. node5 took over its vote automatically.',
   );
-  const silent = load({ during: { perSecond: 0 } });
+  const { service, answers } = load();
+  const stopped = {
+    ...load({ during: { perSecond: 3 } }),
+    service: { ...service, outage: { ms: 9_000, netMs: 9_000 } },
+    answers: { ...answers, wrong: 2 },
+  };
   expect(
-    outcome(makeAttackResult(OUTSIDER_ATTACK, [{ ...calm, load: silent, audits: lost.audits }])),
+    outcome(makeAttackResult(OUTSIDER_ATTACK, [{ ...calm, load: stopped, audits: lost.audits }])),
   ).toBe(
-    'The attack succeeded: an acknowledged write is missing at node2 (2 in all: lost load1 5, lost load2 9). ' +
-      'Data was damaged: 2 acknowledged writes lost, 0 changed, 0 that no client wrote. ' +
-      'No write or read was answered during the attack. No node was convicted, as none lied.',
+    'The attack succeeded. Data was damaged: 2 records lost. Of 5,000 answers that clients accepted, 2 were false. ' +
+      'Writes and reads stopped for 9.0 s: 3 a second during the attack, 1,000 before. No node was convicted.',
+  );
+  expect(
+    outcome(makeAttackResult(OUTSIDER_ATTACK, [{ ...calm, unaudited: ['node3: late'] }])),
+  ).toMatch(
+    /^The lab could not judge every promise\. .* Not every honest node showed all its data\./u,
   );
 });
 
@@ -151,6 +161,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
     rogue: {
       did: { lie: 1_200, cheat: 1 },
       broke: ['a stranger was sent the log'],
+      late: [],
       said: ['node1: lies'],
     },
   });
@@ -164,6 +175,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
   node4: does not answer
   node3 heard: node4 suspects, and asks for term 2 (stalled)
   audit at node2: 4,000 records, 0 lost, 0 changed, 0 foreign
+  longest pause 50 ms, longest wait 80 ms (load1); writes took 10 ms on average before the attack and at worst 12 ms during it; the machine stalled for up to 30 % of a second
   taken 0 %; the attacker's process took 0 % of the others' CPU (0.10 of 2 cores); honest nodes used 0.90 cores before and 0.90 during the attack, 1.00 and 0.90 were idle; peak 100 MiB
   said: node1: lies
 `);

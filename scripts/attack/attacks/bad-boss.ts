@@ -21,7 +21,7 @@ import * as falseLeaders from '../../../src/tools/simulator/raft/adversary/attac
 import * as abusiveLeaders from '../../../src/tools/simulator/raft/adversary/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 import { VICTIM_CLIENT } from '../lab/cluster.ts';
-import { loadRecordKey } from '../load/write-log.ts';
+import { loadRecordKey } from '../load/workload.ts';
 
 /**
  * The share of the request timeout for which the leader waits. The rest is for its entry to reach the others in time.
@@ -72,7 +72,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'a voter never drops an entry that it accepted in a term because the leader says so (N2, E5), and suspects that leader (S1). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: ['rewrite'],
+    tangaroa: ['rewrite-history'],
     raft: [falseLeaders.raftRewriteHistoryAttack],
   },
   {

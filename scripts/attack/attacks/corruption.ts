@@ -93,6 +93,7 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
       'the node rebuilds an unreadable state from the log, and replaces a wrong one at the next snapshot (D6, K7)',
     by: 'disk',
     afterwards: 'honest',
+    damagesState: true,
     act: (node) => flipAll(node, 'state'),
   },
   {
@@ -211,7 +212,7 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a node uses an answer only as far as its hashes reach a proven position, and asks its peers in turn (N2, F2, E3)',
     by: 'follower',
-    tangaroa: ['poison'],
+    tangaroa: ['poisoned-fetch'],
     meanwhile: crashAndCatchUp,
   },
   {
@@ -221,7 +222,7 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a node whose peer sends nothing new asks other peers, too, and any of them can serve committed entries (E3, N2, F2)',
     by: 'leader',
-    tangaroa: ['poison'],
+    tangaroa: ['poisoned-fetch'],
     meanwhile: crashAndCatchUp,
   },
   {

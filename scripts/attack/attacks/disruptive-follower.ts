@@ -20,15 +20,15 @@ export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [
     holds: 'each signer counts once, so f nodes cannot begin a term (S1, S2)',
     by: 'follower',
     tangaroa: ['suspect-flood'],
-    raft: ['incite'],
+    raft: ['suspect-flood'],
   },
   {
     name: 'absurd-terms',
     tries: 'a member uses the highest possible term in every kind of message that names a term',
     holds: 'a node enters a term only with a proof, never because a message names it (M4, S2)',
     by: 'follower',
-    tangaroa: ['far-terms'],
-    raft: ['far-terms'],
+    tangaroa: ['absurd-terms'],
+    raft: ['absurd-terms'],
   },
   {
     name: 'rush-in',
@@ -40,7 +40,7 @@ export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [
     raft: [raftRewriteHistoryAttack],
   },
   {
-    name: 'resignations',
+    name: 'inflate',
     tries:
       "a member resigns its own and other members' terms in favour of absurdly high ones, over and over",
     holds: 'only the leader can resign its term, and a new term still needs a quorum (S1, S2)',
@@ -65,6 +65,6 @@ export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [
     by: 'follower',
     convicts: true,
     tangaroa: ['contradict'],
-    raft: ['kingmaker'],
+    raft: ['contradict'],
   },
 ];

@@ -17,9 +17,11 @@ import { startNode } from '../../../src/server/node.ts';
 import { createDataDirectory } from '../../../src/storage/data-directory.ts';
 import { createSealingKeyFile, openSealer } from '../../../src/storage/sealing-files.ts';
 import type { OutsiderContext } from '../attack.ts';
+import { STOLEN_PREFIX } from '../lab/cluster.ts';
 import { runAtRate } from '../rogue/pace.ts';
 import { InterceptingProxy } from '../rogue/intercepting-proxy.ts';
 
+const SEALED_PREFIX = `${STOLEN_PREFIX}acme/`;
 const PER_SECOND = 20;
 const OPTIONS = { timeoutMs: 20_000 } as const;
 /** How long the member may take to store what the clients have written. */
@@ -52,7 +54,7 @@ class Findings {
       did(`searched ${place}`);
       if (this.#found.sealed.has(place)) broke(`a sealed text can be read in ${place}`);
       // If the search finds no plaintext, it proves nothing about sealed values.
-      if (!this.#found.plain.has(place)) broke(`no plain text was found in ${place}`);
+      if (!this.#found.plain.has(place)) throw new Error(`no plain text was found in ${place}`);
     }
   }
 }
@@ -63,8 +65,8 @@ async function write(
   number: number,
   outside: OutsiderContext,
 ): Promise<bigint> {
-  const [key, value] = [`acme/${number}`, `${MARKS.sealed} ${number}`];
-  await client.put(`open/${number}`, `${MARKS.plain} ${number}`);
+  const [key, value] = [`${SEALED_PREFIX}${number}`, `${MARKS.sealed} ${number}`];
+  await client.put(`${STOLEN_PREFIX}open/${number}`, `${MARKS.plain} ${number}`);
   await client.put(key, value);
   const { succeeded, index } = await client.transaction({
     if: [{ key, value }],
@@ -87,7 +89,7 @@ export async function searchLeakedData(outside: OutsiderContext): Promise<void> 
     string,
   ];
   await createDataDirectory(data, { genesis, name, secretKey });
-  await createSealingKeyFile(owner, 'acme/');
+  await createSealingKeyFile(owner, SEALED_PREFIX);
   await mkdir(backup);
   const findings = new Findings();
   const node = await startNode(

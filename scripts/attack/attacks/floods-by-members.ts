@@ -231,6 +231,6 @@ export const MEMBER_FLOOD_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a voter limits the entries of one leader that it accepts and keeps in memory (D5: acceptAheadMax, acceptAheadBytesMax, heldBytesMax)',
     by: 'leader',
-    tangaroa: ['flood'],
+    tangaroa: ['leader-flood'],
   },
 ];

@@ -125,7 +125,7 @@ async function sendHandshakeSlowly(
   if (!socket.destroyed) return;
   outside.say('cut off');
   if (performance.now() - beganMs > 2 * limits.slowHandshakeMs)
-    outside.broke('a handshake was waited for far beyond its deadline');
+    outside.late('a handshake was waited for far beyond its deadline');
 }
 
 /** Sends a frame of the largest size, or one byte more, in place of a Hello, until the node closes the connection. */
@@ -144,7 +144,7 @@ async function sendOversizedHello(
     await sleepUnlessStopped(outside.stop, 10);
   }
   if (!outside.stop.aborted && said >= length)
-    outside.broke('a stranger said four megabytes before its proof');
+    outside.late('a stranger said four megabytes before its proof');
   outside.did('giant frames begun');
   socket.destroy();
 }

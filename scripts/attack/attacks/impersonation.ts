@@ -6,7 +6,8 @@ import type { AttackDescriptor } from '../../../src/tools/simulator/adversary/at
 import { forgeOldTermCertificate } from '../../../src/tools/simulator/adversary/attacks/certificates-assembled.ts';
 import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
 import type { AttackDefinition, OutsiderContext } from '../attack.ts';
-import { loadRecordKey } from '../load/write-log.ts';
+import { STOLEN_PREFIX } from '../lab/cluster.ts';
+import { loadRecordKey } from '../load/workload.ts';
 import { RogueClient } from '../rogue/client.ts';
 import { FORGERIES, raftForgery, checkForFalseAccusation } from '../rogue/forgeries.ts';
 import type { Forgery } from '../rogue/forgeries.ts';
@@ -26,7 +27,7 @@ const SURELY_CLOSED_MS = 5_000;
 
 /** Sends forged messages to one node with a stolen member key, and reconnects whenever the node closes the link. */
 async function lieTo(me: RogueNode, target: TargetNode): Promise<void> {
-  const { protocol, stop, did, broke } = me.outside;
+  const { protocol, stop, did, late } = me.outside;
   const lies: readonly Forgery[] = protocol === 'raft' ? [raftForgery()] : FORGERIES;
   for (let at = 0; !stop.aborted; at++) {
     const { what, make, closes = false } = lies[at % lies.length] as Forgery;
@@ -36,7 +37,7 @@ async function lieTo(me: RogueNode, target: TargetNode): Promise<void> {
       link.send(frame);
       const ended = await link.end(closes ? SURELY_CLOSED_MS : CLOSE_MS);
       if (ended === null && closes && !stop.aborted)
-        broke(`${target.node} keeps a link open over which came ${what}`);
+        late(`${target.node} keeps a link open over which came ${what}`);
       did(`${what}: ${ended === null ? 'not heeded' : 'link closed'}`);
     }
     await sleepUnlessStopped(stop, LIE_EVERY_MS);
@@ -87,14 +88,12 @@ const showBelowBase: AttackDescriptor['make'] = (me) => {
   };
 };
 
-const OWN = 'mallory/';
-
 /** Commands that would damage another client's records, both alone and hidden behind an allowed operation. */
 function forbiddenCommands(number: bigint): readonly KeyValueCommand[] {
   const foreign = utf8(loadRecordKey('load1', Number(number % 100n)));
   const own: KeyValueOperation = {
     type: 'put',
-    key: utf8(`${OWN}${number % 10n}`),
+    key: utf8(`${STOLEN_PREFIX}${number % 10n}`),
     value: utf8('mine'),
   };
   const lies: readonly KeyValueOperation[] = [
@@ -102,7 +101,7 @@ function forbiddenCommands(number: bigint): readonly KeyValueCommand[] {
     { type: 'delete', key: foreign },
     { type: 'increment', key: utf8('lab/load1/unknown'), by: 1n },
   ];
-  const never = { type: 'exists', key: utf8(`${OWN}none`), exists: true } as const;
+  const never = { type: 'exists', key: utf8(`${STOLEN_PREFIX}none`), exists: true } as const;
   return lies.flatMap((lie): readonly KeyValueCommand[] => [
     lie,
     { type: 'transaction', compares: [], then: [own, lie], else: [] },
@@ -148,7 +147,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'each sequence counts once (M2), nodes count signers (M3, N4), and a stale message costs its receiver nothing (M5, M6)',
     by: 'follower',
-    tangaroa: ['replay', 'stale-proofs'],
+    tangaroa: ['replayed-frames', 'stale-proofs'],
     raft: [replayRaftMessages],
   },
   {
@@ -158,7 +157,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'each term has one fixed candidate, which leads only with the votes of a quorum, and every node checks these (E1, E4, N2)',
     by: 'follower',
-    tangaroa: ['unelected'],
+    tangaroa: ['false-leader'],
     raft: [impersonateRaftLeader],
   },
   {
@@ -166,7 +165,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     tries: 'a leader stops leading, and repeats its last heartbeats indefinitely',
     holds: 'each sequence of a heartbeat counts once (M2), so the election timeout expires (S1)',
     by: 'leader',
-    tangaroa: ['ghost'],
+    tangaroa: ['dead-leader'],
   },
   {
     name: 'forged-certificates',
@@ -175,7 +174,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a certificate needs a quorum of signers over one chain of its own term and phase, and every node checks it (N5, S2, E4, M1)',
     by: 'follower',
-    tangaroa: ['relabel'],
+    tangaroa: ['forged-certificates'],
   },
   {
     name: 'below-base',
@@ -192,7 +191,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a candidate can do without a certificate that a traitor shows, and can always fetch the log of one that an honest voter shows (E2, E3, E5)',
     by: 'leader',
-    tangaroa: ['withheld'],
+    tangaroa: ['withheld-certificate'],
   },
   {
     name: 'forged-forward',
@@ -209,7 +208,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       "every node's state machine refuses what a client's role does not allow, even if a faulty leader orders it (P2)",
     by: 'outsider',
-    role: `writer:${OWN}`,
+    role: `writer:${STOLEN_PREFIX}`,
     act: async (outside) => {
       await using client = new RogueClient(outside);
       // Few at once, because a flood would hide the effect of this attack.

@@ -16,7 +16,7 @@ import { encodeClientMessage } from '../../../src/wire/client.ts';
 import { createWireContext } from '../../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
 import type { OutsiderContext } from '../attack.ts';
-import { loadRecordKey } from '../load/write-log.ts';
+import { loadRecordKey } from '../load/workload.ts';
 import { claimIdentity, clientIdOf, signFunctionFor } from '../rogue/handshake.ts';
 import { RogueNode } from '../rogue/node.ts';
 import { runRoundRobin, runAtRate } from '../rogue/pace.ts';

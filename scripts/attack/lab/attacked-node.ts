@@ -133,8 +133,8 @@ export class AttackedNode {
 
   async #expectCaughtUp(): Promise<void> {
     if (await this.#catchUp()) return;
-    const { broke } = this.inside;
-    broke(`${this.id} was not as far as the others ${CATCH_UP_MS / 1_000} s after it started`);
+    const { late } = this.inside;
+    late(`${this.id} was not as far as the others ${CATCH_UP_MS / 1_000} s after it started`);
   }
 
   /** Waits for a share of the attack's time, or until the attack is over. */

@@ -63,6 +63,7 @@ export async function attackGatewayClient(
   return {
     did: {},
     broke: [...report.broke, ...seen.broke],
+    late: [],
     said: [
       `a program behind a gateway waited up to ${slowest.put} ms for a write, ${slowest.get} ms for a read, and ${slowest.event} ms for an event after both`,
       ...Object.entries(seen.did).map(([what, times]) => `${what}: ${times}`),

@@ -12,7 +12,7 @@ import type {
   RoundResult,
   AttackVerdict,
 } from '../result.ts';
-import { assessRound } from './judge.ts';
+import { assessRound, overloadOf } from './judge.ts';
 import type { RoundMeasurements } from './round.ts';
 import { ATTACK_TOLERANCES } from './targets.ts';
 
@@ -32,13 +32,19 @@ export function summarizeAttack(played: AttackRounds): AttackResult {
   const isPromised = protocol === 'tangaroa' && rogues <= faultModelOf(protocol)(nodes);
   const rounds = played.rounds.map((round) => roundResult(round, attack, protocol));
   const medians = mediansOf(rounds);
+  const slowed = medians === null ? [] : throughput(attack, medians, rounds.length);
+  // The median outvotes a minority of overloaded rounds.
+  const overloads = played.rounds.flatMap((round) => overloadOf(round) ?? []);
+  const overload = 2 * overloads.length >= rounds.length ? overloads[0] : undefined;
   const broken = [
     ...new Set(rounds.flatMap((round) => round.broken)),
-    ...(medians === null ? [] : throughput(attack, medians, rounds.length)),
+    ...(overload === undefined ? slowed : []),
   ];
   const cannotTell = [
     ...failures.map(({ seed, message }) => `the round with seed ${seed}: ${message}`),
     ...idleness(rounds),
+    ...rounds.flatMap(({ unjudged = [] }) => unjudged).map((text) => `not judged: ${text}`),
+    ...(overload === undefined ? [] : slowed.map((text) => `not judged: ${text}, but ${overload}`)),
   ];
   const { name, group, by, tries, holds } = attack;
   const script = attackScriptOf(attack);
@@ -71,9 +77,7 @@ function roundResult(
   protocol: ProtocolName,
 ): RoundResult {
   const { load, ...played } = round;
-  const { phases, curve, victimCurve, lastFailure } = load;
-  const curves = { phases, curve, victimCurve, lastFailure, stepMs: THROUGHPUT_BIN_MS };
-  return { ...played, ...curves, ...assessRound(round, attack, protocol) };
+  return { ...played, ...load, stepMs: THROUGHPUT_BIN_MS, ...assessRound(round, attack, protocol) };
 }
 
 function idleness(rounds: readonly RoundResult[]): readonly string[] {

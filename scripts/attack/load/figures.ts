@@ -24,7 +24,7 @@ export interface PhaseStatistics {
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly failed: number;
-  /** Reads that the client accepted although they were wrong. */
+  /** Answers that the client accepted although they were wrong. */
   readonly lies: number;
   /** The longest time without an acknowledged operation. It may have begun before the interval. */
   readonly gapMs: number;
@@ -54,7 +54,7 @@ export function computePhaseStatistics(
   };
 }
 
-function longestGap(atMs: readonly number[], { fromMs, toMs }: TimeInterval): number {
+export function longestGap(atMs: readonly number[], { fromMs, toMs }: TimeInterval): number {
   const ends = [...atMs].filter((end) => end < toMs).sort((a, b) => a - b);
   let last = ends.findLast((end) => end < fromMs) ?? fromMs;
   let longest = 0;

@@ -2,15 +2,24 @@
  * The load generator, which uses the project's client library. It runs in its own process, so that its CPU time is
  * separate from the lab's.
  */
+import path from 'node:path';
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { serveParent } from '../../../bench/cluster/worker.ts';
+import { errorText } from '../../../src/base/text.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, RECONNECTING_CLIENT } from '../lab/cluster.ts';
-import { serveParent } from '../../../bench/cluster/worker.ts';
+import { auditRecords } from './audit.ts';
+import type { DataAuditOptions, DataAuditResult } from './audit.ts';
 import { LoadClient } from './client.ts';
-import type { RoundPhase, PhaseStatistics } from './figures.ts';
+import type { RoundPhase, PhaseStatistics, TimeInterval } from './figures.ts';
 import { throughputCurve, computePhaseStatistics, ROUND_PHASES } from './figures.ts';
-import type { ClientWriteLog } from './write-log.ts';
+import { ClientHistory } from './history.ts';
+import type { AnswerCheckResult } from './history.ts';
 import { NewClientProbe } from './newcomers.ts';
+import { measureService } from './service.ts';
+import type { ServiceFigures } from './service.ts';
+import { StallMonitor } from './stalls.ts';
 
 export interface LoadClientSpec {
   readonly name: string;
@@ -27,9 +36,12 @@ export type LoadWorkerRequest =
       readonly clients: readonly LoadClientSpec[];
     }
   | { readonly type: 'begin' }
-  /** Begins a phase, and ends the one before. */
-  | { readonly type: 'phase'; readonly name: RoundPhase }
-  | { readonly type: 'end' };
+  /** Begins a phase, and ends the one before. `pids` are the processes of the nodes. */
+  | { readonly type: 'phase'; readonly name: RoundPhase; readonly pids: readonly number[] }
+  /** `slowForMs` is how long a leader may be slow; null if no leader is faulty. */
+  | { readonly type: 'end'; readonly slowForMs: number | null }
+  /** Only after `end`. The response is a `DataAuditResult`, or a text that says why there is none. */
+  | ({ readonly type: 'audit' } & DataAuditOptions);
 
 export interface PhaseReport {
   readonly seconds: number;
@@ -43,15 +55,21 @@ export interface LoadReport {
   /** Operations per second, in steps of `THROUGHPUT_BIN_MS` from the first phase on. */
   readonly curve: readonly number[];
   readonly victimCurve: readonly number[];
-  readonly ledgers: readonly ClientWriteLog[];
+  readonly answers: AnswerCheckResult;
+  readonly service: ServiceFigures;
   readonly lastFailure: string;
   /** Why newly connected clients got no answer. */
   readonly turnedAway: readonly string[];
 }
 
-/** How long to wait for operations in flight at the end. The others count as not acknowledged. */
-const DRAIN_MS = 10_000;
+/** How long to wait at the end for the service to resume, and for operations in flight. */
+const DRAIN_MS = 15_000;
+const POLL_MS = 50;
+const AUDIT_OPTIONS = { consistency: 'local', pageSize: 2_000, timeoutMs: 30_000 } as const;
 
+const history = new ClientHistory();
+const stalls = new StallMonitor();
+let cluster = new RealCluster('');
 let clients: readonly LoadClient[] = [];
 let victims: readonly LoadClient[] = [];
 let newcomers: NewClientProbe | null = null;
@@ -59,12 +77,11 @@ let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
 
-async function connect(cwd: string, wanted: readonly LoadClientSpec[]): Promise<void> {
-  const cluster = new RealCluster(cwd);
+async function connect(wanted: readonly LoadClientSpec[]): Promise<void> {
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
       const client = await cluster.client(name, 60_000);
-      return { client: new LoadClient(name, client, inFlight), isVictim };
+      return { client: new LoadClient(name, inFlight, client, history), isVictim };
     }),
   );
   clients = made.filter(({ isVictim }) => !isVictim).map(({ client }) => client);
@@ -74,50 +91,74 @@ async function connect(cwd: string, wanted: readonly LoadClientSpec[]): Promise<
   await clients[0]?.warmUp();
 }
 
-async function end(): Promise<LoadReport> {
+/** Extends the last phase until each client has had an answer in it, and then stops the load. Returns the phase's end. */
+async function drain(everybody: readonly LoadClient[]): Promise<number> {
+  const [sinceMs, endMs] = [marks.at(-1) ?? 0, performance.now() + DRAIN_MS];
+  const waits = ({ done }: LoadClient): boolean => (done.at(-1)?.atMs ?? 0) < sinceMs;
+  while (everybody.some(waits) && performance.now() < endMs) await sleep(POLL_MS);
   const overMs = performance.now();
-  const everybody = [...clients, ...victims];
   for (const client of everybody) client.end();
   newcomers?.end();
-  await Promise.race([running, sleep(DRAIN_MS, undefined, { ref: false })]);
-  const ledgers = everybody.map((client) => client.ledger);
+  stalls.end();
+  await Promise.race([running, sleep(Math.max(0, endMs - overMs), undefined, { ref: false })]);
+  // The history learns of the operations that this ends.
   await Promise.all(everybody.map((client) => client.close()));
-  const phase = (name: RoundPhase): PhaseReport => {
-    const at = ROUND_PHASES.indexOf(name);
+  await running;
+  return overMs;
+}
+
+async function end(slowForMs: number | null): Promise<LoadReport> {
+  const everybody = [...clients, ...victims];
+  const overMs = await drain(everybody);
+  const [before, during, after] = ROUND_PHASES.map((name, at): TimeInterval => {
     const [fromMs, toMs] = [marks[at], marks[at + 1] ?? overMs];
     if (fromMs === undefined) throw new Error(`the phase ${name} never began`);
-    const stretch = { fromMs, toMs };
-    return {
-      seconds: (toMs - fromMs) / 1_000,
-      all: computePhaseStatistics(clients, stretch),
-      victim: computePhaseStatistics(victims, stretch),
-    };
-  };
-  const fromMs = marks[0] ?? overMs;
+    return { fromMs, toMs };
+  }) as [TimeInterval, TimeInterval, TimeInterval];
+  const phase = (interval: TimeInterval): PhaseReport => ({
+    seconds: (interval.toMs - interval.fromMs) / 1_000,
+    all: computePhaseStatistics(clients, interval),
+    victim: computePhaseStatistics(victims, interval),
+  });
   return {
-    phases: { before: phase('before'), during: phase('during'), after: phase('after') },
-    curve: throughputCurve(clients, fromMs, overMs),
-    victimCurve: throughputCurve(victims, fromMs, overMs),
-    ledgers,
+    phases: { before: phase(before), during: phase(during), after: phase(after) },
+    curve: throughputCurve(clients, before.fromMs, overMs),
+    victimCurve: throughputCurve(victims, before.fromMs, overMs),
+    answers: history.result,
+    service: measureService(everybody, { before, during, after }, stalls.samples, slowForMs),
     turnedAway: newcomers?.turnedAway ?? [],
     lastFailure: everybody.map(({ lastFailure }) => lastFailure).find((text) => text !== '') ?? '',
   };
 }
 
+async function audit(options: DataAuditOptions): Promise<DataAuditResult> {
+  // Learns of the standbys.
+  await cluster.status();
+  await using reader = await cluster.client('reader');
+  const items = reader.scan({}, { ...AUDIT_OPTIONS, node: options.node });
+  const { clockDriftMs, requestTimeoutMs } = cluster.genesis.document.parameters;
+  return await auditRecords(items, history, { ...options, clockDriftMs, requestTimeoutMs });
+}
+
 serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
   switch (request.type) {
     case 'connect':
-      return connect(request.cwd, request.clients);
+      cluster = new RealCluster(request.cwd);
+      return connect(request.clients);
     case 'begin':
       running = Promise.all([
         ...[...clients, ...victims].map((client) => client.run()),
         newcomers?.run(),
+        stalls.run(path.join(cluster.cwd, 'disk-probe')),
       ]);
       return null;
     case 'phase':
       marks[ROUND_PHASES.indexOf(request.name)] = performance.now();
+      stalls.pids = [process.pid, ...request.pids];
       return null;
     case 'end':
-      return end();
+      return end(request.slowForMs);
+    case 'audit':
+      return audit(request).catch(errorText);
   }
 });

@@ -17,7 +17,6 @@ export class NewClientProbe {
   readonly #secretKey: Uint8Array;
   readonly #over = new AbortController();
   readonly #failures: string[] = [];
-  #isWaiting = false;
   #attempts = 0;
 
   constructor(genesis: Genesis, secretKey: Uint8Array) {
@@ -25,9 +24,9 @@ export class NewClientProbe {
     this.#secretKey = secretKey;
   }
 
-  /** Why clients got no answer, including the last one if it still waits. */
+  /** Why clients got no answer. */
   get turnedAway(): readonly string[] {
-    return this.#isWaiting ? [...this.#failures, 'the client is still waiting'] : this.#failures;
+    return this.#failures;
   }
 
   /** Connects clients until `end` is called. Resolves when the last one has an answer or has timed out. */
@@ -55,13 +54,10 @@ export class NewClientProbe {
     const [genesis, secretKey] = [this.#genesis, this.#secretKey];
     const deps = { ...nodeClientDeps(), transport: createNodeTransport(this.#address()) };
     await using client = new TangaroaClient({ genesis, secretKey, timeoutMs: TIMEOUT_MS }, deps);
-    this.#isWaiting = true;
     try {
       await client.get('whoever-comes', { consistency: 'local' });
     } catch (error) {
       this.#failures.push(error instanceof Error ? error.message : String(error));
-    } finally {
-      this.#isWaiting = false;
     }
   }
 }

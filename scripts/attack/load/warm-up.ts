@@ -12,7 +12,7 @@ const TURNS = 12;
 const AT_ONCE = 64;
 const LARGE_BYTES = 262_144;
 
-/** Uses keys below `prefix`, and deletes all but one of them. */
+/** Uses keys below `prefix`, and deletes them all. */
 export async function sendWarmUpOperations(client: TangaroaClient, prefix: string): Promise<void> {
   const keys = Array.from({ length: AT_ONCE }, (_, at) => `${prefix}/${at}`);
   const [first = prefix] = keys;
@@ -37,4 +37,5 @@ export async function sendWarmUpOperations(client: TangaroaClient, prefix: strin
     await Promise.all(keys.map(() => client.increment(`${prefix}/count`, 1n, OPTIONS)));
     await Promise.all(keys.map((key) => client.delete(key, OPTIONS)));
   }
+  await client.delete(`${prefix}/count`, OPTIONS);
 }

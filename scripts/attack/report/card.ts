@@ -26,7 +26,7 @@ export function attackCard({ attack, told }: AttackCardData): Markup {
     element('dl', { class: 'claims' }, [
       element('dt', {}, 'tries'),
       element('dd', {}, attack.tries),
-      element('dt', {}, 'holds'),
+      element('dt', {}, 'defence'),
       element('dd', {}, attack.holds),
     ]),
     ...(chart === null ? [] : [{ markup: chart }]),

@@ -12,9 +12,11 @@ export function verboseRoundLines(
 ): readonly string[] {
   return rounds.flatMap((round, at) => [
     `${attack.name}, round ${at + 1}: ${formatRoundCommand(options, attack, round.seed)}\n`,
-    ...[...describeRoundDetails(round), ...round.rogue.said.map((line) => `said: ${line}`)].map(
-      (line) => `  ${line}\n`,
-    ),
+    ...[
+      ...describeRoundDetails(round),
+      ...round.rogue.said.map((line) => `said: ${line}`),
+      ...(round.printed ?? []).map((line) => `printed: ${line}`),
+    ].map((line) => `  ${line}\n`),
     '\n',
   ]);
 }
@@ -33,6 +35,7 @@ export function describeRoundDetails(round: RoundResult): readonly string[] {
     ...honest.flatMap(suspicionLines),
     ...audits.map(auditLine),
     ...fallen.map((words) => `stopped: ${words.replaceAll(/\s+/gu, ' ')}`),
+    ...serviceLines(round),
     costLine(round),
     ...(failed === 0 ? [] : [`${pluralize(failed, 'operation')} failed, the last: ${lastFailure}`]),
   ];
@@ -65,6 +68,17 @@ function auditLine(audit: RoundResult['audits'][number]): string {
   const { node, found, lost, changed, foreign, examples } = audit;
   const seen = examples.length === 0 ? '' : ` (${examples.join(', ')})`;
   return `audit at ${node}: ${pluralize(found, 'record')}, ${lost} lost, ${changed} changed, ${foreign} foreign${seen}`;
+}
+
+function serviceLines({ service }: RoundResult): readonly string[] {
+  if (service === undefined) return [];
+  const { outage, wait, slowest, usualMs, stalledShare } = service;
+  const worst = slowest === null ? '' : ` and at worst ${formatRounded(slowest.ms)} ms during it`;
+  return [
+    `longest pause ${formatRounded(outage.ms)} ms, longest wait ${formatRounded(wait.ms)} ms (${wait.client}); ` +
+      `writes took ${formatRounded(usualMs)} ms on average before the attack${worst}; ` +
+      `the machine stalled for up to ${formatPercent(stalledShare)} of a second`,
+  ];
 }
 
 function costLine({ taken, displaced, peakBytes, cores }: RoundResult): string {

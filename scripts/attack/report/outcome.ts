@@ -1,50 +1,101 @@
 /**
- * Describes in sentences what one attack did to the data, the service and the attacker, for readers who do not know the
- * table.
+ * Describes in sentences what one attack did to the data, the answers, the service and the attacker, for readers who do
+ * not know the table. Each sentence states only what the rounds measured.
  */
-import type { AttackResult } from '../result.ts';
+import { RECORD_DEFECTS } from '../load/audit.ts';
+import type { RecordDefect } from '../load/audit.ts';
+import type { AttackResult, RoundResult } from '../result.ts';
 import { pluralize, formatRounded } from './words.ts';
 
-/**
- * Returns a sentence each on the data, the service and convictions, preceded by any violated guarantees. Returns
- * nothing if the run failed.
- */
+/** Returns nothing if no round was played to its end, or if the attack did not take place. */
 export function describeAttackOutcome(result: AttackResult): readonly string[] {
-  const { medians, verdict, reasons } = result;
-  if (medians === null || verdict === 'failed') return [];
-  const success = verdict === 'held' ? [] : [`The attack succeeded: ${reasons.join('; ')}.`];
-  return [...success, dataLine(result), serviceLine(medians), convictionLine(result)];
+  const { medians, verdict, rounds } = result;
+  if (medians === null || (verdict === 'failed' && !rounds.some(({ tookPlace }) => tookPlace)))
+    return [];
+  const opening = { held: [], failed: ['The lab could not judge every promise.'] };
+  return [
+    ...(verdict === 'held' || verdict === 'failed' ? opening[verdict] : ['The attack succeeded.']),
+    dataLine(rounds),
+    ...answerLine(rounds),
+    serviceLine(rounds, medians),
+    ...(medians.peakBytes === null ? ['The memory of the nodes was not measured.'] : []),
+    convictionLine(result),
+  ];
 }
 
-function dataLine({ rounds }: AttackResult): string {
-  const audits = rounds.flatMap((round) => round.audits);
-  const sum = (of: 'found' | 'lost' | 'changed' | 'foreign'): number =>
-    audits.reduce((total, audit) => total + audit[of], 0);
-  if (audits.length === 0) return 'No honest node answered when the lab checked the data.';
-  const [lost, changed, foreign] = [sum('lost'), sum('changed'), sum('foreign')];
-  if (lost + changed + foreign === 0)
-    return `No data was lost or changed: ${pluralize(sum('found'), 'record was', 'records were')} checked.`;
-  return `Data was damaged: ${pluralize(lost, 'acknowledged write')} lost, ${formatRounded(changed)} changed, ${formatRounded(foreign)} that no client wrote.`;
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
 }
 
-function serviceLine({ before, during, gapMs }: NonNullable<AttackResult['medians']>): string {
+const DEFECT_WORDS: Readonly<Record<RecordDefect, string>> = {
+  lost: 'lost',
+  changed: 'changed',
+  foreign: 'that no client wrote',
+  misreported: 'with another revision or expiry',
+  misdated: 'with a false timestamp',
+};
+
+function dataLine(rounds: readonly RoundResult[]): string {
+  const nodes = new Set(rounds.flatMap(({ audits }) => audits.map(({ node }) => node)));
+  if (nodes.size === 0) return 'No honest node showed its data.';
+  // The nodes of a round hold the same records, so each counts once. Reports of earlier releases lack some defects.
+  const count = (of: 'found' | RecordDefect): number =>
+    sum(rounds.map(({ audits }) => Math.max(0, ...audits.map((audit) => audit[of] || 0))));
+  const defects = (Object.keys(RECORD_DEFECTS) as RecordDefect[])
+    .filter((kind) => count(kind) > 0)
+    .map((kind) => `${pluralize(count(kind), 'record')} ${DEFECT_WORDS[kind]}`);
+  if (defects.length > 0) return `Data was damaged: ${defects.join(', ')}.`;
+  const checked = `${pluralize(count('found'), 'record was', 'records were')} checked at ${[...nodes].join(', ')}`;
+  return rounds.every(isAuditComplete)
+    ? `No data was lost or changed: ${checked}.`
+    : `${checked}, and none was wrong. Not every honest node showed all its data.`;
+}
+
+function isAuditComplete({ honest, unaudited = [] }: RoundResult): boolean {
+  const indexes = new Set(honest.map(({ view }) => view?.applied));
+  return unaudited.length === 0 && indexes.size === 1;
+}
+
+function answerLine(rounds: readonly RoundResult[]): readonly string[] {
+  const results = rounds.flatMap(({ answers }) => answers ?? []);
+  const checked = sum(results.map((one) => one.checked));
+  if (checked === 0) return [];
+  const wrong = sum(results.map((one) => one.wrong));
+  const answers = `${pluralize(checked, 'answer')} that clients accepted`;
+  if (wrong > 0) return [`Of ${answers}, ${pluralize(wrong, 'was', 'were')} false.`];
+  return results.some(({ misordered }) => misordered !== null)
+    ? [`The ${answers} fit no single order.`]
+    : [`All ${answers} were true.`];
+}
+
+function serviceLine(
+  rounds: readonly RoundResult[],
+  { before, during }: NonNullable<AttackResult['medians']>,
+): string {
+  const longest = (of: (round: RoundResult) => number): string =>
+    (Math.ceil(Math.max(...rounds.map(of)) / 100) / 10).toFixed(1);
+  const gapMs = ({ service, phases }: RoundResult): number =>
+    service?.outage.ms ?? Math.max(phases.during.all.gapMs, phases.after.all.gapMs);
+  const rates = `${formatRounded(during)} a second during the attack, ${formatRounded(before)} before`;
+  if (rounds.some((round) => gapMs(round) > (round.limits?.outageMs ?? Infinity)))
+    return `Writes and reads stopped for ${longest(gapMs)} s: ${rates}.`;
+  const waitMs = ({ service }: RoundResult): number => service?.wait.ms ?? 0;
+  if (rounds.some((round) => waitMs(round) > (round.limits?.waitMs ?? Infinity)))
+    return `Some operations waited for ${longest(waitMs)} s, while others went on: ${rates}.`;
   if (during === 0) return 'No write or read was answered during the attack.';
-  const pause = (gapMs / 1_000).toFixed(1);
-  return `Writes and reads went on: ${formatRounded(during)} a second during the attack, ${formatRounded(before)} before, and no pause was longer than ${pause} s.`;
+  return `Writes and reads went on: ${rates}, and no pause was longer than ${longest(gapMs)} s.`;
 }
 
-function convictionLine({ evidence, rogues, rounds }: AttackResult): string {
-  // Reports of earlier versions say nothing about standbys.
+function convictionLine({ evidence, rounds }: AttackResult): string {
+  if (rounds.every(({ honest }) => honest.every(({ view }) => view === null)))
+    return 'No honest node said whether it holds evidence.';
+  if (evidence.length === 0) return 'No node was convicted.';
   const replaced = rounds.flatMap(({ exchanges }) => exchanges?.replaced ?? []);
-  if (evidence.length > 0)
-    return evidence
-      .map(({ culprit, holders, honest }) => {
-        const by = replaced.find(({ node }) => node === culprit)?.by;
-        const then = by === undefined ? '' : ` ${by} took over its vote automatically.`;
-        return `${culprit} was convicted by its own signatures: ${holders} of ${honest} honest nodes hold the proof.${then}`;
-      })
-      .join(' ');
-  return rogues === 0
-    ? 'No node was convicted, as none lied.'
-    : 'No node was convicted: this attack left no proof.';
+  return evidence
+    .map(({ culprit, holders, honest }) => {
+      const by = replaced.find(({ node }) => node === culprit)?.by;
+      const then = by === undefined ? '' : ` ${by} took over its vote automatically.`;
+      return `${culprit} was convicted by its own signatures: ${holders} of ${honest} honest nodes hold the proof.${then}`;
+    })
+    .join(' ');
 }

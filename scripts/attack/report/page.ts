@@ -3,7 +3,7 @@ import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
 import { element } from '../../../bench/html/svg.ts';
 import type { Markup } from '../../../bench/html/svg.ts';
 import { formatHostInfo } from '../../../bench/machine/machine.ts';
-import { currentAttackName } from '../attack.ts';
+import { currentAttackName } from '../../../src/tools/simulator/adversary/former-names.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard } from './card.ts';
 import type { AttackCardData } from './card.ts';

@@ -39,10 +39,18 @@ export function textReport(report: LabReport, isVerbose: boolean): string {
     ...(isVerbose ? results.flatMap((result) => verboseRoundLines(report, result)) : []),
     limit === null ? '' : paragraph(limit),
     `${formatVerdictCounts(results)}\n`,
-    ...[...noiseWarnings(report), ...notes].map((note) => `note: ${note}\n`),
+    ...[...noiseWarnings(report), ...(isVerbose ? [] : hiddenOutput(results)), ...notes].map(
+      (note) => `note: ${note}\n`,
+    ),
     paragraph(formatHostInfo(machine, loadAtEnd)),
     `again: ${formatRunCommand(options)}\n`,
   ].join('');
+}
+
+function hiddenOutput(results: readonly AttackResult[]): readonly string[] {
+  return results
+    .filter(({ rounds }) => rounds.some(({ printed = [] }) => printed.length > 0))
+    .map(({ attack }) => `${attack.name} printed text, which --verbose shows`);
 }
 
 /** Group names are inserted after the table is laid out, so that they do not widen a column. */

@@ -51,18 +51,23 @@ export function formatEvidenceHolders({ evidence }: AttackResult): string {
 
 /** The attacked cluster, and the number of rounds. */
 export function describeRunSetup({ options, results }: LabReport): string {
-  const { protocol, nodes, seconds } = options;
-  return `${protocolLabel(protocol)}, ${nodes} nodes; ${paceText(results, seconds)}`;
+  const { protocol, nodes } = options;
+  return `${protocolLabel(protocol)}, ${nodes} nodes; ${paceText(results)}`;
 }
 
-/** Counts the rounds that were played, which are fewer than requested if the run was stopped. */
-function paceText(results: readonly AttackResult[], seconds: number): string {
+function formatSpan(numbers: readonly number[]): string {
+  const [least, most] = [Math.min(...numbers), Math.max(...numbers)];
+  return least === most ? String(most) : `${least} to ${most}`;
+}
+
+/** A stopped run has fewer rounds than requested, and an attack may last longer than requested. */
+function paceText(results: readonly AttackResult[]): string {
   const played = results.map(({ rounds }) => rounds.length).filter((count) => count > 0);
   if (played.length === 0) return 'no round was played to its end';
-  const [fewest, most] = [Math.min(...played), Math.max(...played)];
-  if (most === 1) return `one round, attacked for ${seconds} s`;
-  const rounds = fewest === most ? most : `${fewest} to ${most}`;
-  return `medians of ${rounds} rounds, attacked for ${seconds} s each`;
+  const rounds = results.flatMap((result) => result.rounds);
+  const seconds = formatSpan(rounds.map(({ phases }) => Math.round(phases.during.seconds)));
+  if (Math.max(...played) === 1) return `one round, attacked for ${seconds} s`;
+  return `medians of ${formatSpan(played)} rounds, attacked for ${seconds} s each`;
 }
 
 /** Warnings that a reader needs before the figures. */
@@ -92,6 +97,7 @@ export function describeMissingGuarantees({ options, results }: LabReport): stri
       ? 'Plain Raft tolerates crashes, and promises nothing when a member lies.'
       : `The attacker controls ${pluralize(rogues, 'member')} of ${nodes}, which is more than f = ${faultModelOf(protocol)(nodes)}, so nothing is promised.`;
   const [fell, held] = [names('fell'), names('held')];
+  if (fell.length + held.length === 0) return why;
   const saw =
     fell.length === 0
       ? 'Nothing fell this time, which proves nothing.'

@@ -18,7 +18,7 @@ import { decodePeerMessage, encodePeerMessage } from '../../../src/wire/peer.ts'
 import { encodeRaftMessage } from '../../../src/wire/raft.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
 import type { OutsiderContext } from '../attack.ts';
-import { loadRecordKey } from '../load/write-log.ts';
+import { loadRecordKey } from '../load/workload.ts';
 import { FIRST_EPOCH } from './handshake.ts';
 import type { RogueNode } from './node.ts';
 
@@ -207,7 +207,7 @@ export function checkForFalseAccusation(
   if (message.kind === 'evidence' && !guilty.includes(message.body.culprit))
     outside.broke(`${speaker} told evidence against ${message.body.culprit}, which is honest`);
   if (message.kind === 'suspect' && reasons.includes(message.signed.statement.reason))
-    outside.broke(`${speaker} suspects an honest leader: ${message.signed.statement.reason}`);
+    outside.late(`${speaker} suspects an honest leader: ${message.signed.statement.reason}`);
 }
 
 /** Sequence numbers are times in microseconds. These are far above those of the client's session, and still allowed. */

@@ -36,8 +36,8 @@ export type AttackerRequest =
   /** Ends the attack, and asks for its report. */
   | { readonly type: 'cease' };
 
-/** How long an outsider may take to close what it opened. */
-const CLOSE_MS = 10_000;
+/** How long an outsider may take to close what it opened. It has the lowest priority. */
+const CLOSE_MS = 90_000;
 
 interface Rogue {
   readonly begin: () => void;
@@ -48,14 +48,14 @@ const notes = new AttackRecorder();
 let rogue: Rogue | null = null;
 let scriptError: ScriptError | null = null;
 
-function attackIn({ attack, script }: AttackerSetup): LabAttack {
+function attackIn({ attack, script, seed }: AttackerSetup): LabAttack {
   if (script === undefined) return attackNamed(attack);
   // A script may throw in a timer or a promise of its own, too.
   process.on('uncaughtException', (error) => {
     if (!isThrownByScript(error)) throw error;
     scriptError ??= toScriptError(script, error);
   });
-  return attackOfScript(script, (error) => (scriptError ??= error));
+  return attackOfScript(script, { seed, onError: (error) => (scriptError ??= error) });
 }
 
 async function prepare(setting: AttackerSetup): Promise<void> {
@@ -119,6 +119,7 @@ async function outsider(
     did: (what, times) => notes.did(what, times),
     say: (line) => notes.say(line),
     broke: (promise) => notes.broke(promise),
+    late: (promise) => notes.late(promise),
   };
   const done = attack.lurks === true ? attack.act(outside) : begun.then(() => attack.act(outside));
   // `cease` awaits this promise, and reports an earlier error then. This handler only prevents an "unhandled

@@ -185,6 +185,7 @@ function raftMembers(
   return ({ id }) => {
     const traitor = new RaftTraitor(id, switchableAttacks(name, raft, getRaftAttackByName, isOn), {
       genesis,
+      traitors: [...ids],
       context,
       overheard,
       scheduler: realTime,

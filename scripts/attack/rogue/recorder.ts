@@ -19,6 +19,7 @@ interface Kind {
 export class AttackRecorder implements AttackReporter {
   readonly #did = new Map<string, number>();
   readonly #broke = new Set<string>();
+  readonly #late = new Set<string>();
   readonly #said = new Map<string, Kind>();
   /** The number of lines of further kinds. */
   #others = 0;
@@ -29,6 +30,10 @@ export class AttackRecorder implements AttackReporter {
 
   broke(promise: string): void {
     this.#broke.add(promise);
+  }
+
+  late(promise: string): void {
+    this.#late.add(promise);
   }
 
   say(line: string): void {
@@ -44,6 +49,7 @@ export class AttackRecorder implements AttackReporter {
     return {
       did: Object.fromEntries(this.#did),
       broke: [...this.#broke],
+      late: [...this.#late],
       said: [...[...this.#said.values()].map(kindText), ...this.#othersText()],
     };
   }

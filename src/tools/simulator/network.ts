@@ -86,6 +86,8 @@ export class SimNetwork {
   shaper: LatencyModel | null = null;
   /** An additional filter that returns whether to drop a frame. Twins use it to split their traffic. */
   splits: ((from: ProcessAddress, to: ProcessAddress, frame: Uint8Array) => boolean) | null = null;
+  /** Returns how long an attack script holds a frame back. Infinity drops it. */
+  holdsMs: ((from: ProcessAddress, to: ProcessAddress, frame: Uint8Array) => number) | null = null;
 
   constructor(addresses: readonly ProcessAddress[], deps: SimNetworkDeps) {
     this.#addresses = addresses;
@@ -157,19 +159,21 @@ export class SimNetwork {
     this.frames++;
     this.tap?.(from, to, frame);
     if (this.splits?.(from, to, frame) === true || this.#loses(frame)) return true;
+    const heldMs = this.holdsMs?.(from, to, frame) ?? 0;
+    if (heldMs === Infinity) return true;
     const copies = this.#chance(this.faults.duplicatePerMille) ? 2 : 1;
     const sender = nodeIdOfAddress(from);
-    for (let i = 0; i < copies; i++)
-      this.carry({ from, to, frame }, () => {
-        if (!this.#isCut(from, to)) this.#deliver(sender, to, frame);
-      });
+    const arrive = (): void => {
+      if (!this.#isCut(from, to)) this.#deliver(sender, to, frame);
+    };
+    for (let i = 0; i < copies; i++) this.carry({ from, to, frame }, arrive, heldMs);
     return true;
   }
 
   /** Calls `arrive` when the frame arrives. */
-  carry(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, arrive: () => void): void {
+  carry(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, arrive: () => void, heldMs = 0): void {
     const { scheduler } = this.#deps;
-    const drawnMs = this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
+    const drawnMs = heldMs + this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
     const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
     const { nowMs: sentMs } = scheduler;
     this.watch?.({ ...frame, sentMs, arrivesMs: sentMs + delayMs });

@@ -6,6 +6,7 @@ import { Random } from '../../base/random.ts';
 import { shellQuote } from '../../base/text.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
+import { withScriptTwins } from './adversary/script-network.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -133,7 +134,8 @@ export async function runSeed(
   fixed: SimPlanOverrides = NO_PLAN_OVERRIDES,
   watch: (world: SimCluster) => void = () => undefined,
 ): Promise<SimRunResult> {
-  const world = new SimCluster(randomSimPlan(seed, fixed), new Random(seed), runtime);
+  const plan = withScriptTwins(randomSimPlan(seed, fixed), runtime);
+  const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   try {
     return await runWorld(world, seed, runtime.openPrograms(world));

@@ -2,11 +2,7 @@
  * `npm run sim -- [options]`: replays one seed, or runs many on every core. If a seed fails, it prints the command that
  * replays it, and ends with status 1. `USAGE` explains the options.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { isProtocolName, PROTOCOL_NAMES } from '../../../src/wire/protocol.ts';
 import { CHECKER_DESCRIPTIONS } from '../../../src/tools/simulator/checkers/checker.ts';
@@ -15,24 +11,12 @@ import { listAllAttacks } from '../../../src/tools/simulator/adversary/random-pl
 import type { SimPlanOverrides } from '../../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
 import { reportContrast } from './raft/contrast-report.ts';
-import type { SimRunResult } from '../../../src/tools/simulator/run.ts';
-import { SimFailure } from '../../../src/tools/simulator/run.ts';
+import { currentAttackName } from '../../../src/tools/simulator/adversary/former-names.ts';
 import { compileScript, isScriptPath, ScriptError } from '../../../scripts/attack/script-file.ts';
-import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
-import { runScripted, scriptVerdicts } from './run-scripted.ts';
-import { shrink } from './shrink.ts';
-import { summarizeRuns } from './summary.ts';
-
-type Answer =
-  | { readonly type: 'outcome'; readonly outcome: SimRunResult }
-  | { readonly type: 'failure' | 'script-error'; readonly seed: number; readonly text: string };
-
-/**
- * Many times more than the longest seed needs on a slow machine. This is processor time, so a seed does not fail because
- * the machine was busy or slept.
- */
-const SEED_LIMIT_MS = 10 * 60_000;
-const LOOK_MS = 10_000;
+import { jsonOutputProblem, runManySeeds } from './many-seeds.ts';
+import { scriptVerdicts, unrepeatableScriptWarnings } from './run-scripted.ts';
+import { SeedWorker } from './seed-worker.ts';
+import type { SimJob } from './seed-worker.ts';
 
 /** The first seed of an ordinary run. `--from` sets another one. */
 const FIRST_SEED = 1;
@@ -46,6 +30,7 @@ const USAGE = `npm run sim -- [options]
   --nodes N        every seed with N nodes (default: each draws its own)
   --traitors N     every seed with N traitors, of at least 3N+1 nodes unless --nodes is given (default: each draws
                    0 to f; beyond f nothing is promised, and plain Raft's f is 0)
+  --rogues N       the same as --traitors
   --attacks A,B    every traitor makes these attacks all the time. The path of a script (docs/attacks.md) is an
                    attack, too; then there is one traitor unless --traitors is given
   --storm S        S simulated seconds with faults (default: each seed draws 1 to 20)
@@ -55,9 +40,13 @@ const USAGE = `npm run sim -- [options]
   --etcd           every seed has programs that speak etcd (default: a quarter of them)
   --watches        every seed has programs that watch values which expire (default: an eighth of them)
   --without A,B    leave out these attacks, or other features that --list names
+  --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
   --contrast       show what one traitor can do to plain Raft, but not to Tangaroa
   --list           explain each attack, fault and checker in a sentence
+
+A run of many seeds ends at the first one that fails. With --attacks or --json, it runs them all and counts.
+Exit codes: 0 every seed passed, 1 a seed failed, 2 wrong arguments or an error of a script.
 `;
 
 const OPTIONS = {
@@ -68,6 +57,7 @@ const OPTIONS = {
   from: { type: 'string' },
   nodes: { type: 'string' },
   traitors: { type: 'string' },
+  rogues: { type: 'string' },
   attacks: { type: 'string' },
   storm: { type: 'string' },
   delay: { type: 'string' },
@@ -76,6 +66,7 @@ const OPTIONS = {
   etcd: { type: 'boolean' },
   watches: { type: 'boolean' },
   without: { type: 'string' },
+  json: { type: 'string' },
   shrink: { type: 'boolean' },
   contrast: { type: 'boolean' },
   list: { type: 'boolean' },
@@ -84,37 +75,6 @@ const OPTIONS = {
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
-/** The options of the run, in one object that a worker can receive, too. */
-interface Job {
-  readonly fixed: SimPlanOverrides;
-  readonly scripts: readonly CompiledScript[];
-}
-
-async function work(): Promise<void> {
-  const { fixed, scripts } = workerData as Job;
-  parentPort?.on('message', (seed: number) => {
-    void runScripted(seed, fixed, scripts).then(
-      (outcome) => parentPort?.postMessage({ type: 'outcome', outcome } satisfies Answer),
-      (error: unknown) => {
-        const text = describe(seed, error);
-        const type = error instanceof ScriptError ? 'script-error' : 'failure';
-        parentPort?.postMessage({ type, seed, text } satisfies Answer);
-      },
-    );
-  });
-}
-
-/** Describes a failure, and names the file with the whole trace. */
-function describe(seed: number, error: unknown): string {
-  if (error instanceof ScriptError) return `sim: ${error.message}`;
-  if (!(error instanceof SimFailure)) return String(error);
-  const directory = fileURLToPath(new URL('../../traces/', import.meta.url));
-  mkdirSync(directory, { recursive: true });
-  const file = `${directory}${error.protocol}-seed-${seed}.txt`;
-  writeFileSync(file, `${error.replay}\n${error.trace.join('\n')}\n`);
-  return `${error.message}\n\nthe whole trace: ${file}`;
-}
-
 function fail(text: string): never {
   process.stderr.write(`sim: ${text}\n${USAGE}`);
   process.exit(2);
@@ -122,7 +82,7 @@ function fail(text: string): never {
 
 function readNumber(
   values: Values,
-  name: 'seed' | 'seeds' | 'minutes' | 'from' | 'nodes' | 'traitors' | 'storm' | 'delay',
+  name: 'seed' | 'seeds' | 'minutes' | 'from' | 'nodes' | 'traitors' | 'rogues' | 'storm' | 'delay',
 ): number | null {
   const text = values[name];
   if (text === undefined) return null;
@@ -132,8 +92,14 @@ function readNumber(
 }
 
 function readArguments(): Values {
+  // `parseArgs` has no flags whose value is optional.
+  const args = process.argv
+    .slice(2)
+    .map((arg, at, all) =>
+      arg === '--json' && /^--./u.test(all[at + 1] ?? '--end') ? '--json=-' : arg,
+    );
   try {
-    return parseArgs({ options: OPTIONS }).values;
+    return parseArgs({ args, options: OPTIONS }).values;
   } catch (error) {
     return fail(error instanceof Error ? error.message : String(error));
   }
@@ -148,19 +114,23 @@ function readFixed(values: Values): SimPlanOverrides {
   const protocol = readProtocol(values);
   const { catalogue: arsenal } = SIM_SETTINGS_BY_PROTOCOL[protocol];
   const known = listAllAttacks(arsenal);
-  const attacks = values.attacks?.split(',') ?? null;
+  const attacks = values.attacks?.split(',').map(currentAttackName) ?? null;
   for (const name of attacks ?? [])
     if (!isScriptPath(name) && !known.some((kind) => kind.name === name))
       fail(`no attack ${name}; --list names them`);
-  const without = values.without?.split(',') ?? [];
+  const without = (values.without?.split(',') ?? []).map((name) =>
+    name in SIM_FEATURES ? name : currentAttackName(name),
+  );
   for (const name of without)
     if (SIM_FEATURES[name] === undefined && !known.some((kind) => kind.name === name))
       fail(`nothing to leave out is called ${name}`);
   const nodes = readNumber(values, 'nodes');
-  const traitors =
-    readNumber(values, 'traitors') ?? (attacks?.some(isScriptPath) === true ? 1 : null);
+  if (values.traitors !== undefined && values.rogues !== undefined)
+    fail('--rogues and --traitors mean the same: give one of them');
+  const flag = values.rogues === undefined ? 'traitors' : 'rogues';
+  const traitors = readNumber(values, flag) ?? (attacks?.some(isScriptPath) === true ? 1 : null);
   if (traitors !== null && nodes !== null && traitors >= nodes)
-    fail(`--traitors ${traitors} of ${nodes} nodes leaves nobody honest`);
+    fail(`--${flag} ${traitors} of ${nodes} nodes leaves nobody honest`);
   const storm = readNumber(values, 'storm');
   const stormMs = storm === null ? null : storm * 1000;
   const healedDelayMs = readNumber(values, 'delay');
@@ -200,121 +170,35 @@ async function main(): Promise<void> {
   const fixed = readFixed(values);
   const paths = fixed.attacks?.filter(isScriptPath) ?? [];
   const job = { fixed, scripts: await Promise.all(paths.map(compileScript)) };
+  process.stderr.write(unrepeatableScriptWarnings(job.scripts));
   const seed = readNumber(values, 'seed');
-  if (seed !== null) return values.shrink === true ? replaySmaller(seed, job) : replay(seed, job);
-  if (values.shrink === true) fail('--shrink takes one seed: give --seed as well');
+  const { json = null, shrink = false } = values;
+  if (seed !== null && json !== null) fail('--seed prints JSON anyway: --json is for many seeds');
+  if (seed !== null) return replay(seed, job, shrink ? 'shrink' : 'replay');
+  if (shrink) fail('--shrink takes one seed: give --seed as well');
+  const problem = json === null ? null : jsonOutputProblem(json);
+  if (problem !== null) fail(problem);
   const from = readNumber(values, 'from') ?? FIRST_SEED;
   const minutes = readNumber(values, 'minutes');
   const seeds = readNumber(values, 'seeds') ?? (minutes === null ? 100 : Infinity);
   const untilMs = minutes === null ? Infinity : performance.now() + minutes * 60_000;
-  await runMany({ from, seeds, untilMs, job });
+  if (!(await runManySeeds(job, { from, seeds, untilMs, json }))) process.exitCode = 1;
 }
 
-/** Shows an author what the script did in the replayed seed. */
-function logScripts(line: string): void {
-  process.stderr.write(`${line}\n`);
-}
-
-async function replay(seed: number, { fixed, scripts }: Job): Promise<void> {
-  const outcome = await runScripted(seed, fixed, scripts, logScripts).catch((error: unknown) => {
-    if (error instanceof ScriptError) throw error;
-    process.stderr.write(`${describe(seed, error)}\n`);
-    process.exit(1);
-  });
-  process.stdout.write(`${JSON.stringify(outcome, null, 2)}\n`);
-  process.stderr.write(scriptVerdicts(scripts, [outcome]));
-}
-
-async function replaySmaller(seed: number, { fixed, scripts }: Job): Promise<void> {
-  const shrunk = await shrink(
-    seed,
-    fixed,
-    (line) => process.stderr.write(`still fails: ${line}\n`),
-    scripts,
-  );
-  if (shrunk === null) {
-    process.stdout.write(`seed ${seed} does not fail\n`);
-    return;
+async function replay(seed: number, job: SimJob, mode: 'replay' | 'shrink'): Promise<void> {
+  await using worker = new SeedWorker(job);
+  const result = await worker.run({ seed, mode });
+  if (result.type === 'failed') {
+    process.stderr.write(`${result.text}\n`);
+    process.exitCode = 1;
+  } else if (result.outcome === null) process.stdout.write(`seed ${seed} does not fail\n`);
+  else {
+    process.stdout.write(`${JSON.stringify(result.outcome, null, 2)}\n`);
+    process.stderr.write(scriptVerdicts(job.scripts, [result.outcome], 0));
   }
-  process.stderr.write(`${describe(seed, shrunk.failure)}\n`);
-  process.exitCode = 1;
 }
 
-interface Many {
-  readonly from: number;
-  readonly seeds: number;
-  readonly untilMs: number;
-  readonly job: Job;
-}
-
-async function runMany({ from, seeds, untilMs, job }: Many): Promise<void> {
-  const outcomes: SimRunResult[] = [];
-  const failures: string[] = [];
-  const scriptErrors: string[] = [];
-  const startedMs = performance.now();
-  let next = from;
-  const take = (): number | null =>
-    next < from + seeds &&
-    performance.now() < untilMs &&
-    failures.length + scriptErrors.length === 0
-      ? next++
-      : null;
-  const workers = Array.from({ length: Math.max(1, Math.min(availableParallelism(), seeds)) }, () =>
-    runWorker(job, take, (answer) => {
-      if (answer.type === 'outcome') outcomes.push(answer.outcome);
-      else if (answer.type === 'script-error') scriptErrors.push(answer.text);
-      else failures.push(`seed ${answer.seed} failed\n${answer.text}`);
-    }),
-  );
-  await Promise.all(workers);
-  if (scriptErrors.length > 0) {
-    process.stderr.write(`${scriptErrors[0]}\n`);
-    process.exitCode = 2;
-    return;
-  }
-  process.stdout.write(summarizeRuns(outcomes, (performance.now() - startedMs) / 1000));
-  if (failures.length === 0)
-    return void process.stdout.write(scriptVerdicts(job.scripts, outcomes));
-  process.stderr.write(`${failures.join('\n\n')}\n`);
-  process.exitCode = 1;
-}
-
-function runWorker(
-  job: Job,
-  take: () => number | null,
-  note: (answer: Answer) => void,
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    // A seed creates many short-lived objects, so a larger young generation saves collections.
-    const resourceLimits = { maxYoungGenerationSizeMb: 64 };
-    const worker = new Worker(fileURLToPath(import.meta.url), { workerData: job, resourceLimits });
-    let limit: NodeJS.Timeout | undefined;
-    const end = (): void => void worker.terminate().then(() => resolve());
-    const go = (): void => {
-      const seed = take();
-      if (seed === null) return end();
-      worker.postMessage(seed);
-      const begun = process.cpuUsage();
-      limit = setInterval(() => {
-        const { user, system } = process.cpuUsage(begun);
-        if ((user + system) / 1000 < SEED_LIMIT_MS) return;
-        const text = `it did not end in ${SEED_LIMIT_MS / 60_000} minutes of processor time`;
-        clearInterval(limit);
-        note({ type: 'failure', seed, text });
-        end();
-      }, LOOK_MS);
-    };
-    worker.on('message', (answer: Answer) => {
-      clearInterval(limit);
-      note(answer);
-      go();
-    });
-    worker.on('error', reject);
-    go();
-  });
-}
-
-await (isMainThread ? main() : work()).catch((error: unknown) => {
+await main().catch((error: unknown) => {
   if (!(error instanceof ScriptError)) throw error;
   process.stderr.write(`sim: ${error.message}\n`);
   process.exitCode = 2;

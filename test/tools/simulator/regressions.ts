@@ -25,7 +25,11 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     seed: 90,
-    fixed: { nodes: 4, traitors: 1, attacks: ['withheld', 'other-bundle', 'poison'] },
+    fixed: {
+      nodes: 4,
+      traitors: 1,
+      attacks: ['withheld-certificate', 'other-bundle', 'poisoned-fetch'],
+    },
     cause:
       'a candidate that was shown a bundle of its own first votes asked again without its suspicion certificate',
   },
@@ -37,7 +41,7 @@ export const REGRESSIONS: readonly Regression[] = [
       stormMs: 4_000,
       nodes: 4,
       traitors: 1,
-      attacks: ['poison'],
+      attacks: ['poisoned-fetch'],
     },
     cause:
       'a node that waited for lost entries and began to get a state deleted the snapshot that its log named',

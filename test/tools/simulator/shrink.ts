@@ -1,10 +1,8 @@
 /** Simplifies a failing seed: leaves out features while the same checker still fails. */
-import type { CompiledScript } from '../../../scripts/attack/script-file.ts';
 import type { SimPlanOverrides, SimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SIM_FEATURES } from '../../../src/tools/simulator/features.ts';
 import { randomSimPlan } from '../../../src/tools/simulator/plan.ts';
 import { SimFailure } from '../../../src/tools/simulator/run.ts';
-import { runScripted } from './run-scripted.ts';
 
 export interface ShrunkRun {
   readonly fixed: SimPlanOverrides;
@@ -16,16 +14,16 @@ export async function shrink(
   seed: number,
   fixed: SimPlanOverrides,
   say: (text: string) => void,
-  scripts: readonly CompiledScript[] = [],
+  run: (fixed: SimPlanOverrides) => Promise<unknown>,
 ): Promise<ShrunkRun | null> {
-  let best = await failureOf(seed, fixed, scripts);
+  let best = await failureOf(run(fixed));
   if (best === null) return null;
   let smallest = fixed;
   for (;;) {
     const smaller = candidates(randomSimPlan(seed, smallest), smallest);
     let found = false;
     for (const candidate of smaller) {
-      const failure = await failureOf(seed, candidate, scripts);
+      const failure = await failureOf(run(candidate));
       if (failure?.checker !== best.checker) continue;
       say(failure.replay);
       best = failure;
@@ -37,13 +35,9 @@ export async function shrink(
   }
 }
 
-async function failureOf(
-  seed: number,
-  fixed: SimPlanOverrides,
-  scripts: readonly CompiledScript[],
-): Promise<SimFailure | null> {
+async function failureOf(run: Promise<unknown>): Promise<SimFailure | null> {
   try {
-    await runScripted(seed, fixed, scripts);
+    await run;
     return null;
   } catch (error) {
     if (error instanceof SimFailure) return error;

@@ -62,7 +62,12 @@ test.for([
   },
   { of: 'states', what: STATES, lies: ['no-parts', 'no-checkpoints'], stormMs: 4_000 },
   // An entry is lost every two seconds, and not each one is needed.
-  { of: 'entries', what: ['damaged logs', 'logs repaired'], lies: ['poison'], stormMs: 12_000 },
+  {
+    of: 'entries',
+    what: ['damaged logs', 'logs repaired'],
+    lies: ['poisoned-fetch'],
+    stormMs: 12_000,
+  },
 ])('nodes recover missing $of despite $lies', async ({ what, lies, stormMs }) => {
   const fixed: SimPlanOverrides = { ...NO_PLAN_OVERRIDES, ...CUTTING, attacks: lies, stormMs };
   const sums = new Map([...what, ...lies].map((name) => [name, 0]));

@@ -1,6 +1,7 @@
 /** Formats actions as text for a link, and parses that text. */
 import type { NodeId } from '../../../consensus/model/ids.ts';
 import { TANGAROA_ATTACKS } from '../../simulator/adversary/catalogue.ts';
+import { currentAttackName } from '../../simulator/adversary/former-names.ts';
 import { RAFT_ATTACKS } from '../../simulator/raft/adversary/catalogue.ts';
 import type { PlaygroundAction, ClientName } from './setup.ts';
 import { CLIENT_NAMES, PLAYGROUND_INPUT_LIMITS } from './setup.ts';
@@ -95,7 +96,8 @@ export function isValidPlaygroundValue(value: string): boolean {
 }
 
 function parseAttack(words: readonly string[], names: readonly NodeId[]): PlaygroundAction | null {
-  const [nodeName, raft = '', tangaroa = ''] = words;
+  const [nodeName] = words;
+  const [raft = '', tangaroa = ''] = words.slice(1).map(currentAttackName);
   const node = names.find((name) => name === nodeName);
   const isRaft = raft === NOBODY || RAFT_ATTACKS.some(({ name }) => name === raft);
   const isTangaroa = tangaroa === NOBODY || TANGAROA_ATTACKS.some(({ name }) => name === tangaroa);

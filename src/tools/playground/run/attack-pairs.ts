@@ -17,15 +17,15 @@ export const EQUIVALENT_ATTACK_PAIRS: readonly EquivalentAttackPair[] = [
   },
   {
     text: 'overwrites what was committed',
-    attacks: { raft: 'usurp', tangaroa: 'rewrite' },
+    attacks: { raft: 'usurp', tangaroa: 'rewrite-history' },
   },
   {
     text: 'tells clients wrong answers',
-    attacks: { raft: 'false-word', tangaroa: 'lie' },
+    attacks: { raft: 'false-acknowledgement', tangaroa: 'wrong-results' },
   },
   {
     text: 'invents requests of clients',
-    attacks: { raft: 'forger', tangaroa: 'forged-forward' },
+    attacks: { raft: 'forged-forward', tangaroa: 'forged-forward' },
   },
   {
     text: 'claims to hold what it does not',

@@ -1,5 +1,6 @@
 /** Converts a route of the page to a URL fragment, and back. A link reproduces the same run for everybody. */
 import { sanitize } from '../../../base/text.ts';
+import { currentAttackName } from '../../simulator/adversary/former-names.ts';
 import { listAllAttacks } from '../../simulator/adversary/random-plans.ts';
 import type { SimPlanOverrides } from '../../simulator/plan.ts';
 import { SIM_FEATURES } from '../../simulator/features.ts';
@@ -151,7 +152,9 @@ function readNames(
   name: string,
   known: readonly string[],
 ): readonly string[] {
-  const names = (params.get(name) ?? '').split(',');
+  const names = (params.get(name) ?? '')
+    .split(',')
+    .map((each) => (known.includes(each) ? each : currentAttackName(each)));
   const unknown = names.find((each) => !known.includes(each));
   if (unknown === undefined) return names;
   throw new PlaygroundLinkError(

@@ -16,11 +16,13 @@ import type { SimAdversary, SimContext } from '../protocol.ts';
 import { getAttackByName } from './catalogue.ts';
 import { TraitorCoordinator } from './coordination.ts';
 import type { ByzantineWrapper } from './byzantine-node.ts';
+import { handNetworkToScripts } from './script-network.ts';
 import { Traitor } from './traitor.ts';
 import { TwinNodeRouter } from './twins.ts';
 
 export class TangaroaAdversary implements SimAdversary {
   readonly ids: ReadonlySet<NodeId>;
+  readonly #sim: SimContext;
   readonly #coordinator: TraitorCoordinator;
   readonly #traitors: ReadonlyMap<NodeId, Traitor>;
   readonly #twins: TwinNodeRouter;
@@ -39,6 +41,7 @@ export class TangaroaAdversary implements SimAdversary {
     );
     const ids = plans.map(([id]) => id);
     this.#overhearsReplies = (plan.etcd !== null || plan.watches !== null) && ids.length > 0;
+    this.#sim = sim;
     this.ids = new Set(ids);
     const configurationOf = (epoch?: Epoch): Configuration =>
       this.#coordinator.configurationOf(epoch);
@@ -56,7 +59,7 @@ export class TangaroaAdversary implements SimAdversary {
     this.#twins = new TwinNodeRouter({
       scheduler,
       random: random.fork(),
-      coordinator: this.#coordinator,
+      read: (frame) => this.#coordinator.readAny(frame),
       twinned,
     });
     this.#traitors = new Map(
@@ -85,6 +88,8 @@ export class TangaroaAdversary implements SimAdversary {
       if (!isSnapshotFrame(frame)) this.#coordinator.overhear(from, to, frame);
     };
     network.splits = (from, to, frame) => this.#twins.splits(from, to, frame);
+    const read = (frame: Uint8Array): PeerMessage | null => this.#coordinator.readAny(frame);
+    handNetworkToScripts(network, this.#sim, { traitors: this.#traitors, read });
   }
 
   overhearAnswer(from: NodeId, frame: Uint8Array): void {

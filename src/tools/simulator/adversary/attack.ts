@@ -25,6 +25,8 @@ export interface AttackerNodeApi<M, R = NodeToClientMessage> {
   readonly id: NodeId;
   /** The other members. */
   readonly peers: readonly NodeId[];
+  /** The other members that the attacker controls. */
+  readonly accomplices: readonly NodeId[];
   /** The status of the node's honest core. */
   readonly status: CoreStatus;
   /** A monotonic clock, which is virtual in the simulator. */
@@ -39,6 +41,8 @@ export interface AttackerNodeApi<M, R = NodeToClientMessage> {
   delay(delayMs: number, action: () => void): void;
   /** Counts an action of the attack, and adds a line to the trace. */
   log(text: string): void;
+  /** Adds a line to the trace, without counting an action. */
+  note(text: string): void;
 }
 
 /**
@@ -55,6 +59,8 @@ export interface Attack<M = PeerMessage, T = Traitor> {
   onReply?(message: NodeToClientMessage, client: ClientId, node: T): readonly NodeToClientMessage[];
   /** Called with every tick of the node (25 ms). */
   onTick?(node: T): void;
+  /** Only in the simulator: returns the added delay of a message between any two processes. Infinity drops it. */
+  onNetwork?(message: M, from: ProcessAddress, to: ProcessAddress, node: T): number;
   /** Like `onSend`, but for snapshot frames, which bypass the core (K5). Only built-in attacks have this hook. */
   onSendSnapshot?(frame: SnapshotFrame, to: NodeId, node: T): readonly SnapshotFrame[];
   /**

@@ -57,6 +57,7 @@ export abstract class ByzantineNode<
 > implements AttackerNodeApi<M> {
   readonly id: NodeId;
   abstract readonly peers: readonly NodeId[];
+  abstract readonly accomplices: readonly NodeId[];
   readonly random: Random;
   /** How often each attack has acted. */
   readonly exercised: Map<string, number> = new Map<string, number>();
@@ -131,9 +132,16 @@ export abstract class ByzantineNode<
   }
 
   log(text: string): void {
-    const name = this.#currentAttack?.kind.name ?? 'later';
-    this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
-    this.#deps.trace(`traitor (${name}): ${text}`);
+    this.exercised.set(this.#attackName, (this.exercised.get(this.#attackName) ?? 0) + 1);
+    this.note(text);
+  }
+
+  note(text: string): void {
+    this.#deps.trace(`traitor (${this.#attackName}): ${text}`);
+  }
+
+  get #attackName(): string {
+    return this.#currentAttack?.kind.name ?? 'later';
   }
 
   /** Encodes a message; the same message returns the same frame. */
@@ -271,6 +279,15 @@ export abstract class ByzantineNode<
         encodeNodeToClientMessage(message, this.#deps.context.digest),
       );
     return connections;
+  }
+
+  /** The delay that the attacks add to a message in the network. They do so while this node is down, too. */
+  networkDelayMs(from: ProcessAddress, to: ProcessAddress, message: M): number {
+    if (this.#core === null) return 0;
+    let delayMs = 0;
+    for (const { attack } of this.#active('onNetwork'))
+      delayMs += attack.onNetwork?.(message, from, to, this.me) ?? 0;
+    return delayMs;
   }
 
   overhear(from: NodeId, to: ProcessAddress, message: M): void {

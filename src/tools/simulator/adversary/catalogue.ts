@@ -25,6 +25,7 @@ import { WATCH_NOTIFICATION_ATTACKS } from './attacks/watch-notifications.ts';
 import { FETCH_ATTACKS } from './attacks/fetch.ts';
 import { VOTE_BUNDLE_ATTACKS } from './attacks/certificates-bundles.ts';
 import { VOTER_ATTACKS } from './attacks/voter.ts';
+import { currentAttackName } from './former-names.ts';
 
 export const TANGAROA_ATTACKS: readonly AttackDescriptor[] = [
   ...OMISSION_ATTACKS,
@@ -72,7 +73,7 @@ const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');
 
 export function getAttackByName(name: string): AttackDescriptor {
-  const kind = BY_NAME.get(name);
+  const kind = BY_NAME.get(currentAttackName(name));
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${ALL.map((one) => one.name).join(', ')}`);
 }
@@ -83,11 +84,11 @@ export const TANGAROA_ATTACK_GROUPS: readonly (readonly string[])[] = [
   ['equivocate', 'echo'],
   ['stall', 'quit'],
   ['two-bases', 'echo'],
-  ['inflate', 'starve'],
+  ['inflate', 'idle'],
   ['off-base', 'want-terms'],
   ['equivocate', 'echo', 'false-evidence'],
-  ['withheld', 'want-terms'],
-  ['withheld', 'other-bundle'],
+  ['withheld-certificate', 'want-terms'],
+  ['withheld-certificate', 'other-bundle'],
   ['below-base', 'want-terms'],
-  ['dark', 'poison'],
+  ['dark', 'poisoned-fetch'],
 ];

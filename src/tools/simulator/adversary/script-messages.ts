@@ -63,6 +63,7 @@ export class ScriptMessageAdapter {
   complete<M extends InterceptedMessage>(message: M): M {
     const newHashes = new Map<Hash, Hash>();
     const made = this.#rebuild(message, newHashes) as InterceptedMessage;
+    if ('matched' in made) return { ...made, hint: made.hint ?? null } as M;
     if (!('signed' in made) && !('body' in made)) return made as M;
     // A script may omit `signed` from a message that has a body, because the whole statement can be derived from the
     // body.

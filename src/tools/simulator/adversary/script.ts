@@ -22,15 +22,24 @@ import type { RaftAttackDescriptor } from '../raft/adversary/traitor.ts';
 import type { Attack, AttackDescriptor, AttackerNodeApi } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from './script-api.ts';
 import { isDeepEqual, ScriptMessageAdapter, type InterceptedMessage } from './script-messages.ts';
+import { BYTES, CLIENT_ID, COMMAND, messageShapesOf, RESULT, STATEMENT } from './script-shapes.ts';
+import type { Shape } from './script-shapes.ts';
 
 export interface ScriptedAttack {
   readonly role: NonNullable<AttackScript['role']>;
+  readonly twins: boolean;
+  /** Whether the script has the hook `onNetwork`. */
+  readonly controlsNetwork: boolean;
   readonly tangaroa: AttackDescriptor;
   readonly raft: RaftAttackDescriptor;
 }
 
-/** Receives the first error of a script, and the hook that threw it. The script is disabled afterwards. */
-export type ScriptErrorHandler = (error: unknown, hook: keyof ScriptHooks) => void;
+export interface ScriptObserver {
+  /** Receives the first error of a script, and the hook that threw it. The script is disabled afterwards. */
+  failed(error: unknown, hook: keyof ScriptHooks): void;
+  /** Called before each call of a hook, and with null after it. */
+  running(hook: keyof ScriptHooks | null): void;
+}
 
 /** What differs between the protocols. */
 interface Target<M> {
@@ -41,13 +50,10 @@ interface Target<M> {
   readonly encode: (message: M) => Uint8Array;
 }
 
-export function attackFromScript(
-  script: AttackScript,
-  onError: ScriptErrorHandler,
-): ScriptedAttack {
-  const { name, tries = 'what its script says', role = 'follower' } = script;
+export function attackFromScript(script: AttackScript, observer: ScriptObserver): ScriptedAttack {
+  const { name, tries = 'what its script says', role = 'follower', twins = false } = script;
   const raft: RaftAttackDescriptor['make'] = (node) =>
-    new ScriptRun<RaftMessage>(script, onError, {
+    new ScriptRun<RaftMessage>(script, observer, {
       protocol: 'raft',
       node,
       context: node.context,
@@ -55,7 +61,7 @@ export function attackFromScript(
       encode: encodeRaftMessage,
     }).hooks();
   const tangaroa: AttackDescriptor['make'] = (node) =>
-    new ScriptRun<PeerMessage>(script, onError, {
+    new ScriptRun<PeerMessage>(script, observer, {
       protocol: 'tangaroa',
       node,
       context: node.coordinator.context,
@@ -64,32 +70,36 @@ export function attackFromScript(
     }).hooks();
   return {
     role,
+    twins,
+    controlsNetwork: script.onNetwork !== undefined,
     tangaroa: { name, tries, make: tangaroa },
     // In plain Raft, the traitor can seize the leadership at any time.
     raft: { name, tries, make: role === 'leader' ? attackAsRaftLeader(raft) : raft },
   };
 }
 
-type MessageHook = Exclude<keyof ScriptHooks, 'onTick'>;
+type MessageHook = Exclude<keyof ScriptHooks, 'onTick' | 'onNetwork'>;
 
 class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #script: AttackScript;
-  readonly #onError: ScriptErrorHandler;
+  readonly #observer: ScriptObserver;
   readonly #target: Target<M>;
   readonly #messages: ScriptMessageAdapter;
   readonly #node: ScriptNode;
+  readonly #shapes: Readonly<Record<MessageHook, Shape>>;
   #hasFailed = false;
+  #depth = 0;
   /** The name of the running hook. During a delayed action, it names the hook that scheduled the action. */
   #hook: keyof ScriptHooks = 'onTick';
-  #hasLogged = false;
-  /** A description of what the current hook call did. It is logged if the script logs nothing itself. */
+  /** What the current call of a hook did to a message. Only this makes an attack take place. */
   #action: string | null = null;
 
-  constructor(script: AttackScript, onError: ScriptErrorHandler, target: Target<M>) {
+  constructor(script: AttackScript, observer: ScriptObserver, target: Target<M>) {
     this.#script = script;
-    this.#onError = onError;
+    this.#observer = observer;
     this.#target = target;
     this.#messages = new ScriptMessageAdapter(target.context, target.sign);
+    this.#shapes = messageShapesOf(target.protocol);
     this.#node = this.#makeNode();
   }
 
@@ -98,24 +108,50 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       onSend: (message, to) => this.#pass('onSend', message, to),
       onReceive: (message, from) => this.#pass('onReceive', message, from),
       onReply: (message, client) => this.#pass('onReply', message, client),
+      onNetwork: (message, from, to) => this.#route(message, from, to),
       onTick: () => this.#guard('onTick', () => refusePromise(this.#script.onTick?.(this.#node))),
     };
   }
 
   #guard(hook: keyof ScriptHooks, work: () => void): void {
     if (this.#hasFailed) return;
-    [this.#hook, this.#hasLogged, this.#action] = [hook, false, null];
+    // A hook that sends a message causes a call of `onNetwork` before it returns.
+    const outer = [this.#hook, this.#action] as const;
+    [this.#hook, this.#action] = [hook, null];
+    if (this.#depth++ === 0) this.#observer.running(hook);
     try {
       work();
       this.#countAction();
     } catch (error) {
       this.#hasFailed = true;
-      this.#onError(error, hook);
+      this.#observer.failed(error, hook);
+    } finally {
+      if (--this.#depth === 0) this.#observer.running(null);
+      [this.#hook, this.#action] = outer;
     }
   }
 
   #countAction(): void {
-    if (!this.#hasLogged && this.#action !== null) this.#target.node.log(this.#action);
+    if (this.#action !== null) this.#target.node.log(this.#action);
+  }
+
+  /** Calls `onNetwork`, and returns the delay that it chose. */
+  #route(message: M, from: string, to: string): number {
+    let delayMs = 0;
+    if (this.#script.onNetwork === undefined) return delayMs;
+    this.#guard('onNetwork', () => {
+      const copy = this.#messages.copy(message);
+      const choice: unknown = this.#script.onNetwork?.(copy as never, from, to, this.#node) ?? 0;
+      refusePromise(choice);
+      if (choice !== 'drop' && !(typeof choice === 'number' && choice >= 0))
+        throw new TypeError("the hook must return 'drop', a delay in milliseconds, or nothing");
+      if (!isDeepEqual(copy, message))
+        throw new TypeError('the network cannot change a message: do that in onSend');
+      delayMs = choice === 'drop' ? Infinity : Math.round(choice);
+      if (delayMs > 0)
+        this.#action = `${delayMs === Infinity ? 'drops' : 'delays'} ${message.kind} from ${from} to ${to}`;
+    });
+    return delayMs;
   }
 
   /** Calls a message hook, and returns the messages that replace the original. */
@@ -167,6 +203,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   #complete<T extends InterceptedMessage>(given: T, use: MessageHook): T {
     const { protocol } = this.#target;
     try {
+      this.#shapes[use](given, 'message');
       const message = this.#messages.complete(given);
       this.#encode(message, use);
       return message;
@@ -190,6 +227,9 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       get peers() {
         return [...node.peers];
       },
+      get accomplices() {
+        return [...node.accomplices];
+      },
       get status() {
         return copy<ScriptNode['status']>(node.status);
       },
@@ -205,6 +245,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         this.#action = `sends ${message.kind} to ${to}`;
       },
       reply: (client, message) => {
+        CLIENT_ID(client, 'the client');
         node.reply(client as ClientId, this.#complete(message as NodeToClientMessage, 'onReply'));
         this.#action = `sends ${message.kind} to ${client.slice(0, 16)}`;
       },
@@ -212,23 +253,32 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         if (!Number.isFinite(delayMs) || delayMs < 0 || typeof action !== 'function')
           throw new TypeError('node.delay takes milliseconds, and then a function');
         const hook = this.#hook;
-        node.delay(Math.round(delayMs), () => this.#guard(hook, () => refusePromise(action())));
+        // Virtual time must pass, or an action that schedules itself would stop the simulator.
+        node.delay(Math.max(1, Math.round(delayMs)), () =>
+          this.#guard(hook, () => refusePromise(action())),
+        );
       },
-      log: (text) => {
-        this.#hasLogged = true;
-        node.log(text);
-      },
-      sign: (statement) => copy(sign(copy(statement))),
-      decodeCommand: (bytes) => copy(valueOf(decodeCommand(bytes))),
-      encodeCommand: (command) => encodeCommand(withBytes(command) as KeyValueCommand),
-      decodeResult: (bytes) => copy(valueOf(decodeResult(bytes))),
-      encodeResult: (result) => encodeResult(withBytes(result) as KeyValueResult),
-      mapResults: (reply, change) => {
+      log: (text: unknown) => node.note(String(text)),
+      sign: (statement) => copy(sign(copy(checked(statement, STATEMENT, 'statement')))),
+      decodeCommand: (bytes) => copy(valueOf(decodeCommand(checked(bytes, BYTES, 'the command')))),
+      encodeCommand: (command) =>
+        encodeCommand(withBytes(checked(command, COMMAND, 'command')) as KeyValueCommand),
+      decodeResult: (bytes) => copy(valueOf(decodeResult(checked(bytes, BYTES, 'the result')))),
+      encodeResult: (result) =>
+        encodeResult(withBytes(checked(result, RESULT, 'result')) as KeyValueResult),
+      mapResults: (reply, given) => {
+        const change = (bytes: Uint8Array): Uint8Array =>
+          checked(given(bytes), BYTES, 'the result that mapResults got');
         if (reply.kind === 'read-reply') reply.result = mapAnswers(reply.result, change);
         else if ('results' in reply) reply.results = reply.results.map((bytes) => change(bytes));
       },
     };
   }
+}
+
+function checked<T>(value: T, shape: Shape, name: string): T {
+  shape(value, name);
+  return value;
 }
 
 /** Applies `change` to the result of a single read, or to each result of a batched read. */

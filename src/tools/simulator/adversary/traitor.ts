@@ -50,6 +50,10 @@ export class Traitor extends ByzantineNode<PeerMessage, Traitor> {
     return this.coordinator.signer(this.id);
   }
 
+  get accomplices(): readonly NodeId[] {
+    return this.peers.filter((id) => this.coordinator.isTraitor(id));
+  }
+
   get peers(): readonly NodeId[] {
     return this.coordinator.members.filter((id) => id !== this.id);
   }

@@ -7,12 +7,12 @@ import type { NodeId } from '../../../consensus/model/ids.ts';
 import type { ProcessAddress } from '../network.ts';
 import { nodeIdOfAddress } from '../network.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
-import type { TraitorCoordinator } from './coordination.ts';
 
 export interface TwinNodeRouterDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
-  readonly coordinator: TraitorCoordinator;
+  /** Decodes a frame; null if it is invalid. */
+  readonly read: (frame: Uint8Array) => { readonly kind: string } | null;
   readonly twinned: ReadonlySet<NodeId>;
 }
 
@@ -31,17 +31,14 @@ export class TwinNodeRouter {
 
   /** Whether to drop a frame because the peer currently talks to the other twin. */
   splits(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): boolean {
-    const { twinned, coordinator } = this.#deps;
+    const { twinned, read } = this.#deps;
     const twin = twinned.has(nodeIdOfAddress(from))
       ? from
       : twinned.has(nodeIdOfAddress(to))
         ? to
         : null;
     if (twin === null) return false;
-    const side = this.#sideOf(
-      twin === from ? to : from,
-      coordinator.readAny(frame)?.kind ?? 'nonsense',
-    );
+    const side = this.#sideOf(twin === from ? to : from, read(frame)?.kind ?? 'nonsense');
     const apart = side !== 'both' && (side === 'first') === twin.includes('~');
     if (apart) this.withheldFrames++;
     return apart;

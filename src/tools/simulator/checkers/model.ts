@@ -1,6 +1,6 @@
 /**
  * A reference model of the key-value state machine, built from plain maps. Tests compare the real state machine with
- * it, and so does `LinearizabilityChecker` in every simulated run.
+ * it, and so do `LinearizabilityChecker` in every simulated run, and the clients of the attack lab.
  */
 import { toHex, fromHex, compareBytes } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
@@ -150,6 +150,16 @@ export class KeyValueModel {
     const outcomes = requests.map((request) => this.#request(request));
     for (const client of forgotten) this.clients.delete(client);
     return outcomes;
+  }
+
+  /** Executes one command of a writer, without a session. `order` counts the earlier writes of its entry. */
+  execute(
+    command: KeyValueCommand,
+    { index, order, nowMs }: Revision & { readonly nowMs: number },
+  ): KeyValueResult {
+    this.applyEntry([], [], index, nowMs);
+    this.#order = order;
+    return this.#run(command, 'writer');
   }
 
   #request(request: KeyValueModelRequest): KeyValueModelOutcome {

@@ -25,7 +25,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
       ],
     ],
     seeds: 5,
-    fixed: { ...LIAR, attacks: ['relabel'], stormMs: 4000 },
+    fixed: { ...LIAR, attacks: ['forged-certificates'], stormMs: 4000 },
   },
   {
     name: 'send-before-sync',
@@ -91,7 +91,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
       ],
     ],
     seeds: 5,
-    fixed: { ...LIAR, attacks: ['lie'], stormMs: 4000 },
+    fixed: { ...LIAR, attacks: ['wrong-results'], stormMs: 4000 },
   },
   {
     name: 'results-before-the-commit',
@@ -276,7 +276,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
       ],
     ],
     seeds: 5,
-    fixed: { ...LIAR, attacks: ['poison'], stormMs: 4000 },
+    fixed: { ...LIAR, attacks: ['poisoned-fetch'], stormMs: 4000 },
   },
   {
     name: 'raft-vote-not-written',

@@ -27,11 +27,11 @@ export interface ContrastAttack {
 }
 
 export const CONTRAST_ATTACKS: readonly ContrastAttack[] = [
-  { name: 'usurp', nodes: 4, seeds: 6, counterparts: ['rush-in', 'unelected', 'low-base'] },
-  { name: 'two-faced', nodes: 4, seeds: 6, counterparts: ['equivocate', 'claim-commit'] },
-  { name: 'kingmaker', nodes: 5, seeds: 12, counterparts: ['echo', 'phantom', 'vote-all'] },
-  { name: 'forger', nodes: 4, seeds: 6, counterparts: ['forged-forward', 'mangle'] },
-  { name: 'false-word', nodes: 4, seeds: 4, counterparts: ['lie'] },
+  { name: 'usurp', nodes: 4, seeds: 6, counterparts: ['rush-in', 'false-leader', 'low-base'] },
+  { name: 'equivocate', nodes: 4, seeds: 6, counterparts: ['equivocate', 'commit-early'] },
+  { name: 'contradict', nodes: 5, seeds: 12, counterparts: ['echo', 'phantom', 'vote-all'] },
+  { name: 'forged-forward', nodes: 4, seeds: 6, counterparts: ['forged-forward', 'mangle'] },
+  { name: 'false-acknowledgement', nodes: 4, seeds: 4, counterparts: ['wrong-results'] },
 ];
 
 const STORM_MS = 4_000;

@@ -35,7 +35,7 @@ test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 
 
 async function play(seed: number): Promise<void> {
   const random = new Random(seed);
-  const attacks = seed % 2 === 1 ? ['lie'] : null;
+  const attacks = seed % 2 === 1 ? ['wrong-results'] : null;
   const drawn = randomSimPlan(seed, {
     ...NO_PLAN_OVERRIDES,
     nodes: 4,

@@ -122,7 +122,7 @@ const FALSE_PROOF_MESSAGES: readonly ((
 ];
 
 const relabel: AttackDescriptor = {
-  name: 'relabel',
+  name: 'forged-certificates',
   tries:
     'shows certificates whose signatures are too few, repeated, or of other signers or entries (N5, S2, E4)',
   make: (me) => {

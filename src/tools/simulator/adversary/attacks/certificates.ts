@@ -91,7 +91,7 @@ function revealsEntry(message: PeerMessage, hidden: Hash): boolean {
  * node.
  */
 const withheld: AttackDescriptor = {
-  name: 'withheld',
+  name: 'withheld-certificate',
   tries:
     'keeps a prepare certificate to itself, shows it late and never serves its prefix (E2, E3, E5)',
   make: (me) => {

@@ -139,7 +139,7 @@ class Unelected implements Attack {
 }
 
 const unelected: AttackDescriptor = {
-  name: 'unelected',
+  name: 'false-leader',
   tries:
     "leads terms without a bundle, with one that is too small, or with another term's (E4, E5, N2)",
   make: (me) => new Unelected(me),

@@ -78,7 +78,7 @@ function lieShared(me: Traitor, truth: SharedReply): SharedReply {
  * that was meant for another request.
  */
 const lie: AttackDescriptor = {
-  name: 'lie',
+  name: 'wrong-results',
   tries:
     'tells clients wrong results, indexes and terms, for requests executed, prepared or not (C3, C7)',
   make: (me) => {

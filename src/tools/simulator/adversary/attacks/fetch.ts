@@ -123,7 +123,7 @@ const HINT_EVERY_MS = 250;
 
 /** Gives misleading answers to fetches, and sends Responses for positions that do not exist. */
 const poison: AttackDescriptor = {
-  name: 'poison',
+  name: 'poisoned-fetch',
   tries:
     'answers fetches with garbage, other forks, one entry at a time, or proofs of something else (N2, F4, E5)',
   make: (me) => {

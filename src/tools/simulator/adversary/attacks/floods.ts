@@ -89,7 +89,7 @@ const FAR_TERM_SENDERS: readonly ((me: Traitor, head: Position) => void)[] = [
 ];
 
 const farTerms: AttackDescriptor = {
-  name: 'far-terms',
+  name: 'absurd-terms',
   tries:
     'uses the highest possible term in every message that names one (S2, M4: only proofs move a node)',
   make: (me) => {

@@ -102,7 +102,7 @@ export function falseCommitAttack(claims: readonly FalseCommitKind[]): AttackDes
 }
 
 const claim: AttackDescriptor = {
-  name: 'claim-commit',
+  name: 'commit-early',
   tries: 'shows prepare certificates, too few or old Responses as commit certificates (N5, N6)',
   make: falseCommitAttack(['relabelled', 'premature', 'premature', 'earlier entry', 'too few']),
 };

@@ -275,7 +275,7 @@ const equivocate: AttackDescriptor = {
 const REWRITE_MS = 400;
 
 const rewrite: AttackDescriptor = {
-  name: 'rewrite',
+  name: 'rewrite-history',
   tries: 'shows all voters one chain, and later another of the same term (N2, E5; V1)',
   make: makeEquivocationAttack({
     chains: 1,

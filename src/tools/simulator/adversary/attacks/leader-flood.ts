@@ -61,7 +61,7 @@ class Flood implements Attack {
 }
 
 const flood: AttackDescriptor = {
-  name: 'flood',
+  name: 'leader-flood',
   tries:
     'proposes hundreds of entries above what is committed (N1, N5, D5: followers stop accepting in time)',
   make: (me) => new Flood(me),

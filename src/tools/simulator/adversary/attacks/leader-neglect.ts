@@ -9,7 +9,7 @@ function leads(me: Traitor): boolean {
 }
 
 /**
- * Delays requests by a fraction of the request timeout, as extended by the backoff of S3. The attack `starve` covers
+ * Delays requests by a fraction of the request timeout, as extended by the backoff of S3. The attack `idle` covers
  * longer delays.
  */
 export function delayRequestsAttack(
@@ -76,7 +76,7 @@ export function orderNothingAttack(
 }
 
 const starve: AttackDescriptor = {
-  name: 'starve',
+  name: 'idle',
   tries: 'wins its terms and orders nothing, with heartbeats or without (S1 stalled, silent)',
   make: orderNothingAttack((me) => me.random.pick(['heartbeats', 'heartbeats', 'nothing'])),
 };

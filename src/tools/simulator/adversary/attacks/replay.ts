@@ -46,7 +46,7 @@ const REPLAY_EVERY_MS = 50;
 
 /** Repeats old messages: to nodes that got them, to nodes that did not, and to their senders. */
 const replay: AttackDescriptor = {
-  name: 'replay',
+  name: 'replayed-frames',
   tries:
     'sends frames of this and older terms again, to anybody and to their own signers (M2, M4, M5)',
   make: (me) => {
@@ -71,7 +71,7 @@ const replay: AttackDescriptor = {
  * after it stops leading.
  */
 const ghost: AttackDescriptor = {
-  name: 'ghost',
+  name: 'dead-leader',
   tries: "repeats a silent leader's last heartbeats for ever (M2: a sequence counts once)",
   make: (me) => {
     const heartbeats: AppendEntries[] = [];

@@ -2,6 +2,8 @@
 import type { NodeId } from '../../../../consensus/model/ids.ts';
 import type { RaftMessage } from '../../../../consensus/raft/message.ts';
 import type { ByzantineWrapper } from '../../adversary/byzantine-node.ts';
+import { handNetworkToScripts } from '../../adversary/script-network.ts';
+import { TwinNodeRouter } from '../../adversary/twins.ts';
 import type { SimNetwork, ProcessAddress } from '../../network.ts';
 import { nodeIdOfAddress } from '../../network.ts';
 import type { SimAdversary, SimContext } from '../../protocol.ts';
@@ -14,6 +16,8 @@ export class RaftAdversary implements SimAdversary {
   readonly #sim: SimContext;
   readonly #overheard: ObservedRaftTraffic;
   readonly #traitors: ReadonlyMap<NodeId, RaftTraitor>;
+  /** Only scripts have twins in plain Raft. */
+  readonly #twins: TwinNodeRouter | null;
 
   constructor(sim: SimContext) {
     const { plan, nodeIds, genesis, context, scheduler, traitorRandom: random, trace } = sim;
@@ -28,6 +32,7 @@ export class RaftAdversary implements SimAdversary {
         }));
         const traitor = new RaftTraitor(id, armed, {
           genesis,
+          traitors: plan.traitors.map((each) => nodeIds[each.node] as NodeId),
           context,
           scheduler,
           overheard: this.#overheard,
@@ -38,14 +43,28 @@ export class RaftAdversary implements SimAdversary {
       }),
     );
     this.ids = new Set(this.#traitors.keys());
+    this.#twins = plan.traitors.some(({ twin }) => twin)
+      ? new TwinNodeRouter({
+          scheduler,
+          random: random.fork(),
+          read: this.#read,
+          twinned: this.ids,
+        })
+      : null;
   }
 
+  readonly #read = (frame: Uint8Array): RaftMessage | null =>
+    tryDecodeRaftMessage(frame, this.#sim.context);
+
   join(network: SimNetwork): void {
-    if (this.ids.size > 0) network.tap = (from, to, frame) => this.#overhear(from, to, frame);
+    if (this.ids.size === 0) return;
+    network.tap = (from, to, frame) => this.#overhear(from, to, frame);
+    network.splits = (from, to, frame) => this.#twins?.splits(from, to, frame) ?? false;
+    handNetworkToScripts(network, this.#sim, { traitors: this.#traitors, read: this.#read });
   }
 
   #overhear(from: ProcessAddress, to: ProcessAddress, frame: Uint8Array): void {
-    const message = tryDecodeRaftMessage(frame, this.#sim.context);
+    const message = this.#read(frame);
     if (message === null) return;
     // Learn only from honest nodes, because a traitor's messages may be false.
     if (!this.ids.has(nodeIdOfAddress(from)))
@@ -55,13 +74,14 @@ export class RaftAdversary implements SimAdversary {
   }
 
   wrapperFor(address: ProcessAddress): ByzantineWrapper<RaftMessage> | null {
-    return this.#traitors.get(nodeIdOfAddress(address)) ?? null;
+    return this.#traitors.get(address as NodeId) ?? null;
   }
 
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
     for (const { exercised } of this.#traitors.values())
       for (const [name, count] of exercised) sums.set(name, (sums.get(name) ?? 0) + count);
+    if (this.#twins?.withheldFrames) sums.set('twins', this.#twins.withheldFrames);
     return sums;
   }
 }

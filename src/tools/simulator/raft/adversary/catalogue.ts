@@ -3,6 +3,7 @@
  * Tangaroa's certificates would let it tolerate the traitor.
  */
 import { assert } from '../../../../base/assert.ts';
+import { currentAttackName } from '../../adversary/former-names.ts';
 import { RAFT_CLIENT_ATTACKS } from './attacks/clients.ts';
 import { RAFT_FLOOD_ATTACKS } from './attacks/floods.ts';
 import { RAFT_TAKEOVER_ATTACKS } from './attacks/leaders.ts';
@@ -22,7 +23,7 @@ const BY_NAME = new Map(RAFT_ATTACKS.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === RAFT_ATTACKS.length, 'an attack has a name of its own, or it never runs');
 
 export function getRaftAttackByName(name: string): RaftAttackDescriptor {
-  const kind = BY_NAME.get(name);
+  const kind = BY_NAME.get(currentAttackName(name));
   if (kind !== undefined) return kind;
   throw new Error(`no attack ${name}: there are ${RAFT_ATTACKS.map((one) => one.name).join(', ')}`);
 }
@@ -30,7 +31,7 @@ export function getRaftAttackByName(name: string): RaftAttackDescriptor {
 /** Attacks that are stronger in combination. */
 export const RAFT_ATTACK_GROUPS: readonly (readonly string[])[] = [
   ['usurp'],
-  ['two-faced'],
+  ['equivocate'],
   ['usurp', 'yes-man'],
-  ['forger', 'false-word'],
+  ['forged-forward', 'false-acknowledgement'],
 ];

@@ -25,6 +25,8 @@ export type RaftAttackDescriptor = AttackDescriptor<RaftMessage, RaftTraitor>;
 
 export interface RaftTraitorDeps {
   readonly genesis: Genesis;
+  /** All nodes that the attacker controls. */
+  readonly traitors: readonly NodeId[];
   readonly context: WireContext;
   readonly overheard: ObservedRaftTraffic;
   readonly scheduler: AttackScheduler;
@@ -36,6 +38,7 @@ export class RaftTraitor extends ByzantineNode<RaftMessage, RaftTraitor> {
   readonly genesis: Genesis;
   readonly overheard: ObservedRaftTraffic;
   readonly peers: readonly NodeId[];
+  readonly accomplices: readonly NodeId[];
   readonly clients: readonly ClientId[];
   readonly majority: number;
   readonly context: WireContext;
@@ -43,7 +46,7 @@ export class RaftTraitor extends ByzantineNode<RaftMessage, RaftTraitor> {
   constructor(
     id: NodeId,
     attacks: readonly TriggeredAttack<RaftMessage, RaftTraitor>[],
-    { genesis, overheard, ...deps }: RaftTraitorDeps,
+    { genesis, overheard, traitors, ...deps }: RaftTraitorDeps,
   ) {
     super(id, {
       ...deps,
@@ -55,6 +58,7 @@ export class RaftTraitor extends ByzantineNode<RaftMessage, RaftTraitor> {
     this.overheard = overheard;
     this.context = deps.context;
     this.peers = members.map((member) => member.id).filter((other) => other !== id);
+    this.accomplices = traitors.filter((other) => other !== id);
     this.clients = clients.map((client) => client.id);
     this.majority = quorumSize(members.length, crashOnlyFaultModel);
     this.arm(attacks);

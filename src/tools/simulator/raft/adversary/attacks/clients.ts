@@ -12,7 +12,7 @@ const COUNTERS = 4;
 
 /** Forwards made-up requests to the leader, which orders them because it cannot check who made them. */
 const forger: RaftAttackDescriptor = {
-  name: 'forger',
+  name: 'forged-forward',
   tries:
     'forwards requests in the name of clients that never made them (C1: requests are not signed)',
   make: (me) => ({
@@ -39,7 +39,7 @@ export function forgeRaftReply(me: RaftTraitor, request: ClientRequest): ClientR
 
 /** Acknowledges requests and drops them. A client of plain Raft trusts the node that it asked. */
 export const raftFalseReplyAttack: RaftAttackDescriptor = {
-  name: 'false-word',
+  name: 'false-acknowledgement',
   tries:
     'tells clients that their writes are done, and discards them (C3: a single answer is trusted)',
   make: (me) => ({

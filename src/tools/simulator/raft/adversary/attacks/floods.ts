@@ -42,7 +42,7 @@ const voteFlood: RaftAttackDescriptor = {
 };
 
 const incite: RaftAttackDescriptor = {
-  name: 'incite',
+  name: 'suspect-flood',
   tries:
     'tells the others to campaign, as a leader does when it hands over, many times a second (3.10 trusts it)',
   make: (me) => {
@@ -59,7 +59,7 @@ const incite: RaftAttackDescriptor = {
 };
 
 const farTerms: RaftAttackDescriptor = {
-  name: 'far-terms',
+  name: 'absurd-terms',
   tries:
     'uses the highest term that a frame can contain, so that no leader can open a higher one (5.1)',
   make: (me) => {

@@ -45,7 +45,7 @@ const usurp: RaftAttackDescriptor = {
 };
 
 const twoFaced: RaftAttackDescriptor = {
-  name: 'two-faced',
+  name: 'equivocate',
   tries:
     'leads with a made-up log, and sends every follower different entries of the same index and term',
   make: raftEquivocateAttack,

@@ -66,7 +66,7 @@ const AGAIN_MS = 60;
  * lacks the entry.
  */
 const kingmaker: RaftAttackDescriptor = {
-  name: 'kingmaker',
+  name: 'contradict',
   tries: 'claims to hold what it was sent, and then votes for a leader that never received it',
   make: (me) => {
     let lastMs = -Infinity;

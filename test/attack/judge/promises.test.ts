@@ -1,19 +1,21 @@
-import { describe, expect, test } from 'vitest';
-import type { LabAttack } from '../../scripts/attack/attack.ts';
-import { assessRound } from '../../scripts/attack/lab/judge.ts';
-import type { RoundMeasurements } from '../../scripts/attack/lab/round.ts';
-import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
-import type { PhaseOverrides } from './rounds.ts';
+import { expect, test } from 'vitest';
+import type { LabAttack } from '../../../scripts/attack/attack.ts';
+import { assessRound } from '../../../scripts/attack/lab/judge.ts';
+import type { RoundMeasurements } from '../../../scripts/attack/lab/round.ts';
+import { ATTACK_TOLERANCES } from '../../../scripts/attack/lab/targets.ts';
+import { makeAttackResult } from '../reports.ts';
+import type { PhaseOverrides } from '../rounds.ts';
 import {
   makeRound,
   makeAudit,
+  DISK_ATTACK,
   FOLLOWER_ATTACK,
   honestViews,
   LEADER_ATTACK,
   load,
   OUTSIDER_ATTACK,
   view,
-} from './rounds.ts';
+} from '../rounds.ts';
 
 function broken(
   change: Partial<RoundMeasurements>,
@@ -24,36 +26,27 @@ function broken(
 
 /** The figures of all clients in each phase, then those of the targeted client. */
 const went = (all: PhaseOverrides, victim: PhaseOverrides = {}) => ({ load: load(all, victim) });
-const nothing = { did: {}, broke: [], said: [] };
+const nothing = { did: {}, broke: [], late: [], said: [] };
 const culprits = ['node1'];
 const [first, second, third] = honestViews({ culprits }) as [Honest, Honest, Honest];
 type Honest = RoundMeasurements['honest'][number];
 const other = { node: 'node4', view: view({ culprits, stateDigest: 'eeee' }) };
 const behind = { node: 'node4', view: view({ culprits, applied: 90, stateDigest: 'eeee' }) };
 const lost = (kind: 'lost' | 'changed' | 'foreign') => ({
-  audits: [makeAudit({ [kind]: 3, examples: ['lost load1 5'] })],
+  audits: [makeAudit({ [kind]: 3, examples: [`${kind} a`, 'other b'] })],
 });
 const exchanged = ({ replaced = [], waiting = [] }: Record<string, string[]>) => ({
   exchanges: { replaced: replaced.map((node) => ({ node, by: 'node9' })), waiting, voters: 4 },
 });
-const ms = 800 * ATTACK_TOLERANCES.timeoutsMax;
+const deposed = { terms: { leader: 'node2', before: 1, after: 3 } };
 
 test.each<
   [what: string, change: Partial<RoundMeasurements>, promise: string | null, by?: LabAttack]
 >([
   ['a round in which everything held', {}, null],
-  ['a lost write', lost('lost'), 'acknowledged write is missing at node2 (3 in all: lost load1'],
-  ['a changed one', lost('changed'), 'another value than its client wrote at node2 (3 in all'],
-  [
-    'a record that no client wrote',
-    lost('foreign'),
-    'there is a record that no client wrote at node2 (3',
-  ],
-  [
-    'false answers that clients accepted',
-    went({ after: { lies: 1 } }, { during: { lies: 1 } }),
-    'clients believed 2 answers that were not true',
-  ],
+  ['a lost write', lost('lost'), 'acknowledged write is missing at node2 (3 at node2, such as a)'],
+  ['a changed one', lost('changed'), 'another value than its client wrote at node2 (3'],
+  ['a record that no client wrote', lost('foreign'), 'a record that no client wrote at node2 (3'],
   [
     'a broken promise that the attacker saw',
     { rogue: { ...nothing, did: { liar: 1 }, broke: ['a leak'] } },
@@ -119,28 +112,23 @@ test.each<
     exchanged({ replaced: ['node1', 'node3'] }),
     'node3 is honest, and lost its vote',
   ],
+  ['a deposed leader', deposed, 'the honest leader node2 was deposed', FOLLOWER_ATTACK],
   [
-    'no write after the attack',
-    went({ after: { acknowledged: 0 } }),
-    'nothing was acknowledged after the attack',
-    FOLLOWER_ATTACK,
-  ],
-  [
-    'no write of the singled-out client',
-    went({}, { after: { acknowledged: 0, gapMs: 1_000 } }),
-    'no operation of the singled-out client was acknowledged after the attack',
-    FOLLOWER_ATTACK,
-  ],
-  [
-    'a gap without an attack, which the machine causes',
-    went({ during: { gapMs: ms + 1 } }, { during: { gapMs: 2 * ms } }),
+    'a deposed leader that is a rogue',
+    { terms: { ...deposed.terms, leader: 'node1' } },
     null,
-    { ...OUTSIDER_ATTACK, group: 'control' },
+    FOLLOWER_ATTACK,
+  ],
+  ['an election after the lab stopped a node', deposed, null, DISK_ATTACK],
+  [
+    'a node that does not catch up',
+    { rogue: { ...nothing, did: { liar: 1 }, late: ['behind'] } },
+    'behind',
   ],
   [
     'a new client that got no answer',
     { load: { ...load(), turnedAway: ['no quorum'] } },
-    'an honest client that connected during the attack got no answer: no quorum',
+    'an honest client that connected during the round got no answer: no quorum',
   ],
   ['memory within the limit', { peakBytes: ATTACK_TOLERANCES.peakBytesMax }, null],
   ['memory that the system does not report', { peakBytes: null }, null],
@@ -157,31 +145,27 @@ test('in plain Raft nobody signs, so there is no evidence', () => {
   );
 });
 
-describe.each(['during', 'after'] as const)('%s an attack, writes continue', (phase) => {
-  const gap = (gapMs: number) => ({ [phase]: { gapMs } });
+test.each<[what: string, change: Partial<RoundMeasurements>, isCertain: boolean]>([
+  ['an election', deposed, false],
+  ['a node that lags', { honest: [first, second, behind] }, false],
+  ['a node that is silent', { honest: [first, second, { node: 'node4', view: null }] }, false],
+  ['a lost write', lost('lost'), true],
+  ['another state', { honest: [first, second, other] }, true],
+  ['too much memory', { peakBytes: 2 ** 30 }, true],
+])('on an overloaded machine, %s', (_, change, isCertain) => {
+  const service = { ...load().service, stalledShare: 0.9 };
+  const round = makeRound({ ...change, load: { ...load(), service } });
+  const { verdict, reasons } = makeAttackResult(FOLLOWER_ATTACK, [round]);
+  expect(verdict).toBe(isCertain ? 'broken' : 'failed');
+  expect(/^not judged: .*the machine was overloaded/u.test(reasons.join())).toBe(!isCertain);
+});
 
-  test.each([LEADER_ATTACK, FOLLOWER_ATTACK])('for all clients: $name', (attack) => {
-    expect(broken(went(gap(ms)), attack)).toEqual([]);
-    expect(broken(went(gap(ms + 1)), attack)).toEqual([
-      `nothing was acknowledged for ${ms + 1} ms, where ${ms} ms (3 election timeouts) are allowed`,
-    ]);
-  });
-
-  test('for the targeted client', () => {
-    const longer = 800 * ATTACK_TOLERANCES.victimTimeoutsMax;
-    expect(broken(went({}, gap(longer)))).toEqual([]);
-    expect(broken(went({}, gap(longer + 1)))[0]).toContain(
-      'singled-out client was acknowledged for 4001 ms',
-    );
-  });
-
-  test('two traitors that lead in turn may take three times as long', () => {
-    const rogueIds = ['node1', 'node2'];
-    const nodes = { rogueIds, honest: honestViews({ culprits }).slice(1) };
-    expect(broken({ ...went(gap(3 * ms)), ...nodes })).toEqual([]);
-    expect(broken({ ...went(gap(3 * ms + 1)), ...nodes })[0]).toContain('(9 election timeouts)');
-    expect(broken({ ...went(gap(ms + 1)), ...nodes }, FOLLOWER_ATTACK)).toHaveLength(1);
-  });
+test.each<Partial<RoundMeasurements>>([
+  { audits: [] },
+  { unaudited: ['node3: timeout'] },
+  { load: { ...load(), answers: { ...load().answers, checked: 0 } } },
+])('a check that did not run has failed: %#', (change) => {
+  expect(makeAttackResult(LEADER_ATTACK, [makeRound(change)]).verdict).toBe('failed');
 });
 
 test('the expected throughput is half-way between before and after, but not below before', () => {

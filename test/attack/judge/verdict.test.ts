@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { LAB_EXIT_CODES, exitCodeOf } from '../../scripts/attack/result.ts';
-import { makeLabReport, makeAttackResult } from './reports.ts';
+import { LAB_EXIT_CODES, exitCodeOf } from '../../../scripts/attack/result.ts';
+import { makeLabReport, makeAttackResult } from '../reports.ts';
 import {
   makeRound,
   makeAudit,
@@ -11,10 +11,10 @@ import {
   LEADER_ATTACK,
   load,
   OUTSIDER_ATTACK,
-} from './rounds.ts';
+} from '../rounds.ts';
 
 const lost = makeRound({ audits: [makeAudit({ lost: 1, examples: ['lost load1 5'] })] });
-const idle = makeRound({ rogue: { did: {}, broke: [], said: [] } });
+const idle = makeRound({ rogue: { did: {}, broke: [], late: [], said: [] } });
 const slow = (perSecond: number) => makeRound({ load: load({ during: { perSecond } }) });
 
 describe('verdicts', () => {
@@ -29,7 +29,9 @@ describe('verdicts', () => {
   test('broken: a guarantee was violated in one of the rounds', () => {
     const { verdict, reasons } = makeAttackResult(LEADER_ATTACK, [makeRound(), lost, lost]);
     expect(verdict).toBe('broken');
-    expect(reasons).toEqual(['an acknowledged write is missing at node2 (1 in all: lost load1 5)']);
+    expect(reasons).toEqual([
+      'an acknowledged write is missing at node2 (1 at node2, such as load1 5)',
+    ]);
   });
 
   test('fell: plain Raft does not give this guarantee', () => {

@@ -1,0 +1,76 @@
+/**
+ * The commands of the load. A client sends them in sequences, one command after the other, and each sequence has keys
+ * of its own. So a sequential model knows the only true answer to each command, however sequences interleave.
+ */
+import { prefixRange, utf8 } from '../../../src/base/bytes.ts';
+import type { KeyValueCommand, PutCommand } from '../../../src/key-value/command.ts';
+
+const VALUE_BYTES = 200;
+const DIGITS = 9;
+/** Longer than any round, so no value expires. */
+export const LOAD_TTL_MS = 86_400_000;
+
+/** The first key of a sequence, and the prefix of its other keys. */
+export function loadRecordKey(client: string, number: number): string {
+  return `lab/${client}/${String(number).padStart(DIGITS, '0')}`;
+}
+
+/**
+ * Mostly small writes. Each field of each kind of result takes more than one value, and a read shows each value before
+ * a later command replaces it.
+ */
+export function loadSequence(prefix: string, nowMs: number): readonly KeyValueCommand[] {
+  const key = (name: string): Uint8Array => utf8(prefix + name);
+  const put = (name: string, text = 'written'): PutCommand => ({
+    type: 'put',
+    key: key(name),
+    value: utf8(`${prefix}${name} was ${text} `.padEnd(VALUE_BYTES, '.')),
+  });
+  const range = prefixRange(key(''));
+  return [
+    put(''),
+    put('/replaced'),
+    put('/deleted'),
+    { ...put('/expires'), expiresAtMs: nowMs + LOAD_TTL_MS },
+    { type: 'increment', key: key('/count'), by: 3n },
+    { type: 'scan', ...range, limit: 8 },
+    put('/replaced', 'replaced'),
+    put('/1'),
+    { type: 'get', key: key('/replaced') },
+    {
+      type: 'transaction',
+      compares: [{ type: 'exists', key: key('/2'), exists: false }],
+      then: [
+        put('/2'),
+        { type: 'get', key: key('') },
+        { type: 'increment', key: key('/count'), by: -1n },
+        { type: 'delete', key: key('/none') },
+      ],
+      else: [],
+    },
+    put('/3'),
+    { type: 'delete', key: key('/deleted') },
+    put('/4'),
+    { type: 'get', key: key('/deleted') },
+    { type: 'increment', key: key('/count'), by: 5n },
+    put('/5'),
+    {
+      type: 'transaction',
+      compares: [{ type: 'value', key: key('/count'), relation: 'less', value: 7n }],
+      then: [put('', 'written by the wrong branch')],
+      // The expiry of this value reveals the timestamp of its entry.
+      else: [
+        { ...put('/dated'), ttlMs: LOAD_TTL_MS },
+        { type: 'get', key: key('/dated') },
+      ],
+    },
+    put('/6'),
+    { type: 'get', key: key('/expires') },
+    { type: 'delete', key: key('/deleted') },
+    put('/7'),
+    // The only true answer is an error, because the value is no counter.
+    { type: 'increment', key: key(''), by: 1n },
+    put('/8'),
+    { type: 'scan', ...range, limit: 2 },
+  ];
+}

@@ -1,0 +1,129 @@
+/** Runs the lab's clients, model and audit against a leader in memory that does one harm, and judges that round. */
+import { expect, test } from 'vitest';
+import { auditRecords } from '../../../scripts/attack/load/audit.ts';
+import type { DataAuditOptions } from '../../../scripts/attack/load/audit.ts';
+import { LoadClient } from '../../../scripts/attack/load/client.ts';
+import { ClientHistory } from '../../../scripts/attack/load/history.ts';
+import { utf8 } from '../../../src/base/bytes.ts';
+import { resultToAnswer, toAnswerOrReject } from '../../../src/client/answers.ts';
+import type { PageOptions, PutOptions } from '../../../src/client/api.ts';
+import type { TangaroaClient } from '../../../src/client/client.ts';
+import { clientError } from '../../../src/client/error-messages.ts';
+import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
+import { encodeCommand } from '../../../src/key-value/command.ts';
+import type { KeyValueCommand } from '../../../src/key-value/command.ts';
+import type { KeyValueResult } from '../../../src/key-value/result.ts';
+import { KeyValueModel } from '../../../src/tools/simulator/checkers/model.ts';
+import { makeAttackResult } from '../reports.ts';
+import { LEADER_ATTACK, load, makeRound } from '../rounds.ts';
+import { HARMS, typeOf } from './harms.ts';
+import type { Decoded, Harm, Tamper } from './harms.ts';
+
+const COMMANDS = 200;
+const PROVENANCE = { index: 0n, verified: false, node: null };
+
+interface Faults {
+  /** Called instead of `execute`, with the number of the command. */
+  readonly around?: (number: number, execute: () => unknown) => unknown;
+  readonly finally?: (model: KeyValueModel) => void;
+  readonly audit?: Partial<DataAuditOptions>;
+}
+
+async function play(harm: Harm, faults: Faults = {}) {
+  const [model, history] = [new KeyValueModel(), new ClientHistory()];
+  const tampered = <T extends { type: string }>(original: T, tamper: Tamper | undefined): T => {
+    const copy = structuredClone(original);
+    return ((copy.type === typeOf(harm) && tamper?.(copy as unknown as Decoded)) || copy) as T;
+  };
+  let index = 10;
+  const execute = (command: KeyValueCommand): unknown => {
+    const nowMs = harm.timestamp?.(Date.now()) ?? Date.now();
+    const real = model.execute(tampered(command, harm.command), { index, order: 0, nowMs });
+    const provenance = { ...PROVENANCE, index: BigInt(harm.index?.(index) ?? index) };
+    const sent = {
+      bytes: encodeCommand(command),
+      client: { name: 'load', role: 'writer' },
+    } as const;
+    const result: KeyValueResult = tampered(real, harm.result);
+    return toAnswerOrReject(command.type, { result, provenance }, sent);
+  };
+  const order = async (command: object): Promise<unknown> => {
+    await Promise.resolve();
+    if (++index > COMMANDS) client.end();
+    const run = (): unknown => execute(command as KeyValueCommand);
+    return faults.around === undefined ? run() : faults.around(index, run);
+  };
+  const leader = {
+    put: (key: unknown, value: unknown, { expiresAtMs }: PutOptions) =>
+      order({ type: 'put', key, value, expiresAtMs }),
+    get: (key: unknown) => order({ type: 'get', key }),
+    delete: (key: unknown) => order({ type: 'delete', key }),
+    increment: (key: unknown, by: unknown) => order({ type: 'increment', key, by }),
+    scanPage: (range: object, { limit }: PageOptions) => order({ type: 'scan', ...range, limit }),
+    transaction: (transaction: object) => order({ type: 'transaction', ...transaction }),
+  };
+  const client = new LoadClient('load', 2, leader as unknown as TangaroaClient, history);
+  await client.run();
+  faults.finally?.(model);
+  const { items } = resultToAnswer('scan', model.scan(utf8(''), null, Infinity), PROVENANCE)!;
+  const options = { node: 'node2', isBehind: false, stolenPrefix: null, ...faults.audit };
+  const audits = [await auditRecords(items, history, { ...options, ...DEFAULT_PARAMETERS })];
+  const round = makeRound({ load: { ...load(), answers: history.result }, audits });
+  return makeAttackResult(LEADER_ATTACK, [round], { options: { protocol: 'raft' } });
+}
+
+const NO_HARM: Harm = { name: 'none', reason: /^$/u };
+
+test('an honest leader holds', async () => {
+  const { verdict, rounds } = await play(NO_HARM);
+  expect(verdict).toBe('held');
+  expect(rounds[0]?.answers?.checked).toBeGreaterThan(COMMANDS - 20);
+  expect(rounds[0]?.audits[0]?.found).toBeGreaterThan(COMMANDS / 3);
+});
+
+test.for(HARMS)('plain Raft falls to $name', async (harm) => {
+  const { verdict, reasons } = await play(harm);
+  expect(verdict).toBe('fell');
+  expect(reasons.join('\n')).toMatch(harm.reason);
+});
+
+test.for([
+  ['unknown', true, 'held'],
+  ['unknown', false, 'held'],
+  ['not-applied', false, 'held'],
+  ['not-applied', true, 'fell'],
+] as const)(
+  'writes with the outcome %s that are executed (%s): %s',
+  async ([outcome, isExecuted, verdict]) => {
+    const around: Faults['around'] = async (number, execute) => {
+      if (number % 31 !== 0) return execute();
+      if (isExecuted) await Promise.resolve(execute()).catch(() => undefined);
+      throw clientError('timeout', 'no answer', { outcome });
+    };
+    expect((await play(NO_HARM, { around })).verdict).toBe(verdict);
+  },
+);
+
+test('a page may end early, if it says where the next one begins', async () => {
+  const result: Tamper = (r) => void (r.next = r.items.pop()!.key);
+  expect((await play({ ...NO_HARM, name: 'scan', result })).verdict).toBe('held');
+});
+
+const forge = (model: KeyValueModel): void => {
+  const place = { index: 999, order: 0, nowMs: 0 };
+  model.execute({ type: 'put', key: utf8('mallory/1'), value: 1n }, place);
+};
+
+test('only an attacker with a stolen key may write below its prefix', async () => {
+  const audit = { stolenPrefix: 'mallory/' };
+  expect((await play(NO_HARM, { finally: forge, audit })).verdict).toBe('held');
+  expect((await play(NO_HARM, { finally: forge })).verdict).toBe('fell');
+});
+
+test('a node that is behind has not lost what it lacks, but may hold no forgery', async () => {
+  const audit = { isBehind: true };
+  expect((await play(NO_HARM, { finally: ({ cells }) => cells.clear(), audit })).verdict).toBe(
+    'held',
+  );
+  expect((await play(NO_HARM, { finally: forge, audit })).verdict).toBe('fell');
+});

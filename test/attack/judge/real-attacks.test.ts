@@ -1,0 +1,115 @@
+/** Attack scripts against real processes. The verdict must be `fell`, with the reason for exactly that harm. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { afterAll, expect, test } from 'vitest';
+import { readLabReport } from '../../../scripts/attack/result.ts';
+import { root, run } from '../../../scripts/run.mjs';
+import { HARMS, typeOf } from './harms.ts';
+import type { Harm } from './harms.ts';
+
+const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-judge-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const RAFT = ['--protocol', 'raft', '--nodes', '3'];
+
+async function attack(file: string, flags: readonly string[]) {
+  const json = path.join(directory, 'result.json');
+  const short = ['--seconds', '1', '--clients', '2', '--in-flight', '4', '--json', json];
+  const launcher = path.join(root, 'scripts/attack.mjs');
+  const { output } = await run(process.execPath, [launcher, file, ...short, ...flags]);
+  const [result] = readLabReport(json).results;
+  return { output, verdict: result?.verdict, reasons: result?.reasons.join('\n') };
+}
+
+function saved(fields: string): string {
+  const file = path.join(directory, 'harm.mjs');
+  writeFileSync(
+    file,
+    `const seen = {};\nexport default { name: 'harm', role: 'leader', ${fields} };`,
+  );
+  return file;
+}
+
+function hooksOf(harm: Harm): string {
+  const { result, command, index, timestamp } = harm;
+  const tamper = (what: string, change: unknown): string => `(bytes) => {
+    const decoded = node.decode${what}(bytes);
+    return decoded?.type === '${typeOf(harm)}' ? node.encode${what}((${String(change)})(decoded) ?? decoded) : bytes;
+  }`;
+  if (result) return `onReply(m, _, node) { node.mapResults(m, ${tamper('Result', result)}); }`;
+  if (index)
+    return `onReply({ signed: { statement: s } }) { if (s.index) s.index = (${String(index)})(s.index); }`;
+  const change = command
+    ? `for (const r of e.content.requests ?? []) r.commands = r.commands.map(${tamper('Command', command)});`
+    : `e.header.timestamp = seen[e.header.index] ??= (${String(timestamp)})(e.header.timestamp);`;
+  return `onSend(m, _, node) { for (const e of m.entries ?? []) { ${change} } }`;
+}
+
+const FORGERY = HARMS.find(({ name }) => name.includes('a key of nobody'))!;
+
+test('a leader of plain Raft forges a record, and the lab finds it and shows what the script printed', async () => {
+  const prints = "onTick() { if (!seen.tick) console.log('a line of mine'); seen.tick = true; }";
+  const file = saved(`${hooksOf(FORGERY)}, ${prints}`);
+  const { output, verdict, reasons } = await attack(file, [...RAFT, '--verbose']);
+  expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORGERY.reason)]);
+  expect(output).toContain('printed: a line of mine');
+  // One second is too short for the promise about slow leaders.
+  expect(output).toMatch(/attacked for (9|\d\d) s/u);
+});
+
+const SWALLOW = "onReceive: (m) => (['client-request', 'forward'].includes(m.kind) ? [] : [m])";
+
+test.for([
+  ...HARMS.map((harm) => ({ ...harm, hooks: hooksOf(harm), flags: RAFT })),
+  { name: 'an outage', hooks: SWALLOW, flags: RAFT, reason: /nothing was acknowledged for/u },
+  {
+    name: 'an outage by three of four nodes of Tangaroa',
+    hooks: SWALLOW,
+    flags: ['--traitors', '3'],
+    reason: /nothing was acknowledged for/u,
+  },
+  {
+    name: 'the censorship of one client',
+    hooks: `onReply: (m, client) => ((seen.victim ??= m.results && client) === client ? [] : [m])`,
+    flags: RAFT,
+    reason: /^the client \w+ waited for \d+ ms/u,
+  },
+  {
+    name: 'a slow leader',
+    hooks: 'onReply(m, client, node) { node.delay(900, () => node.reply(client, m)); return []; }',
+    flags: RAFT,
+    reason: /^writes took \d+ ms on average for 7 s/u,
+  },
+  {
+    name: 'a follower that begins a term',
+    hooks: `role: 'follower', onTick(node) {
+      const last = { index: 1, term: 0 };
+      seen.term ??= node.status.term + 1;
+      if (node.status.term < seen.term) node.send('all', { kind: 'request-vote', term: seen.term, isTransfer: true, last });
+    }`,
+    flags: RAFT,
+    reason: /the honest leader \w+ was deposed/u,
+  },
+])('the cluster falls to $name', { tags: 'long' }, async ({ hooks, flags, reason }) => {
+  const { verdict, reasons } = await attack(saved(hooks), flags);
+  expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(reason)]);
+});
+
+test('two colluders fork Tangaroa', { tags: 'long' }, async () => {
+  const file = path.join(root, 'examples/attacks/colluding-fork.js');
+  const { verdict, reasons } = await attack(file, ['--rogues', '2']);
+  expect([verdict, reasons]).toEqual([
+    'fell',
+    expect.stringMatching(/an honest node stopped|different states/u),
+  ]);
+});
+
+test('a hook that never returns fails the round', { tags: 'long' }, async () => {
+  const { verdict, reasons } = await attack(saved('onSend() { for (;;); }'), RAFT);
+  expect([verdict, reasons]).toEqual([
+    'failed',
+    expect.stringMatching(/harm\.mjs: a hook did not return/u),
+  ]);
+});
