@@ -115,3 +115,9 @@ test('the reported command repeats the run', () => {
     minutes: null,
   });
 });
+
+test('plain Raft may have three nodes, and --traitors means --rogues', () => {
+  const args = ['nobody', '--protocol', 'raft', '--nodes', '3', '--traitors', '2'];
+  expect(parseLabArguments(args)).toMatchObject({ nodes: 3, rogues: 2 });
+  expect(() => parseLabArguments([...args, '--rogues', '1'])).toThrow('mean the same');
+});

@@ -70,3 +70,15 @@ test('dear-requests is an alias of expensive-requests', () => {
   expect(selectAttacks('dear-requests')).toEqual([attack]);
   expect(selectAttacks('dear-requests expensive-requests')).toEqual([attack]);
 });
+
+test('an attack of the simulator has the same name in the lab, and former names work in both', () => {
+  for (const attack of LAB_ATTACKS)
+    for (const [first] of 'tangaroa' in attack ? [attack.tangaroa, attack.raft ?? []] : [])
+      // The lab has this attack by a follower and by a leader.
+      if (typeof first === 'string' && attack.name !== 'poisoned-leader')
+        expect(first).toBe(attack.name);
+  expect([attackNamed('ghost').name, getAttackByName('ghost').name]).toEqual([
+    'dead-leader',
+    'dead-leader',
+  ]);
+});

@@ -47,7 +47,7 @@ const LIES: readonly Lie[] = [
     'put',
     'type',
     'put .*: the error forbidden',
-    () => ({ type: 'error', code: 'forbidden', operation: null }),
+    (r) => (r.revision.index % 8 ? r : { type: 'error', code: 'forbidden', operation: null }),
   ],
   ['get', 'no value', 'get .*: value is null', (r) => void (r.found = null)],
   [
