@@ -1,6 +1,6 @@
 /**
- * A log is empty if it has no entry but the genesis. Its node has accepted nothing, so it cannot contradict itself (D1),
- * and may begin again with the same key.
+ * A log is empty if it has no entry but the genesis. Its node has accepted nothing, so it cannot contradict itself
+ * (D1), and may begin again with the same key.
  */
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
@@ -62,7 +62,7 @@ async function holdsOnlyGenesis(directory: string): Promise<boolean> {
   }
 }
 
-/** Deletes an empty log, and the files that belong to it. The log goes last, so that an interruption leaves it empty. */
+/** Deletes an empty log, and its other files. The log goes last, so that an interruption leaves it empty. */
 export async function discardEmptyLog(directory: string): Promise<void> {
   for (const name of [WRITE_COUNTER_FILE, STATE_MACHINE_NAME_FILE, 'state'])
     await rm(join(directory, name), { recursive: true, force: true });

@@ -9,7 +9,7 @@ test.each([
   ['ops:signer,reader,b:admin', 'ops=signer,reader b=admin'],
   ['a:reader,writer:a/,b:compactor,writer:b/', 'a=reader,writer:a/ b=compactor,writer:b/'],
   ['ops:signer,reader:reader,writer:writer', 'ops=signer reader=reader writer=writer'],
-  ['ops:admin,app,writer', 'ops=admin app=writer writer=writer'],
+  ['ops:admin,writer,app', 'ops=admin writer=writer app=writer'],
 ])('--client %s', (text, meant) => {
   expect(
     collectClients(text)

@@ -1,6 +1,6 @@
 /**
- * Kills each command that changes something at one step after another, repeats it, and repeats it with a corrected flag.
- * Each run must do what it was last told, or refuse and change nothing. The rows share a cluster, and run in order.
+ * Kills each command that changes something at one step after another, repeats it, and repeats it with a corrected
+ * flag. Each run must do what it was last told, or refuse and change nothing. The rows share a cluster, in order.
  *
  * @module-tag long
  */

@@ -168,7 +168,7 @@ function startStep({ shown }: ParticipantKeyDirectory): string {
 }
 
 /**
- * Whether an earlier run has completed the directory for this cluster. A run that was interrupted may have left an empty
+ * Whether an earlier run has completed the directory for this cluster. An interrupted run may have left an empty
  * log, which is discarded.
  *
  * @throws CliError if the directory has the log of another cluster
@@ -189,7 +189,7 @@ async function isComplete(
   });
 }
 
-/** Copies the party's keys from the old cluster's directory, and retires the old nodes. Returns notes about the keys. */
+/** Copies the party's keys from the old cluster's directory, and retires the old nodes. Returns notes to print. */
 async function takeOver(
   source: RestoreSource,
   { document, configuration }: Genesis,

@@ -24,7 +24,7 @@ function roleIn(text: string): string | null {
 /** Whether `part`, which follows a comma, continues the role of `client` instead of naming another client. */
 function continuesRole(client: string, part: string): boolean {
   const [role, own] = [roleIn(client), roleIn(part)];
-  if (role === null) return false;
+  if (role === null || role === 'admin') return false;
   const fits = isRole(`${role},${part}`);
   if (own !== null && !isRole(own)) return fits;
   if (own === null && fits) return true;
