@@ -49,6 +49,9 @@ test('the page has the limits of the attack lab', () => {
   expect(text).toContain(`singled out within ${victimTimeoutsMax}`);
   expect(text).toContain(`about ${ATTACK_TOLERANCES.slowMs} ms on average`);
   expect(text).toContain(`within ${ATTACK_TOLERANCES.slowForMs / 1_000} s if it is throttled`);
+  expect(text).toContain(
+    `within ${ATTACK_TOLERANCES.delaysForMs / 1_000} s if it delays everything`,
+  );
   expect(text).toContain(`below ${peakBytesMax / 2 ** 20} MiB`);
 });
 

@@ -22,6 +22,8 @@ export const ATTACK_TOLERANCES = {
   /** A leader answers within about this time on average, or loses its term within `slowForMs` (S5). */
   slowMs: 100,
   slowForMs: 7_000,
+  /** It loses its term within this time if it delays every write. */
+  delaysForMs: 3_000,
   /** The memory limit of each honest node. */
   peakBytesMax: 512 * 2 ** 20,
 } as const;
@@ -35,6 +37,8 @@ export interface TimeLimits {
   readonly slowMs: number;
   /** How long leaders may be slow; null if the attacker runs no member that could lead. */
   readonly slowForMs: number | null;
+  /** How long they may delay every write. */
+  readonly delaysForMs: number;
 }
 
 /** S3, S5: timeouts and the limit for slowness double at most this often. */
@@ -48,7 +52,7 @@ export function timeLimitsOf(
   { attack: { by }, nodes, rogues }: AttackerScope & { readonly attack: Pick<LabAttack, 'by'> },
   electionTimeoutMs: number,
 ): TimeLimits {
-  const { timeoutsMax, victimTimeoutsMax, slowMs, slowForMs } = ATTACK_TOLERANCES;
+  const { timeoutsMax, victimTimeoutsMax, slowMs, slowForMs, delaysForMs } = ATTACK_TOLERANCES;
   const leaders = by === 'leader' ? Math.max(1, Math.min(rogues, faultsTolerated(nodes))) : 1;
   const factors = Array.from({ length: leaders }, (_, at) => 2 ** Math.min(at, DOUBLINGS_MAX));
   const timeoutMs = electionTimeoutMs * factors.reduce((sum, factor) => sum + factor);
@@ -57,7 +61,19 @@ export function timeLimitsOf(
     waitMs: victimTimeoutsMax * timeoutMs,
     slowMs: slowMs * Math.max(...factors),
     slowForMs: by === 'leader' || by === 'follower' ? leaders * slowForMs : null,
+    delaysForMs: Math.max(leaders * delaysForMs, timeoutsMax * timeoutMs),
   };
+}
+
+/**
+ * S5: the mean latency that voters accept on a machine on which writes usually take `usualMs`. They allow a leader two
+ * ticks and three rounds, and an answer takes another round.
+ */
+export function toleratedLatencyMs(
+  { slowMs }: Pick<TimeLimits, 'slowMs'>,
+  usualMs: number,
+): number {
+  return Math.max(slowMs, (slowMs / ATTACK_TOLERANCES.slowMs) * (50 + 4 * usualMs));
 }
 
 /** The time that an attack may need to take effect. */

@@ -9,6 +9,7 @@ import { serveParent } from '../../../bench/cluster/worker.ts';
 import { errorText } from '../../../src/base/text.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, RECONNECTING_CLIENT } from '../lab/cluster.ts';
+import type { TimeLimits } from '../lab/targets.ts';
 import { auditRecords } from './audit.ts';
 import type { DataAuditOptions, DataAuditResult } from './audit.ts';
 import { LoadClient } from './client.ts';
@@ -38,8 +39,7 @@ export type LoadWorkerRequest =
   | { readonly type: 'begin' }
   /** Begins a phase, and ends the one before. `pids` are the processes of the nodes. */
   | { readonly type: 'phase'; readonly name: RoundPhase; readonly pids: readonly number[] }
-  /** `slowForMs` is how long a leader may be slow; null if no leader is faulty. */
-  | { readonly type: 'end'; readonly slowForMs: number | null }
+  | { readonly type: 'end'; readonly limits: TimeLimits }
   /** Only after `end`. The response is a `DataAuditResult`, or a text that says why there is none. */
   | ({ readonly type: 'audit' } & DataAuditOptions);
 
@@ -107,7 +107,7 @@ async function drain(everybody: readonly LoadClient[]): Promise<number> {
   return overMs;
 }
 
-async function end(slowForMs: number | null): Promise<LoadReport> {
+async function end(limits: TimeLimits): Promise<LoadReport> {
   const everybody = [...clients, ...victims];
   const overMs = await drain(everybody);
   const [before, during, after] = ROUND_PHASES.map((name, at): TimeInterval => {
@@ -125,7 +125,7 @@ async function end(slowForMs: number | null): Promise<LoadReport> {
     curve: throughputCurve(clients, before.fromMs, overMs),
     victimCurve: throughputCurve(victims, before.fromMs, overMs),
     answers: history.result,
-    service: measureService(everybody, { before, during, after }, stalls.samples, slowForMs),
+    service: measureService(everybody, { before, during, after }, stalls.samples, limits),
     turnedAway: newcomers?.turnedAway ?? [],
     lastFailure: everybody.map(({ lastFailure }) => lastFailure).find((text) => text !== '') ?? '',
   };
@@ -157,7 +157,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
       stalls.pids = [process.pid, ...request.pids];
       return null;
     case 'end':
-      return end(request.slowForMs);
+      return end(request.limits);
     case 'audit':
       return audit(request).catch(errorText);
   }

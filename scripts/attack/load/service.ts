@@ -1,4 +1,6 @@
 /** Measures how long clients waited during and after an attack, for the promises about progress. */
+import { toleratedLatencyMs } from '../lab/targets.ts';
+import type { TimeLimits } from '../lab/targets.ts';
 import type { CompletedOperation, LoadClient } from './client.ts';
 import { longestGap } from './figures.ts';
 import type { RoundPhase, TimeInterval } from './figures.ts';
@@ -18,6 +20,8 @@ export interface ServiceFigures {
   readonly wait: MeasuredTime & { readonly client: string };
   /** The highest mean latency of writes in any window of the attack; null if no window was measured. */
   readonly slowest: MeasuredTime | null;
+  /** The longest time in which no write took less than `beyondMs`. */
+  readonly delay: MeasuredTime & { readonly beyondMs: number };
   /** The mean latency of writes before the attack. */
   readonly usualMs: number;
   /** The highest share of one second for which the machine stalled. */
@@ -29,13 +33,14 @@ type Operations = Pick<LoadClient, 'name' | 'inFlight' | 'done'>;
 
 const STEP_MS = 250;
 const SECOND_MS = 1_000;
+/** S5: a leader's debt grows at nearly its full rate only if the leader takes several times as long as it may. */
+const DELAY_FACTOR = 3;
 
-/** `windowMs` is the length of the windows for `slowest`. */
 export function measureService(
   clients: readonly Operations[],
   { before, during, after }: Readonly<Record<RoundPhase, TimeInterval>>,
   stalls: readonly StallSample[],
-  windowMs: number | null,
+  limits: Pick<TimeLimits, 'slowMs' | 'slowForMs'>,
 ): ServiceFigures {
   const net = netClock(stalls);
   const measure = (by: (clock: Clock) => number): MeasuredTime => ({
@@ -55,13 +60,16 @@ export function measureService(
     loopsOf(client).map((done) => ({ client: client.name, ...gapOf(done) })),
   );
   const longest = waits.reduce((a, b) => (b.ms > a.ms ? b : a));
-  const windows = windowMs === null ? [] : windowsOf(during, windowMs);
+  const windows = limits.slowForMs === null ? [] : windowsOf(during, limits.slowForMs);
+  const usualMs = highestMean(writes, [before], (atMs) => atMs);
+  const beyondMs = DELAY_FACTOR * toleratedLatencyMs(limits, usualMs);
   const seconds = windowsOf({ fromMs: during.fromMs, toMs: after.toMs }, SECOND_MS);
   return {
     outage: gapOf(all),
     wait: { ...longest, netMs: Math.max(...waits.map(({ netMs }) => netMs)) },
     slowest: windows.length === 0 ? null : measure((clock) => highestMean(writes, windows, clock)),
-    usualMs: highestMean(writes, [before], (atMs) => atMs),
+    delay: { ...gapOf(writes.filter(({ tookMs }) => tookMs < beyondMs)), beyondMs },
+    usualMs,
     stalledShare: Math.max(
       0,
       ...seconds.map(({ fromMs, toMs }) => 1 - (net(toMs) - net(fromMs)) / SECOND_MS),

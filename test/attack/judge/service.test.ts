@@ -40,7 +40,7 @@ function judge(
     { atMs: fromMs, stalledMs: 0 },
     { atMs: toMs, stalledMs: share * (toMs - fromMs) },
   ];
-  const service = measureService(clients, PHASES, samples, 7_000);
+  const service = measureService(clients, PHASES, samples, makeRound().limits);
   const round = makeRound({ load: { ...load(), service } });
   const { verdict, reasons } = makeAttackResult(LEADER_ATTACK, [round], {
     options: { protocol: 'raft' },
@@ -83,7 +83,12 @@ test.for<[string, Latency, RegExp, Parameters<typeof judge>[1]?]>([
   ],
   ['a leader within the limit', slow(120), /^held/u],
   ['a slow leader', slow(200), /^fell: writes took 200 ms on average for 7 s/u],
-  ['a slow leader that is replaced', slow(1_000, 5_000), /^held/u],
+  ['a slow leader that is replaced', slow(1_000, 4_000), /^held/u],
+  [
+    'a leader that delays everything for 4 s',
+    slow(1_000, 6_000),
+    /^fell: every write took more than 390 ms for 4020 ms/u,
+  ],
   [
     'slow writes while processes wait for cores',
     slow(200),
