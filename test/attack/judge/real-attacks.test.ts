@@ -72,13 +72,17 @@ test.for([
   },
   {
     name: 'the censorship of one client',
-    hooks: `onReply: (m, client) => ((seen.victim ??= m.results && client) === client ? [] : [m])`,
+    hooks: `onReceive(m) {
+      const isServed = ({ statement: { client } }) => client !== (seen.victim ??= client);
+      if (m.kind === 'client-request') return isServed(m.request) ? [m] : [];
+      if (m.kind === 'forward') return (m.requests = m.requests.filter(isServed)).length ? [m] : [];
+    }`,
     flags: RAFT,
     reason: /^the client \w+ waited for \d+ ms/u,
   },
   {
     name: 'a slow leader',
-    hooks: 'onReply(m, client, node) { node.delay(900, () => node.reply(client, m)); return []; }',
+    hooks: 'onSend(m, to, node) { node.delay(400, () => node.send(to, m)); return []; }',
     flags: RAFT,
     reason: /^writes took \d+ ms on average for 7 s/u,
   },
