@@ -212,6 +212,7 @@ export class SimCluster implements SimNodeEnvironment {
       if (next === null || next > untilMs) return;
       this.scheduler.step();
       await this.#runtime.settled();
+      this.checkers.throwFirstViolation();
       for (const node of this.nodes) node.check();
       this.watch?.();
       if (this.scheduler.nowMs - this.#polledMs < POLL_INTERVAL_MS) continue;
@@ -243,7 +244,7 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
       clients: all
         .filter(({ kind }) => kind !== 'guest')
         .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
-      parameters: SIM_SETTINGS_BY_PROTOCOL[plan.protocol].parameters,
+      parameters: (plan.calm ?? SIM_SETTINGS_BY_PROTOCOL[plan.protocol]).parameters,
     },
     digest,
   );

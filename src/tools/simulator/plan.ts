@@ -18,6 +18,8 @@ import type { NetworkFaults } from './network.ts';
 import { randomEtcdPlan, type SimEtcdPlan } from './etcd-plan.ts';
 import type { SimSnapshotPlan } from './snapshot-plan.ts';
 import { randomSnapshotPlan } from './snapshot-plan.ts';
+import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
+import { toCalmPlan } from './calm/plan.ts';
 
 export interface SimPlan {
   readonly protocol: ProtocolName;
@@ -84,6 +86,8 @@ export interface SimPlan {
   readonly expiry: boolean;
   /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
   readonly watches: readonly AttackPlan[] | null;
+  /** Set in a calm seed, which has no fault phase: the parameters of its genesis. */
+  readonly calm?: { readonly parameters: ProtocolParameters };
 }
 
 /** Values that the caller fixes; null leaves them to the seed. */
@@ -104,6 +108,8 @@ export interface SimPlanOverrides {
   readonly etcd: boolean;
   /** Whether every seed watches keys whose values expire. Otherwise only some do. */
   readonly watches: boolean;
+  /** Whether every seed is calm (`calm/run.ts`). Otherwise none is. */
+  readonly calm: boolean;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }
@@ -119,6 +125,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   snapshots: false,
   etcd: false,
   watches: false,
+  calm: false,
   without: [],
 };
 
@@ -128,6 +135,11 @@ export function genesisNodeNames(count: number): readonly NodeId[] {
 
 /** Generates the plan of a seed, and applies the overrides. */
 export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
+  if (fixed.calm) {
+    const honest = { ...fixed, calm: false, traitors: 0, changes: true, healedDelayMs: 1 };
+    const calm = toCalmPlan(randomSimPlan(seed, honest), generatorsOf(seed)('parameters'));
+    return fixed.without.reduce(leaveOut, calm);
+  }
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
   const traitors =

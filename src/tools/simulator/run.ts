@@ -15,6 +15,7 @@ import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liven
 import { randomSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
 import { SimCluster } from './cluster.ts';
+import { runCalmCluster } from './calm/run.ts';
 
 export interface SimRunResult {
   readonly seed: number;
@@ -110,6 +111,7 @@ function formatOptions({
   snapshots,
   etcd,
   watches,
+  calm,
   without,
 }: SimPlanOverrides): string {
   const options = [
@@ -123,6 +125,7 @@ function formatOptions({
     snapshots ? ' --snapshots' : '',
     etcd ? ' --etcd' : '',
     watches ? ' --watches' : '',
+    calm ? ' --calm' : '',
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];
   return options.join('');
@@ -138,7 +141,9 @@ export async function runSeed(
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   try {
-    return await runWorld(world, seed, runtime.openPrograms(world));
+    if (!fixed.calm) return await runWorld(world, seed, runtime.openPrograms(world));
+    const steps = await runCalmCluster(world, world.random.fork());
+    return resultOf(world, seed, steps, { answered: 0, healedMs: 0, boundMs: 0 });
   } catch (error) {
     throw new SimFailure(seed, fixed, error, world);
   }
@@ -173,14 +178,25 @@ async function runWorld(
   const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
   if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
     storm.exercised.set('directed endings', 1);
+  const answered = programs?.answered ?? 0;
+  return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
+}
+
+/** `answered` counts the calls of etcd programs. */
+function resultOf(
+  world: SimCluster,
+  seed: number,
+  faults: ReadonlyMap<string, number>,
+  { answered, healedMs, boundMs }: Pick<SimRunResult, 'answered' | 'healedMs' | 'boundMs'>,
+): SimRunResult {
+  const { plan, scheduler, clients, checkers } = world;
   const terms = Math.max(...world.honestNodes.map((node) => node.status.term));
   return {
     seed,
     plan,
-    faults: Object.fromEntries(storm.exercised),
+    faults: Object.fromEntries(faults),
     attacks: Object.fromEntries([...world.protocol.adversary.exercised, ...clients.exercised]),
-    answered:
-      clients.honest.reduce((sum, client) => sum + client.answered, 0) + (programs?.answered ?? 0),
+    answered: clients.honest.reduce((sum, client) => sum + client.answered, answered),
     terms,
     elections: world.elections.size,
     viewLosses: Math.max(0, terms - world.elections.size),

@@ -100,7 +100,8 @@ export class SimTangaroa implements SimProtocol {
         tangaroaMemoryBounds({
           voters: members,
           clients: clientKeys.all.length,
-          capacityBytes: parameters.capacityBytes,
+          // The administrator of a calm seed may raise the capacity.
+          capacityBytes: this.#sim.plan.calm === undefined ? parameters.capacityBytes : Infinity,
         }),
       ),
       new DurabilityChecker((epoch) => {
@@ -155,7 +156,8 @@ export class SimTangaroa implements SimProtocol {
     const wrapper = this.adversary.wrapperFor(address);
     const wire = tangaroaMessageCodec({ context, verifier, signer });
     const encode: typeof wire.encode = (message) => {
-      if (isChecked && isHonest) this.#specification.sent(self, message, watch.isWatched);
+      if (isChecked && isHonest)
+        this.checkers.guard(() => this.#specification.sent(self, message, watch.isWatched));
       return wire.encode(message);
     };
     const replica = new Replica<PeerMessage>(options, {

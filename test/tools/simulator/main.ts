@@ -39,6 +39,7 @@ const USAGE = `npm run sim -- [options]
   --snapshots      every seed makes snapshots and deletes old entries (default: half of them do)
   --etcd           every seed has programs that speak etcd (default: a quarter of them)
   --watches        every seed has programs that watch values which expire (default: an eighth of them)
+  --calm           every seed has only honest nodes and a good network, and fails at the first election
   --without A,B    leave out these attacks, or other features that --list names
   --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
@@ -65,6 +66,7 @@ const OPTIONS = {
   snapshots: { type: 'boolean' },
   etcd: { type: 'boolean' },
   watches: { type: 'boolean' },
+  calm: { type: 'boolean' },
   without: { type: 'string' },
   json: { type: 'string' },
   shrink: { type: 'boolean' },
@@ -135,7 +137,15 @@ function readFixed(values: Values): SimPlanOverrides {
   const stormMs = storm === null ? null : storm * 1000;
   const healedDelayMs = readNumber(values, 'delay');
   const { changes = false, snapshots = false, etcd = false, watches = false } = values;
-  const features = { changes, snapshots, etcd, watches, without };
+  const { calm = false } = values;
+  if (
+    calm &&
+    (protocol !== 'tangaroa' ||
+      etcd ||
+      [traitors, attacks, storm, healedDelayMs].some((each) => each !== null))
+  )
+    fail('--calm goes only with --nodes, --changes, --snapshots, --watches and --without');
+  const features = { changes, snapshots, etcd, watches, calm, without };
   return { protocol, nodes, traitors, attacks, stormMs, healedDelayMs, ...features };
 }
 

@@ -6,7 +6,7 @@ export function summarizeRuns(outcomes: readonly SimRunResult[], seconds: number
     outcomes.reduce((total, outcome) => total + of(outcome), 0);
   const rate = (outcomes.length / seconds).toFixed(1);
   const slowest = Math.max(0, ...outcomes.map((o) => o.healedMs));
-  const tightest = Math.max(0, ...outcomes.map((o) => (100 * o.healedMs) / o.boundMs));
+  const tightest = Math.max(0, ...outcomes.map((o) => (100 * o.healedMs) / Math.max(1, o.boundMs)));
   const traitorous = outcomes.filter(({ plan }) => plan.traitors.length > 0).length;
   return [
     row(

@@ -23,6 +23,8 @@ const FLOOD = 200;
  * fast.
  */
 const COSTLY_ONCE_IN = 3;
+const BURST = 16;
+const BURST_INTERVAL_MS = 20;
 
 function commandOf(rogue: RogueClient): Uint8Array {
   const key = utf8(`rogue ${rogue.id.slice(0, 8)} ${rogue.random.below(4)}`);
@@ -181,6 +183,43 @@ function manySessions(rogue: RogueClient): void {
   });
 }
 
+/** Sends any earlier request again, however old it is. */
+function replay(rogue: RogueClient): void {
+  const { random, sent } = rogue;
+  if (sent.length > 0) sendToOneOrAll(rogue, random.pick(sent));
+}
+
+/** It is no valid command, so it leaves the state small. */
+const LARGE_COMMAND: Uint8Array = new Uint8Array(limits.valueBytesMax);
+
+/** Runs `act` often and at short intervals. Few calls do so, because large requests make a run slow. */
+function inBurst(rogue: RogueClient, act: () => void): void {
+  if (!rogue.random.chance(1, 2 * COSTLY_ONCE_IN)) return;
+  for (let i = 0; i < BURST; i++) rogue.later(i * BURST_INTERVAL_MS, act);
+}
+
+/** Repeats one large request whose number is used already, so that it is void. */
+function largeVoid(rogue: RogueClient): void {
+  let request: ClientRequest | undefined;
+  inBurst(rogue, () => {
+    request ??= rogue.request([LARGE_COMMAND], { first: 1n, session: 'ff'.repeat(8) });
+    rogue.sendToAll(request);
+  });
+}
+
+/** Sends one node a small request, and then the others a large one with the same number, which they forward in vain. */
+function overtaken(rogue: RogueClient): void {
+  const { random, nodes } = rogue;
+  const winner = random.pick(nodes);
+  inBurst(rogue, () => {
+    rogue.acknowledged = rogue.next - 1n;
+    const small = rogue.request([commandOf(rogue)]);
+    const large = rogue.request([LARGE_COMMAND], { first: small.statement.first });
+    rogue.send(winner, small);
+    rogue.later(random.below(10), () => rogue.sendToAll(large));
+  });
+}
+
 export const ROGUE_CLIENT_ATTACKS: readonly RogueClientAttack[] = [
   { name: 'client: any-numbers', play: anyNumbers },
   { name: 'client: any-numbers', play: anyNumbers },
@@ -191,4 +230,13 @@ export const ROGUE_CLIENT_ATTACKS: readonly RogueClientAttack[] = [
   { name: 'client: forged', play: forged },
   { name: 'client: no-commands', play: noCommands },
   { name: 'client: same-nonce', play: sameNonce },
+];
+
+/** Calm seeds add the attacks whose only possible harm is an election, which other seeds would not notice. */
+export const CALM_SEED_CLIENT_ATTACKS: readonly RogueClientAttack[] = [
+  ...ROGUE_CLIENT_ATTACKS,
+  { name: 'client: replay', play: replay },
+  { name: 'client: replay', play: replay },
+  { name: 'client: large-void', play: largeVoid },
+  { name: 'client: overtaken', play: overtaken },
 ];

@@ -15,7 +15,6 @@ import type { LinearizabilityChecker } from '../checkers/linearizability.ts';
 import type { ClientEpochTracker } from '../clients/epoch-tracker.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { RogueClientAttack } from './rogue-client-attacks.ts';
-import { ROGUE_CLIENT_ATTACKS } from './rogue-client-attacks.ts';
 
 export interface RogueClientDeps {
   readonly scheduler: VirtualTimeScheduler;
@@ -29,11 +28,12 @@ export interface RogueClientDeps {
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly requests: LinearizabilityChecker;
   readonly trace: (what: string) => void;
+  /** The attacks from which the client draws its own, and its longest pause between two. */
+  readonly attacks: readonly RogueClientAttack[];
+  readonly pauseMsMax: number;
 }
 
 export type RequestOverrides = Partial<RequestStatement>;
-
-const PAUSE_MS_MAX = 600;
 
 export class RogueClient {
   readonly id: ClientId;
@@ -59,13 +59,13 @@ export class RogueClient {
     this.random = deps.random;
     this.context = deps.context;
     this.#deps = deps;
-    const drawn = ROGUE_CLIENT_ATTACKS.filter(() => deps.random.chance(1, 2));
-    this.#attacks = drawn.length === 0 ? ROGUE_CLIENT_ATTACKS : drawn;
+    const drawn = deps.attacks.filter(() => deps.random.chance(1, 2));
+    this.#attacks = drawn.length === 0 ? deps.attacks : drawn;
     this.#scheduleNext();
   }
 
   #scheduleNext(): void {
-    this.#deps.scheduler.after(this.random.below(PAUSE_MS_MAX), () => {
+    this.#deps.scheduler.after(this.random.below(this.#deps.pauseMsMax), () => {
       const { name, play } = this.random.pick(this.#attacks);
       this.exercised.set(name, (this.exercised.get(name) ?? 0) + 1);
       this.#deps.trace(name);

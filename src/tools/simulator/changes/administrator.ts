@@ -60,6 +60,11 @@ export class SimAdministrator {
     return this.#isConcluding && this.#pending.length === 0 && this.#finalChange === 'done';
   }
 
+  /** Whether the change that `conclude` asked for is not complete yet. */
+  get isChanging(): boolean {
+    return this.#isConcluding && !this.idle;
+  }
+
   get #configuration(): Configuration {
     return this.#deps.cluster.configuration;
   }

@@ -52,6 +52,7 @@ export const CHECKER_DESCRIPTIONS = {
   'etcd leases': 'no lease ends before its time, and none lives for ever',
   links: 'no honest node closes its link to an honest node or client',
   running: 'no honest node stops, except after a disk failure',
+  calm: 'with --calm: a cluster without a faulty node holds no election, whatever clients and administrators do',
   liveness:
     'after the faults every request is answered, and all honest nodes reach the same state, within the bound',
   promises: 'plain Raft: a vote and a term are durable before a message reveals them',

@@ -68,20 +68,28 @@ export class CheckerSet<M, S> {
   }
 
   finished(): void {
-    if (this.#firstViolation !== null) throw this.#firstViolation.error;
+    this.throwFirstViolation();
     this.notify('finished');
   }
 
-  /**
-   * Runs `check` on each checker. It saves the first violation for `finished` to rethrow, because the node that caused
-   * it may catch the error and go on.
-   */
-  #each(check: (checker: InvariantChecker<M, S>) => void): void {
+  /** Called after every event of a run, because the node or client that caused a violation may have caught it. */
+  throwFirstViolation(): void {
+    if (this.#firstViolation !== null) throw this.#firstViolation.error;
+  }
+
+  /** Runs a check, and saves its violation. Every check that the product's code calls must go through here. */
+  guard(check: () => void): void {
     try {
-      for (const checker of this.#all) check(checker);
+      check();
     } catch (error) {
       this.#firstViolation ??= { error };
       throw error;
     }
+  }
+
+  #each(check: (checker: InvariantChecker<M, S>) => void): void {
+    this.guard(() => {
+      for (const checker of this.#all) check(checker);
+    });
   }
 }

@@ -15,6 +15,10 @@ import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
 import { randomWorkloadProfile } from './workload.ts';
 import type { SimCluster } from '../cluster.ts';
+import {
+  CALM_SEED_CLIENT_ATTACKS,
+  ROGUE_CLIENT_ATTACKS,
+} from '../adversary/rogue-client-attacks.ts';
 
 /** The first of the consecutive seeds from which clients' secret keys are derived. */
 const FIRST_CLIENT_KEY = 1_000;
@@ -25,6 +29,7 @@ export function simClientSecretKey(number: number): Uint8Array {
 
 /** How long a connection stays closed after a node closed it (L2). */
 const RECONNECT_MS = 500;
+const ROGUE_PAUSE_MS_MAX = 600;
 
 export class SimClients {
   readonly #world: SimCluster;
@@ -210,6 +215,7 @@ export class SimClients {
   #makeRogue(id: ClientId, victim: ClientId): RogueClient {
     const world = this.#world;
     const { scheduler, context, checkers, protocol, trace } = world;
+    const { heartbeatIntervalMs } = world.genesis.configuration.parameters;
     return new RogueClient(id, {
       scheduler,
       random: world.random.fork(),
@@ -221,6 +227,8 @@ export class SimClients {
       send: (to, frame) => this.send(id, to, frame),
       requests: checkers.requests,
       trace: (what) => trace.add(scheduler.nowMs, 'rogue', what),
+      attacks: world.plan.calm === undefined ? ROGUE_CLIENT_ATTACKS : CALM_SEED_CLIENT_ATTACKS,
+      pauseMsMax: Math.min(ROGUE_PAUSE_MS_MAX, 30 * heartbeatIntervalMs),
     });
   }
 

@@ -102,7 +102,8 @@ export function openClientInSimulator(id: ClientId, world: SimCluster): Tangaroa
       randomBytes,
       digest: context.digest,
       ed25519,
-      onCounted: (counted) => world.checkers.countedReads.served(counted, world),
+      onCounted: (counted) =>
+        world.checkers.guard(() => world.checkers.countedReads.served(counted, world)),
     },
   );
 }

@@ -241,7 +241,19 @@ export class SimNode {
   }
 
   clientFrame(client: ClientId, frame: Uint8Array): void {
-    if (this.up) this.#process?.host?.clientFrame(client, frame);
+    const process = this.#process;
+    if (this.up) process?.pause.run('input', () => process.host?.clientFrame(client, frame));
+  }
+
+  /** Stops the process until `resume`. Its links stay up. */
+  pause(): void {
+    this.trace('pauses');
+    this.#process?.pause.begin();
+  }
+
+  resume(): void {
+    this.trace('resumes');
+    for (const held of this.#process?.pause.end() ?? []) this.#world.scheduler.after(0, held);
   }
 
   resign(): void {

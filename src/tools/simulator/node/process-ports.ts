@@ -6,6 +6,7 @@ import type { Clock, Links } from '../../../replica/ports.ts';
 import type { ProcessAddress } from '../network.ts';
 import type { SimNodeEnvironment } from './environment.ts';
 import type { NodeObserverDeps } from './observed.ts';
+import type { ProcessPause } from './pause.ts';
 
 export interface SimProcessIoDeps {
   readonly address: ProcessAddress;
@@ -20,6 +21,7 @@ export interface SimProcessIoDeps {
 
 interface Process {
   readonly isAlive: boolean;
+  readonly pause: ProcessPause;
 }
 
 export function simulatedProcessClock(
@@ -27,17 +29,21 @@ export function simulatedProcessClock(
   process: Process,
 ): Clock {
   const { scheduler } = world;
+  const after = (delayMs: number, callback: () => void): void =>
+    scheduler.after(delayMs, () =>
+      process.pause.run('timer', () => (process.isAlive ? callback() : undefined)),
+    );
   return {
     now: (): ClockReadings => ({
       monotonicMs: scheduler.nowMs,
       wallMs: Math.max(0, world.wallMs() + skewMs()),
     }),
-    defer: (callback) => scheduler.after(0, () => (process.isAlive ? callback() : undefined)),
+    defer: (callback) => after(0, callback),
     every: (intervalMs, callback) => {
       let isOver = false;
       const again = (): void =>
-        scheduler.after(intervalMs, () => {
-          if (isOver || !process.isAlive) return;
+        after(intervalMs, () => {
+          if (isOver) return;
           callback();
           again();
         });

@@ -38,6 +38,7 @@ import {
   withLogStoreCheckers,
 } from './observed.ts';
 import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
+import { ProcessPause } from './pause.ts';
 
 export interface SimProcessDeps extends SimProcessIoDeps {
   readonly keys: SimNodeKeys;
@@ -54,6 +55,7 @@ export interface SimProcessDeps extends SimProcessIoDeps {
 }
 
 export class SimProcess {
+  readonly pause: ProcessPause = new ProcessPause();
   readonly #deps: SimProcessDeps;
   #isAlive = true;
   #host: ReplicaHost | null = null;
@@ -271,7 +273,7 @@ export class SimProcess {
     const { address, world, watch } = this.#deps;
     world.network.listen(address, (from, frame) => {
       watch.touch();
-      if (this.#isAlive) host.peerFrame(from, frame);
+      this.pause.run('input', () => (this.#isAlive ? host.peerFrame(from, frame) : undefined));
     });
   }
 

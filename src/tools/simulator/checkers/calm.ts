@@ -1,0 +1,20 @@
+/**
+ * S1: checks that a healthy cluster holds no election. A change of the configuration begins an epoch, whose first term
+ * needs no suspicion (E1). So no node may ever enter a further term.
+ */
+import type { NodeId } from '../../../consensus/model/ids.ts';
+import { InvariantViolation, type InvariantChecker, type NodeLogLine } from './checker.ts';
+
+export class CalmChecker implements InvariantChecker {
+  readonly name = 'calm';
+  /** Each node's last suspicion in its epoch. */
+  readonly #suspicions = new Map<NodeId, string>();
+
+  reported(node: NodeId, { code, text }: NodeLogLine): void {
+    if (code === 'entered-epoch') this.#suspicions.delete(node);
+    if (code === 'suspect') this.#suspicions.set(node, `${node} ${text}`);
+    if (code !== 'entered-term') return;
+    const reasons = [...this.#suspicions.values()].join('; ');
+    throw new InvariantViolation(this.name, `${node} ${text} in a healthy cluster: ${reasons}`);
+  }
+}
