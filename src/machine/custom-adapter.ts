@@ -14,7 +14,7 @@ import {
   CUSTOM_MACHINE_TAG_BYTES,
   type CustomMachineResult,
 } from './custom-encoding.ts';
-import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
+import { watchQueryTime, type QueryTimeLimit } from './query-limit.ts';
 import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
 
 /** Reports errors to the node's log. Clients do not get these texts, because they may differ from node to node. */
@@ -40,7 +40,7 @@ class CustomMachineAdapter implements RawMachine {
     const decoded = decodeCustomMachineCommand(command);
     if (!decoded.ok) return encodeError('invalid-command');
     const { type, body } = decoded.value;
-    if (type === 'query') return this.#ask(body, context, this.#limit);
+    if (type === 'query') return this.#askInLog(body, context);
     const { id, role } = context.client;
     // P2: a role that is limited to key prefixes is refused, because the node cannot know what a custom state machine's
     // keys mean.
@@ -68,27 +68,29 @@ class CustomMachineAdapter implements RawMachine {
   async query(query: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
     const decoded = decodeCustomMachineCommand(query);
     if (!decoded.ok || decoded.value.type !== 'query') return encodeError('invalid-query');
-    // No time limit is passed, because the executor already enforces one for queries that bypass the log.
-    return this.#ask(decoded.value.body, context, null);
+    return this.#ask(decoded.value.body, context);
   }
 
-  async #ask(
-    body: Uint8Array,
-    context: RawQueryContext,
-    limit: QueryTimeLimit | null,
-  ): Promise<Uint8Array> {
+  /** A6: a slow query in the log is reported, but never canceled. Its result enters the state, which no clock may influence. */
+  #askInLog(body: Uint8Array, context: RawContext): Promise<Uint8Array> {
+    const answer = this.#ask(body, context);
+    const limit = this.#limit;
+    if (limit !== null)
+      watchQueryTime(answer, limit.every, () => {
+        const text = `a query in entry ${context.index} has run for ${limits.queryMsMax / 1_000} s, and all later entries wait for it`;
+        limit.onTimeout(new Error(text));
+      });
+    return answer;
+  }
+
+  async #ask(body: Uint8Array, context: RawQueryContext): Promise<Uint8Array> {
     const machine = this.#machine;
     if (machine.query === undefined) return encodeError('invalid-query');
     if (!isBasicClientRole(context.client.role)) return encodeError('forbidden');
     const reader = new CustomMachineStore(context, null, this.#onLate);
-    const answer = (): Answer | Promise<Answer> => {
-      const asked = machine.query?.(new Uint8Array(body), reader, queryContextOf(context));
-      if (limit === null) return asked;
-      // A6: time spent waiting for the disk does not count against the limit. Otherwise a node with a slow disk would
-      // time out, and store a different result than its peers.
-      return withQueryTimeout(Promise.resolve(asked), limit, () => !reader.isReading);
-    };
-    const result = await this.#run(context, reader, answer);
+    const result = await this.#run(context, reader, () =>
+      machine.query?.(new Uint8Array(body), reader, queryContextOf(context)),
+    );
     if (result.type === 'error' && result.code === 'forbidden')
       this.#report('command-failed', new Error('a query only reads: write in apply'));
     return encodeCustomMachineResult(result);
@@ -113,10 +115,6 @@ class CustomMachineAdapter implements RawMachine {
       failure = { error };
     }
     const code = store.end();
-    if (failure?.error instanceof QueryTimeout) {
-      await store.cancel();
-      return errorResult('query-timeout');
-    }
     if (store.hasScans) await store.closeScans();
     if (code === 'too-many-operations') {
       const text = `a command took more than ${limits.commandStepsMax} steps: split it into smaller commands`;
@@ -148,7 +146,7 @@ function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {
   return { room: Math.max(0, budget.room() - CUSTOM_MACHINE_TAG_BYTES) };
 }
 
-/** Adapts a custom state machine. `limit` is the time limit of queries that go through the log; null for no limit. */
+/** Adapts a custom state machine. `limit` reports slow queries in the log; if it is null, none is reported. */
 export function toRawMachine(
   machine: Machine,
   report: MachineErrorReporter,

@@ -39,7 +39,6 @@ export class CustomMachineStore implements Store {
   readonly #writable: Writable;
   readonly #onLate: () => void;
   readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
-  #scansReading = 0;
   #steps = 0;
   #hasEnded = false;
   #abortCode: ResultCode | null = null;
@@ -99,20 +98,6 @@ export class CustomMachineStore implements Store {
     return this.#abortCode;
   }
 
-  /** Whether a scan waits for the database. */
-  get isReading(): boolean {
-    return this.#scansReading > 0;
-  }
-
-  /**
-   * A6: closes the scans of a canceled query, and charges the query the maximum number of steps. Its real number of
-   * steps differs between nodes, so later commands of the entry would get different budgets.
-   */
-  async cancel(): Promise<void> {
-    this.#context.budget.begin(0, Math.max(0, limits.commandStepsMax - this.#steps));
-    await this.closeScans();
-  }
-
   get hasScans(): boolean {
     return this.#scans.length > 0;
   }
@@ -130,25 +115,17 @@ export class CustomMachineStore implements Store {
 
   async *#rows(start: Uint8Array, end: Uint8Array | null): AsyncGenerator<Row, void, undefined> {
     if (!this.#step(this.#context.scanReads)) return;
-    this.#scansReading++;
     try {
       for await (const [key, value] of this.#context.state.scan(start, end)) {
         // `#step` is not called here, because the scan has already charged the row to the budget.
         if (this.#isLate()) return;
         if (++this.#steps > limits.commandStepsMax) this.#stop('too-many-operations');
-        this.#scansReading--;
-        try {
-          yield [new Uint8Array(key), new Uint8Array(value)];
-        } finally {
-          this.#scansReading++;
-        }
+        yield [new Uint8Array(key), new Uint8Array(value)];
       }
     } catch (error) {
       if (this.#isLate()) return;
       if (error instanceof ReadBudgetError) this.#stop('too-many-operations');
       throw this.#abortCode === null ? this.#failed(error) : error;
-    } finally {
-      this.#scansReading--;
     }
   }
 

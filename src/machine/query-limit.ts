@@ -4,7 +4,8 @@ import { limits } from '../base/limits.ts';
 export interface QueryTimeLimit {
   /** Runs `callback` every `intervalMs` until the returned function is called. */
   readonly every: (intervalMs: number, callback: () => void) => () => void;
-  readonly onTimeout: (error: QueryTimeout) => void;
+  /** Reports a query that has exceeded the limit. */
+  readonly onTimeout: (error: Error) => void;
 }
 
 export class QueryTimeout extends Error {
@@ -21,25 +22,36 @@ export class QueryTimeout extends Error {
  */
 const TICKS = 10;
 
+/** Calls `onLate` once if `answer` has not settled within the time limit. */
+export function watchQueryTime(
+  answer: Promise<unknown>,
+  every: QueryTimeLimit['every'],
+  onLate: () => void,
+): void {
+  let ticks = 0;
+  const stop = every(limits.queryMsMax / TICKS, () => {
+    if (++ticks < TICKS) return;
+    stop();
+    onLate();
+  });
+  answer.then(stop, stop);
+}
+
 /**
- * Settles like `answer`, unless the time runs out. `isCounted` says whether the current tick counts against the limit.
+ * Settles like `answer`, unless the time runs out.
  *
  * @throws QueryTimeout
  */
 export function withQueryTimeout<T>(
   answer: Promise<T>,
   { every, onTimeout }: QueryTimeLimit,
-  isCounted: () => boolean = () => true,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    let ticks = 0;
-    const stop = every(limits.queryMsMax / TICKS, () => {
-      if (!isCounted() || ++ticks < TICKS) return;
-      stop();
+    watchQueryTime(answer, every, () => {
       const error = new QueryTimeout();
       onTimeout(error);
       reject(error);
     });
-    answer.finally(stop).then(resolve, reject);
+    answer.then(resolve, reject);
   });
 }

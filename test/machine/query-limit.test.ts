@@ -67,49 +67,16 @@ test('A6: a query is canceled at the limit, and its snapshot and scans are close
   await machine.close();
 });
 
-test('A6: a query that was ordered in the log is canceled, too, so that later entries are applied', async () => {
-  const { order, advance, resources } = await setUp();
+test('A6: a query in the log is reported at the limit, but its result does not depend on its duration', async () => {
+  let finish = (): void => undefined;
+  const { order, advance, onTimeout, timers } = await setUp(
+    () => new Promise((resolve) => (finish = () => resolve('1'))),
+  );
   const result = order();
-  await advance(limits.queryMsMax);
-  expect(readErrorCode((await result) ?? new Uint8Array())).toBe('query-timeout');
-  expect(resources()).toBe(0);
-});
-
-test('A6: what later commands may read does not depend on how far a canceled query came', async () => {
-  const resultsAfter = async (reads: number) => {
-    const { machine, advance } = await setUp(async (_, state) => {
-      for (let n = 0; n < reads; n++) state.get('a');
-      await NEVER;
-    });
-    const raw = Array.from(
-      { length: limits.entryReadsMax / limits.commandStepsMax + 1 },
-      () => QUERY,
-    );
-    const applied = applyNext(machine, request({ first: 2n, raw }));
-    for (const _ of raw) await advance(limits.queryMsMax);
-    return (await applied)[0]?.results?.map((result) => readErrorCode(result));
-  };
-  const early = await resultsAfter(1);
-  expect([early?.[0], early]).toEqual([
-    'query-timeout',
-    await resultsAfter(limits.commandStepsMax),
-  ]);
-});
-
-test('A6: a slow disk does not change the result of an ordered query', async () => {
-  const { database, order, advance, timers } = await setUp(async (_, state) => {
-    for await (const [, value] of state.scan('')) return value;
-    return '';
-  });
-  const iterator = database.iterator.bind(database);
-  vi.spyOn(database, 'iterator').mockImplementation((options) => {
-    const rows = iterator(options);
-    const nextv = rows.nextv.bind(rows);
-    rows.nextv = (size: number) => advance(10 * limits.queryMsMax).then(() => nextv(size));
-    return rows;
-  });
-  expect((await order())?.at(-1)).toBe(utf8('1')[0]);
-  expect(timers.size).toBe(0);
+  await advance(10 * limits.queryMsMax);
+  finish();
+  expect((await result)?.at(-1)).toBe(utf8('1')[0]);
+  expect([onTimeout.mock.calls.length, timers.size]).toEqual([1, 0]);
 });
 
 test('A6: the reader of the etcd thread has the same limit', async () => {

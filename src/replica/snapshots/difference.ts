@@ -4,6 +4,9 @@ import type { Hash } from '../../consensus/model/ids.ts';
 import { SnapshotRecordReader } from './parts.ts';
 import type { StateRecord } from './parts.ts';
 import type { SnapshotPartStore } from './ports.ts';
+import { formatList, STATE_DIVERGENCE_CAUSES } from '../../base/text.ts';
+import { compareBySigner } from '../../consensus/model/certificate.ts';
+import type { SignedCheckpoint } from './checkpoints.ts';
 
 async function* recordsOf(
   parts: readonly Hash[],
@@ -32,4 +35,13 @@ export async function firstDifferingKey(
     if (order !== 0) return toHex((order < 0 ? one : other)[0]);
     if (!equalBytes(one[1], other[1])) return toHex(one[0]);
   }
+}
+
+/** V2: describes the Checkpoints of one index, of which no quorum is equal. */
+export function describeSplit(split: readonly SignedCheckpoint[]): string {
+  const groups = new Map<Hash, readonly string[]>();
+  for (const { signer, statement } of split.toSorted(compareBySigner))
+    groups.set(statement.snapshot, [...(groups.get(statement.snapshot) ?? []), signer]);
+  const sides = [...groups.values()].map((nodes) => formatList(nodes)).join(' against ');
+  return `no quorum has the same state after entry ${split[0]?.statement.index} (${sides}), so nodes can neither repair their states nor truncate their logs: ${STATE_DIVERGENCE_CAUSES}`;
 }
