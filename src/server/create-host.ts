@@ -59,6 +59,8 @@ export async function createReplicaHost(
         clock,
         snapshots,
         whyRemoved,
+        isBehind: () =>
+          host.isCatchingUp || loaded.epochs.configuration.epoch < newest.configuration.epoch,
       }),
     }),
   });

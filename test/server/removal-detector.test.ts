@@ -46,6 +46,7 @@ function watch(
   newest: EpochHistory,
   answer: (epoch: Epoch) => PeerMessageBody | null,
   settled: Epoch | null = null,
+  isBehind = false,
 ) {
   const clock = new SteppedClock();
   const asked: Epoch[] = [];
@@ -68,6 +69,7 @@ function watch(
     links,
     newest,
     snapshots: { settled },
+    isBehind: () => isBehind,
     clock,
     context,
     ed25519,
@@ -131,4 +133,12 @@ test('a node keeps waiting while no entry is committed there, whatever a faulty 
   expect(watch(epochs, () => empty)).toEqual(waits);
   expect(watch(epochs, () => proofOf(epochs, 0))).toEqual(waits);
   expect(watch(new EpochHistory(cluster.genesis), () => null)).toEqual({ asked: [], reason: null });
+});
+
+test('a node that is behind learns of a removal in an epoch that it does not know yet', () => {
+  const epochs = new EpochHistory(cluster.genesis);
+  const body = proofAfter(epochs, without);
+  const answer = (epoch: Epoch): PeerMessageBody =>
+    epoch === 0 ? { kind: 'succession', body } : proofOf(epochs, 1);
+  expect(watch(epochs, answer, null, true)).toEqual({ asked: [0, 1], reason: REMOVED });
 });

@@ -112,4 +112,9 @@ export const REGRESSIONS: readonly Regression[] = [
     cause:
       'the old voters deleted an entry that two of the next voters lacked, and the new epoch never began its work',
   },
+  {
+    seed: 936008,
+    fixed: { changes: true, snapshots: true },
+    cause: 'a learner that was removed while it downloaded a state never learned of it',
+  },
 ];
