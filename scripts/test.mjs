@@ -57,11 +57,13 @@ const CODE = [
 
 const SEEDS = [
   script('simulator', 'sim', '--seeds', '6'),
+  script('simulator, calm', 'sim', '--calm', '--from', '8', '--seeds', '2'),
   script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '2'),
 ];
 
 const LONG = [
   script('further seeds', 'sim', '--from', '7', '--seeds', '40'),
+  script('calm seeds', 'sim', '--calm', '--seeds', '60'),
   script('many seeds', 'sim', '--from', '1001', '--minutes', '3'),
   script('many seeds of plain Raft', 'sim', '--protocol=raft', '--from', '1001', '--minutes', '1'),
   script('mutants', 'mutants'),

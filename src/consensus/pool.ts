@@ -4,12 +4,13 @@
  */
 import { limits } from '../base/limits.ts';
 import type { FinishedRequest } from './core.ts';
-import type { ClientId, Hash, NodeId, Term } from './model/ids.ts';
+import type { ClientId, Hash, LogIndex, NodeId, Term } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 import { lastSequenceNumber } from './model/request.ts';
 import { FORWARD_BATCH_LIMITS, ForwardQueue, UnorderedRequests } from './pool/queues.ts';
 import type { ForwardBatchLimits, PendingRequest } from './pool/queues.ts';
 import { ExecutedSequenceNumbers } from './pool/executed-numbers.ts';
+import { VoidForwardLimiter } from './pool/void-forwards.ts';
 
 /**
  * The pool space that is used by the requests from one voter (their _origin_), or from one client through that voter.
@@ -33,11 +34,15 @@ export class RequestPool {
   #term: Term | null = null;
   readonly #usage = new Map<string, PoolUsage>();
   readonly #executedNumbers = new ExecutedSequenceNumbers();
+  /** Own requests that were forwarded, and not yet looked up in this node's state. */
+  readonly #unchecked = new Map<Hash, ClientRequest>();
+  readonly #voidForwards = new VoidForwardLimiter();
   #bytes = 0;
 
   constructor(self: NodeId, capacityBytes: number, voters: number) {
     this.#self = self;
-    this.#shareBytes = Math.floor(capacityBytes / voters);
+    // A share must hold the largest request, which could otherwise never be ordered.
+    this.#shareBytes = Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
   }
 
   get size(): number {
@@ -61,6 +66,8 @@ export class RequestPool {
       own: this.#own.size,
       forwards: this.#forwards.size,
       unordered: this.#unordered.size,
+      unchecked: this.#unchecked.size,
+      waiting: this.#voidForwards.size,
       ...this.#executedNumbers.sizes,
     };
   }
@@ -110,12 +117,13 @@ export class RequestPool {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
   }
 
-  /** Keeps a request unless it was executed. Returns false if its origin's or its client's share is full (S4). */
+  /** Keeps a request unless it was executed. Returns false if a share is full, or its client must wait (S4). */
   add(request: ClientRequest, origin: NodeId, nowMs: number): boolean {
     if (this.wasExecuted(request)) return true;
     const known = this.#byDigest.get(request.digest);
     if (known !== undefined && (known.origin === origin || origin !== this.#self)) return true;
     const client = request.statement.client;
+    if (origin === this.#self && this.#voidForwards.mustWait(client, nowMs)) return false;
     const ofClient = this.#usageOf(`${origin} ${client}`);
     if (!this.#fits(request.bytes.length, this.#usageOf(origin).bytes, ofClient)) return false;
     // Another voter forwarded this request, and now its client has sent it to this node directly. From now on this node
@@ -153,26 +161,37 @@ export class RequestPool {
     ofClient?.delete(digest);
     if (ofClient?.size === 0) this.#byClient.delete(statement.client);
     this.#own.delete(digest);
+    this.#unchecked.delete(digest);
     this.#forwards.delete(pending.request);
     this.#unordered.delete(pending);
     this.#count(pending, -1);
   }
 
+  /** Removes a request that is void or was executed before. Returns whether it was waiting. */
+  discard(digest: Hash, nowMs: number): boolean {
+    const pending = this.#byDigest.get(digest);
+    if (pending === undefined) return false;
+    if (this.#forwards.wasSent(digest)) this.#voidForwards.charge(pending.request, nowMs);
+    this.#remove(pending);
+    return true;
+  }
+
   /**
-   * Removes an executed request. Also removes the requests of the same session that can no longer execute: those that
-   * reuse its sequence numbers, and those that the client has acknowledged (C2, S1).
+   * Removes a request of the entry at `index`. Also removes the requests of the same session that can no longer execute:
+   * those that reuse its sequence numbers, and those that the client has acknowledged (C2, S1).
    */
-  executed(done: FinishedRequest): void {
+  executed(done: FinishedRequest, index: LogIndex, nowMs: number): void {
     this.#executedNumbers.executed(done);
     const own = this.#byDigest.get(done.requestDigest);
-    if (own !== undefined) this.#remove(own);
+    if (done.index !== index) this.discard(done.requestDigest, nowMs);
+    else if (own !== undefined) this.#remove(own);
     const last = lastSequenceNumber(done);
     for (const pending of this.#byClient.get(done.client)?.values() ?? []) {
       const { first, session } = pending.request.statement;
       if (session !== done.session) continue;
       const end = lastSequenceNumber(pending.request.statement);
       const overlaps = done.index > 0 && first <= last && end >= done.first;
-      if (overlaps || first <= done.floor) this.#remove(pending);
+      if (overlaps || first <= done.floor) this.discard(pending.request.digest, nowMs);
     }
   }
 
@@ -214,7 +233,16 @@ export class RequestPool {
     nowMs: number,
     bounds: ForwardBatchLimits = FORWARD_BATCH_LIMITS,
   ): readonly ClientRequest[] {
-    return this.#forwards.next(sinceMs, nowMs, bounds);
+    const requests = this.#forwards.next(sinceMs, nowMs, bounds);
+    for (const request of requests) this.#unchecked.set(request.digest, request);
+    return requests;
+  }
+
+  /** The waiting requests that were forwarded since the last call. */
+  takeUnchecked(): readonly ClientRequest[] {
+    const requests = [...this.#unchecked.values()];
+    this.#unchecked.clear();
+    return requests;
   }
 
   /** Marks all requests as never forwarded, because the leader changed or may have missed some. */

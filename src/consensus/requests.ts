@@ -17,6 +17,21 @@ export function onClientRequest<M>(s: CoreState<M>, request: ClientRequest): voi
   else s.effects.push({ type: 'overloaded', request });
 }
 
+/**
+ * S4: has the node look up in its state the forwarded requests that still wait at a tick. The leader ignores a request
+ * that it has executed, but the pool knows only what was executed since this process started.
+ */
+export function lookUpForwardedRequests<M>(s: CoreState<M>): void {
+  const requests = s.pool.takeUnchecked();
+  if (requests.length > 0) s.effects.push({ type: 'look-up', requests });
+}
+
+/** S1, S4: stops the timer of a request that the state shows to be repeated or void, and answers it (C2). */
+export function onRequestFound<M>(s: CoreState<M>, request: ClientRequest): void {
+  if (s.pool.discard(request.digest, s.now.monotonicMs))
+    s.effects.push({ type: 'repeated', request });
+}
+
 /** S4: a leader accepts requests that voters forward within their shares. */
 export function acceptForwardedRequests<M>(
   s: CoreState<M>,
@@ -32,7 +47,7 @@ export function onEntryApplied<M>(
   executed: readonly FinishedRequest[],
 ): void {
   s.applied = index;
-  for (const done of executed) s.pool.executed(done);
+  for (const done of executed) s.pool.executed(done, index, s.now.monotonicMs);
   const [first] = executed;
   if (first !== undefined) s.batches.executed(first.requestDigest, s.now.monotonicMs);
 }

@@ -7,8 +7,8 @@ import { limits } from '../base/limits.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RequestCountAndBytes } from './machine-entry.ts';
 import { WORK_COST_US } from './work.ts';
+import { DEFAULT_PARAMETERS, type ProtocolParameters } from '../consensus/model/configuration.ts';
 
-const RATE = { max: limits.peerWasteUsMax, perSecond: limits.peerWasteUsPerSecond };
 /**
  * How long reading pauses for a peer whose bucket is empty. The pause refills enough for several messages, which is
  * cheaper than waking up for each one.
@@ -28,6 +28,13 @@ export class PeerRateLimiter {
   readonly #accounts = new Map<NodeId, TokenBucket>();
   /** The highest log index for which peers have been credited. */
   #certified = 0;
+  readonly #rate: { readonly max: number; readonly perSecond: number };
+
+  /** Honest peers repeat their messages in every heartbeat interval (M3), so a shorter one allows more of them. */
+  constructor({ heartbeatIntervalMs }: ProtocolParameters = DEFAULT_PARAMETERS) {
+    const factor = Math.max(1, DEFAULT_PARAMETERS.heartbeatIntervalMs / heartbeatIntervalMs);
+    this.#rate = { max: limits.peerWasteUsMax, perSecond: factor * limits.peerWasteUsPerSecond };
+  }
 
   charge(peer: NodeId, us: number, nowMs: number): void {
     this.#of(peer).take(us, nowMs);
@@ -67,7 +74,7 @@ export class PeerRateLimiter {
   }
 
   #of(peer: NodeId): TokenBucket {
-    const account = this.#accounts.get(peer) ?? new TokenBucket(RATE);
+    const account = this.#accounts.get(peer) ?? new TokenBucket(this.#rate);
     this.#accounts.set(peer, account);
     return account;
   }

@@ -27,6 +27,7 @@ import { ReplyModeRegistry } from './reply-kinds.ts';
 import { SharedReplySender } from './shared-replies.ts';
 import type { LocalNodeStatus } from './status.ts';
 import { WORK_COST_US } from './work.ts';
+import type { ClientRequest } from '../consensus/model/request.ts';
 
 interface ComponentCallbacks<M> {
   readonly onDurable: (ticket: DiskWriteTicket) => void;
@@ -34,6 +35,7 @@ interface ComponentCallbacks<M> {
   /** Called when reads see the state after this entry. */
   readonly onWritten: (index: LogIndex) => void;
   readonly onLoaded: (peer: NodeId, entries: readonly Entry[]) => void;
+  readonly onFound: (request: ClientRequest) => void;
   readonly onIdle: () => void;
   readonly onFailure: (code: ReplicaHostFailureCode, error: unknown) => void;
   readonly onEvent: (event: CoreEvent<M>) => void;
@@ -51,6 +53,8 @@ export interface ReplicaComponents<M extends AnyPeerMessage> {
    * one load per peer at a time.
    */
   readonly load: (effect: Extract<Effect, { type: 'load' }>) => void;
+  /** S4: the pool bounds the number of these lookups. They read only sessions, which are usually in memory. */
+  readonly lookUp: (requests: readonly ClientRequest[]) => void;
   readonly answers: ClientResponder;
   readonly early: EarlyReplySender;
   readonly shared: SharedReplySender;
@@ -78,7 +82,7 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
   const roleOf = createClientRoleLookup(configuration);
 
   const clientAccounts = new ClientFairScheduler();
-  const peerAccounts = new PeerRateLimiter();
+  const peerAccounts = new PeerRateLimiter(parameters);
   const others = members.map(({ id }) => id).filter((id) => id !== self);
   const outbox = new PeerOutbox<M>({ others }, { links, counters, wire });
   const answers = new ClientResponder({
@@ -158,6 +162,12 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
         .readCommitted(from, upTo, fetchEntriesMax, fetchBytesMax)
         .then((entries) => replica.onLoaded(peer, entries), onStoreFailure);
     },
+    lookUp: (requests) => {
+      for (const request of requests)
+        machine
+          .lookup({ ...request.statement, digest: request.digest })
+          .then(({ type }) => type === 'known' && replica.onFound(request), onMachineFailure);
+    },
     peers: new PeerHandler<M>(
       { shareBytes: parameters.capacityBytes / members.length },
       { core, wire, links, counters, nowMs, accounts: peerAccounts, onEvent },
@@ -228,6 +238,8 @@ export function runEffect<M extends AnyPeerMessage>(
       return deps.onSettled?.();
     case 'repeated':
       return parts.clients.repeated(effect.request);
+    case 'look-up':
+      return parts.lookUp(effect.requests);
     case 'overloaded':
       return parts.answers.overloaded(effect.request);
     case 'report':

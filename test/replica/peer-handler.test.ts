@@ -11,6 +11,7 @@ import { PeerHandler } from '../../src/replica/peer-handler.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import { createReportCounters } from '../../src/replica/node-metrics.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
+import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 
 /** A message. `beside` is the number of signatures in it that are cached. */
 interface Said {
@@ -200,3 +201,14 @@ describe('S4, L2: requests that a voter forwards to a new leader that has them a
     expect(hasPaid()).toBe(true);
   });
 });
+
+test.for([100, 10, 1])(
+  'L2, M3: heartbeats every %i ms never exhaust the rate limit of a leader',
+  (heartbeatIntervalMs) => {
+    const accounts = new PeerRateLimiter({ ...DEFAULT_PARAMETERS, heartbeatIntervalMs });
+    const leader = 'n1' as NodeId;
+    for (let nowMs = 0; nowMs < 10_000; nowMs += heartbeatIntervalMs)
+      accounts.charge(leader, 500, nowMs);
+    expect(accounts.waitMs(leader, 10_000)).toBe(0);
+  },
+);

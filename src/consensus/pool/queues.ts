@@ -106,6 +106,10 @@ export class ForwardQueue {
     this.#fresh.set(request.digest, request);
   }
 
+  wasSent(digest: Hash): boolean {
+    return this.#sent.has(digest);
+  }
+
   delete({ digest }: ClientRequest): void {
     this.#fresh.delete(digest);
     this.#sent.delete(digest);

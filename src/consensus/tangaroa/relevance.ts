@@ -20,7 +20,7 @@ import { isForgottenOwnResponse, isUsefulForRollbackCheck } from './rollback.ts'
 import { isRelevantSilenceReport } from './standby.ts';
 import type { TangaroaState } from './state.ts';
 import { isRelevantReadyToVote } from './change.ts';
-import { termRequestedBy } from './suspicion.ts';
+import { isNewSuspicion, termRequestedBy } from './suspicion.ts';
 import {
   electionBaseKey,
   designatedLeader,
@@ -70,7 +70,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return termRequestedBy(s, s.self) <= s.term;
     case 'suspect': {
       const { wanted } = message.signed.statement;
-      if (bringsProof(s, message) || wanted > termRequestedBy(s, signer)) return true;
+      if (bringsProof(s, message) || isNewSuspicion(s, message, from)) return true;
       return wanted <= s.term && mayAnswerStale(s, signer, from);
     }
     case 'succession': {

@@ -5,7 +5,7 @@ import { compareBySigner } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { SuspectMessage, TransferLeadership } from '../model/message.ts';
-import { highestValueOfBlockingSet } from '../model/quorum.ts';
+import { highestValueOfBlockingSet, isBlockingSet } from '../model/quorum.ts';
 import type { SuspectReason } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import type { TangaroaState } from './state.ts';
@@ -24,7 +24,9 @@ const DIAL_ROUND_TRIPS = 5;
  */
 export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectReason): void {
   if (!s.isVoter || wanted <= s.term || wanted > limits.termMax) return;
+  s.isLeaderRogue ||= reason === 'rogue';
   if (wanted <= termRequestedBy(s, s.self)) return;
+  s.suspectedAtMs.set(s.self, s.now.monotonicMs);
   const message: SuspectMessage = {
     kind: 'suspect',
     signed: s.deps.sign({ kind: 'suspect', epoch: s.epoch, wanted, reason }),
@@ -56,15 +58,32 @@ export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string
   suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
-/** S2: keeps the highest requested term of each signer, so that each voter counts once. */
+/**
+ * S2: keeps the highest requested term of each signer, so that each voter counts once. A Suspect counts only if it comes
+ * from its signer, because others could replay one that has ended (S6).
+ */
 export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<SuspectMessage>): void {
   const { signer, statement } = message.signed;
   if (statement.epoch !== s.epoch) return;
-  if (statement.wanted > termRequestedBy(s, signer)) {
+  if (signer === from && statement.wanted >= termRequestedBy(s, signer)) {
     s.suspects.set(signer, message);
+    s.suspectedAtMs.set(signer, s.now.monotonicMs);
     s.suspectsChanged = true;
   }
   if (statement.wanted <= s.term) sendTermProof(s, from);
+}
+
+/** M6, S6: whether a Suspect asks for a higher term than its signer did before, or is due to renew that request. */
+export function isNewSuspicion(
+  s: TangaroaState,
+  { signed }: SuspectMessage,
+  from: NodeId,
+): boolean {
+  const { wanted } = signed.statement;
+  const known = termRequestedBy(s, from);
+  if (signed.signer !== from || wanted < known) return false;
+  const ageMs = s.now.monotonicMs - (s.suspectedAtMs.get(from) ?? -Infinity);
+  return wanted > known || (wanted > s.term && ageMs >= stablePeriodMs(s) / 4);
 }
 
 /**
@@ -174,32 +193,56 @@ function isStalled(s: TangaroaState): boolean {
 /** Checks the timers of section 4, once a tick. */
 export function checkLeaderTimeouts(s: TangaroaState, hasUnreadFrames: boolean): void {
   const next = (s.term + 1) as Term;
-  // If this process was paused, the pause counts as only one tick, because the node could neither dial nor read during
-  // it.
+  // A late tick counts as one tick, because the node could neither dial nor read while it was delayed.
   const passedMs = Math.min(
     s.now.monotonicMs - s.tickedAtMs,
     tickIntervalMs(s.configuration.parameters),
   );
   s.tickedAtMs = s.now.monotonicMs;
   const silent = isSilent(s);
-  if (isUnlinked(s, passedMs) || silent) suspectLeader(s, next, 'silent');
+  const unlinked = isUnlinked(s, passedMs);
+  if (unlinked || silent) suspectLeader(s, next, 'silent');
   const stalled = isStalled(s);
   s.wasStalled ||= stalled;
   // S5: a slow leader is also reported as `stalled`. A new reason would make nodes of earlier releases close the link.
   const slow = isLeaderSlow(s, designatedLeader(s, s.term), { passedMs, hasUnreadFrames });
   if (stalled || slow) suspectLeader(s, next, 'stalled');
-  reduceBackoff(s, silent || overdueSinceMs(s) !== null);
+  const isOverdue = silent || overdueSinceMs(s) !== null;
+  reduceBackoff(s, isOverdue);
+  const isSlow = slow && s.timing.debtMs > 0;
+  endSuspicions(s, isOverdue || unlinked || isSlow || s.isLeaderRogue || s.transfer !== null);
+}
+
+/** S3, S6: four times the longer of the election and request timeouts. */
+function stablePeriodMs(s: TangaroaState): number {
+  const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;
+  return 4 * timeoutWithBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
 }
 
 /**
- * S3: halves the timeouts once nothing has been overdue, within one term, for four times the longer of the election and
- * request timeouts.
+ * S6: ends this voter's suspicion once it has had no reason for the stable period, and forgets those that other voters
+ * have not repeated for that long. Otherwise unrelated false alarms would add up to an election.
  */
+function endSuspicions(s: TangaroaState, hasReason: boolean): void {
+  if (s.suspects.size === 0) return;
+  const asking = [...s.suspects.keys()].filter((voter) => termRequestedBy(s, voter) > s.term);
+  if (hasReason || isBlockingSet(s.configuration.voters, new Set(asking)))
+    s.suspectedAtMs.set(s.self, s.now.monotonicMs);
+  for (const voter of asking) {
+    if (s.now.monotonicMs - (s.suspectedAtMs.get(voter) ?? 0) < stablePeriodMs(s)) continue;
+    s.suspects.delete(voter);
+    if (voter !== s.self) continue;
+    s.wasStalled = false;
+    s.timing.slowness = null;
+    const text = `stops asking for a new term: ${designatedLeader(s, s.term)} leads well again`;
+    emitLogEffect(s, 'info', 'suspicion-ended', text);
+  }
+}
+
+/** S3: halves the timeouts once nothing has been overdue for the stable period, within one term. */
 function reduceBackoff(s: TangaroaState, overdue: boolean): void {
   if (overdue) s.stableSinceMs = s.now.monotonicMs;
-  const { electionTimeoutMs, requestTimeoutMs } = s.configuration.parameters;
-  const stableMs = 4 * timeoutWithBackoff(s, Math.max(electionTimeoutMs, requestTimeoutMs));
-  if (s.backoff === 0 || s.now.monotonicMs - s.stableSinceMs < stableMs) return;
+  if (s.backoff === 0 || s.now.monotonicMs - s.stableSinceMs < stablePeriodMs(s)) return;
   s.backoff--;
   s.stableSinceMs = s.now.monotonicMs;
 }

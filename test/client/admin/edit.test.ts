@@ -207,3 +207,15 @@ describe('clients', () => {
     expect(refused({ type: 'remove-client', name: 'b' })).toContain('only alice, bob, carol, dora');
   });
 });
+
+test('S4: no edit leaves a voter less capacity than releases before 0.5.0 demand, unless it had less before', () => {
+  const withCapacity = (capacityBytes: number): Configuration => ({
+    ...PRESENT,
+    parameters: { ...PRESENT.parameters, capacityBytes },
+  });
+  const add: Edit = { type: 'add-member', ...NEW };
+  expect(refused(add, withCapacity(6_000_000))).toContain(
+    '5 voters need a capacity of 6553600 bytes, and the cluster has 6000000: raise it first',
+  );
+  expect(after(add, withCapacity(5_000_000)).target).toHaveLength(5);
+});

@@ -3,13 +3,15 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { FinishedRequest } from '../../../src/consensus/core.ts';
-import type { Term } from '../../../src/consensus/model/ids.ts';
+import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { RequestPool } from '../../../src/consensus/pool.ts';
 import { idOf } from './cluster.ts';
+import { WORK_COST_US } from '../../../src/replica/work.ts';
 
 const SELF = idOf(1);
 const TERM = 1 as Term;
+const INDEX = 5 as LogIndex;
 
 function requestOf(client: string, first: number, bytes = 100, session?: string): ClientRequest {
   const statement = { client, session, first: BigInt(first), count: 1 };
@@ -137,7 +139,7 @@ test('S4: the pool returns the same requests as a full search would: in turn, wi
         } else if (each.type === 'executed') {
           const done = kept[each.which % Math.max(1, kept.length)];
           if (done === undefined) continue;
-          pool.executed(executed(done.request, 0));
+          pool.executed(executed(done.request, 0), INDEX, 0);
           kept = kept.filter((one) => one !== done);
         } else if (each.type === 'term') term++;
         else if (each.type === 'forget') {
@@ -171,19 +173,19 @@ describe('C2, L2: an executed request', () => {
   test('is not kept, verified or ordered again, whichever node sends it', () => {
     const pool = poolOf();
     for (const first of [1, 2, 3]) pool.add(requestOf('a', first), SELF, 0);
-    for (const first of [1, 3]) pool.executed(executed(requestOf('a', first), 0));
+    for (const first of [1, 3]) pool.executed(executed(requestOf('a', first), 0), INDEX, 0);
     expect(news(pool, 1, 2, 3, 4)).toEqual([false, false, false, true]);
     expect(pool.add(requestOf('a', 3), idOf(2), 0)).toBe(true);
     expect(pool.size).toBe(1);
     // The client has acknowledged all numbers but the last, including those that this node never saw executed.
-    pool.executed(executed(requestOf('a', 9), 7));
+    pool.executed(executed(requestOf('a', 9), 7), INDEX, 0);
     expect(news(pool, 4, 7, 8, 9, 10)).toEqual([false, false, true, false, true]);
     expect([pool.size, pool.sizes['numbers']]).toEqual([0, 1]);
   });
 
   test('a void request reports how far the client has acknowledged, and uses no sequence number', () => {
     const pool = poolOf();
-    pool.executed(executed(requestOf('a', 5), 3, 0));
+    pool.executed(executed(requestOf('a', 5), 3, 0), INDEX, 0);
     expect(news(pool, 3, 4, 5)).toEqual([false, true, true]);
     expect(pool.sizes).toMatchObject({ sessions: 1, numbers: 0 });
   });
@@ -192,12 +194,12 @@ describe('C2, L2: an executed request', () => {
     const pool = poolOf();
     const sessions = ['x', 'y', undefined];
     for (const session of sessions) pool.add(requestOf('a', 3, 100, session), SELF, 0);
-    pool.executed(executed(requestOf('a', 4, 100, 'x'), 3));
+    pool.executed(executed(requestOf('a', 4, 100, 'x'), 3), INDEX, 0);
     expect(pool.size).toBe(2);
     const isNews = (session?: string) => pool.isNew(requestOf('a', 2, 100, session));
     expect(sessions.map(isNews)).toEqual([false, true, true]);
     for (let i = 0; i < limits.sessionsInMemoryMax; i++)
-      pool.executed(executed(requestOf('a', 4, 100, `${i}`), 3));
+      pool.executed(executed(requestOf('a', 4, 100, `${i}`), 3), INDEX, 0);
     expect(pool.sizes['sessions']).toBe(limits.sessionsInMemoryMax);
     expect(['x', '0'].map(isNews)).toEqual([true, false]);
   });
@@ -212,11 +214,37 @@ describe('C2, L2: an executed request', () => {
           const first = floor + 1 + above;
           if (used.has(first)) floor = first;
           used.add(first);
-          pool.executed(executed(requestOf('a', first), floor));
+          pool.executed(executed(requestOf('a', first), floor), INDEX, 0);
           expect(pool.sizes['numbers']).toBeLessThanOrEqual(limits.sessionWindow);
           expect(news(pool, first)).toEqual([false]);
         }
       }),
     );
   });
+});
+
+test('S4: a share holds the largest request, however small the capacity is', () => {
+  const pool = new RequestPool(SELF, limits.requestBytesMax, 5);
+  expect(pool.add(requestOf('a', 1, limits.requestBytesMax), SELF, 0)).toBe(true);
+});
+
+test.for<[string, (pool: RequestPool, request: ClientRequest) => void]>([
+  ['is found in the state', (pool, { digest }) => pool.discard(digest, 0)],
+  ['is ordered as void', (pool, request) => pool.executed(executed(request, 0, 0), INDEX, 0)],
+  ['is acknowledged', (pool) => pool.executed(executed(requestOf('a', 2), 1), INDEX, 0)],
+])('S4, L2: only the client whose forwarded request %s has to wait', ([, makeVoid]) => {
+  const pool = poolOf();
+  const request = requestOf('a', 1, limits.voidForwardBytesPerSecond);
+  pool.add(request, SELF, 0);
+  pool.nextForward(0, 0);
+  makeVoid(pool, request);
+  const takes = (client: string, atMs: number) => pool.add(requestOf(client, 9), SELF, atMs);
+  expect([takes('a', 999), takes('b', 0), takes('a', 1_000)]).toEqual([false, true, true]);
+});
+
+test('S4, L2: the requests that a voter forwards in vain cost its leader at most half of the rate limit', () => {
+  const { frame, signatureRead, byteRead } = WORK_COST_US;
+  const { voidForwardBytesPerSecond: rate, voidForwardBytesMin: least } = limits;
+  const us = Math.max(rate * byteRead, (rate / least) * (frame + 2 * signatureRead));
+  expect(us).toBeLessThan(limits.peerWasteUsPerSecond / 2);
 });

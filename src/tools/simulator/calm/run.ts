@@ -33,11 +33,15 @@ export async function runCalmCluster(
   setDelays(world, goodDelayMs(world.history.configuration.parameters));
   for (const node of world.nodes) node.start();
   world.clients.resume();
-  // Suspicions end with their epoch, so some runs make few changes.
+  // Each run has its own mix of steps, because one kind can hide the effect of another: an epoch ends all suspicions.
   const changesInSix = random.pick([0, 1, 3, 5]);
+  const pausesInTwo = random.below(3);
   for (let count = 0; count < STEPS && (await recovers(world)); count++) {
     await runFor(world, Math.ceil(randomWaitMs(world, random) / 2));
-    const step = await takeStep(world, random, random.chance(changesInSix, 6));
+    const step = await takeStep(world, random, {
+      isChange: random.chance(changesInSix, 6),
+      isPause: random.chance(pausesInTwo, 2),
+    });
     taken.set(step, (taken.get(step) ?? 0) + 1);
   }
   await runFor(world, randomWaitMs(world, random));
@@ -45,14 +49,18 @@ export async function runCalmCluster(
   return taken;
 }
 
-async function takeStep(world: SimCluster, random: Random, isChange: boolean): Promise<CalmStep> {
+async function takeStep(
+  world: SimCluster,
+  random: Random,
+  { isChange, isPause }: Readonly<Record<'isChange' | 'isPause', boolean>>,
+): Promise<CalmStep> {
   const followers = spareFollowers(world);
   if (isChange || followers.length === 0) {
     world.clients.administrator?.conclude(withGoodDelays(world));
     return 'changes';
   }
   const follower = random.pick(followers);
-  if (random.chance(1, 2)) {
+  if (isPause) {
     follower.pause();
     await runFor(world, randomWaitMs(world, random));
     follower.resume();

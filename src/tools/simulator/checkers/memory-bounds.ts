@@ -44,6 +44,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'evidence[].first.headers': limits.fetchHeadersMax,
     'evidence[].second.headers': limits.fetchHeadersMax,
     suspects: voters,
+    suspectedAtMs: voters,
     committable: 16,
     // A fetching node may concatenate three lists of headers: those of fetched entries that it could not hold, the
     // remaining headers of the answer, and those of an epoch's proof (G5).
@@ -85,6 +86,8 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'pool.own': capacityBytes / REQUEST_BYTES_MIN,
     'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
     'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.unchecked': capacityBytes / REQUEST_BYTES_MIN,
+    'pool.waiting': clients,
     'pool.sessions': limits.sessionsInMemoryMax,
     'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
   };

@@ -14,7 +14,7 @@ test('a violation that stops a machine is reported, also if the disk has failed'
   );
 });
 
-test('a violation that its node catches is reported at the end of the run', () => {
+test('a violation that its node catches is kept for the run to throw', () => {
   const violation = new InvariantViolation('etcd watches', 'an event is missing');
   const checkers = new CheckerSet([]);
   checkers.add({
@@ -24,5 +24,5 @@ test('a violation that its node catches is reported at the end of the run', () =
     },
   });
   expect(() => checkers.notify('partsDeleted', 'n1' as NodeId)).toThrow(violation);
-  expect(() => checkers.finished()).toThrow(violation);
+  expect(() => checkers.throwFirstViolation()).toThrow(violation);
 });

@@ -41,6 +41,8 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       'pool.own': capacityBytes / REQUEST_BYTES_MIN,
       'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
       'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.unchecked': capacityBytes / REQUEST_BYTES_MIN,
+      'pool.waiting': clients,
       'pool.sessions': limits.sessionsInMemoryMax,
       'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
       loads: voters,
