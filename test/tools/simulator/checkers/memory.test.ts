@@ -149,7 +149,20 @@ test('the queues of the host have limits', () => {
 test.for([
   ['tangaroa/entry-tree', ['recent', 'held', 'path']],
   ['tangaroa/tally', ['voters', 'responses']],
-  ['pool', ['byDigest', 'byClient', 'own', 'forwards', 'unordered', 'usage', 'executedNumbers']],
+  [
+    'pool',
+    [
+      'byDigest',
+      'byClient',
+      'own',
+      'forwards',
+      'unordered',
+      'usage',
+      'executedNumbers',
+      'unchecked',
+      'voidForwards',
+    ],
+  ],
   ['tangaroa/equivocation', ['claims']],
   ['raft/log', ['slots']],
   ['raft/progress', ['inFlight']],
