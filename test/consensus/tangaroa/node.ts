@@ -186,6 +186,9 @@ export class TestNode<
       case 'repeated':
       case 'overloaded':
         return void this[effect.type].push(effect.request);
+      case 'look-up':
+        // This node has no sessions. `calm.test.ts` tests the lookup.
+        return;
       case 'report':
         // The host adds the name of the reporting node under this key.
         if ('node' in effect.detail)
