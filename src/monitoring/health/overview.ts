@@ -212,6 +212,7 @@ function backlogOf(report: StatusReport, view: ClusterView, earlier: ClusterView
   const certifiedIn = ({ core }: StatusReport): number =>
     Math.max(
       core.committed.index,
+      core.knownCommitted ?? 0,
       highestValueOfBlockingSet(
         view.configuration.voters,
         (id) => core.progress.find(({ node }) => node === id)?.prepared ?? 0,
@@ -230,7 +231,7 @@ function notReadyReasons(
   stalled: ClusterDiagnosis | null,
   backlog: number,
 ): readonly string[] {
-  const { state, snapshots } = report;
+  const { state, core, snapshots } = report;
   const unserved = describeEtcdOutage(report);
   const { leader } = confirmedLeaderAndTerm(view);
   return [
@@ -239,6 +240,9 @@ function notReadyReasons(
     ...(stalled !== null || leader === null || isNodeUp(view, leader)
       ? []
       : [`the node has no link to ${leader}, which leads`]),
+    ...(stalled === null && core.knownCommitted === 0
+      ? ['the node has not heard its leader yet']
+      : []),
     ...(snapshots?.fetching ? [`the node ${describeSnapshotDownload(snapshots.fetching)}`] : []),
     // The outage of the etcd API is omitted if the cluster is stalled, because the stall already explains it.
     ...(unserved === null || stalled !== null ? [] : [`the node ${unserved}`]),

@@ -50,6 +50,7 @@ export interface ReportOverrides {
   readonly pending?: number;
   readonly evidence?: readonly object[];
   readonly timeMs?: number;
+  readonly knownCommitted?: number;
   readonly dead?: readonly string[];
   readonly progress?: readonly object[];
   /** Peers without a link, with the duration and the reason. */
@@ -80,6 +81,7 @@ export function reportOf(
       backoff: 0,
       progress: said.progress ?? [],
       dead: said.dead ?? [],
+      knownCommitted: said.knownCommitted,
       timeMs: said.timeMs,
     },
     applied: { index: committed, hash: '' },

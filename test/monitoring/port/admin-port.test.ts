@@ -88,6 +88,19 @@ test('a node is not ready while even one entry stays unapplied, because entries 
   );
 });
 
+test.for([
+  [0, 'has not heard its leader yet'],
+  [1_331, 'has 520 committed entries to apply'],
+] as const)(
+  'a node that knows of the commit index %s is not ready',
+  async ([knownCommitted, reason]) => {
+    await using stage = await new AdminPortFixture().start();
+    stage.node.said = { knownCommitted };
+    await until(async () => (await stage.get('/readyz')).status === 503);
+    expect((await stage.get('/readyz')).text).toBe(`not ready\nthe node ${reason}\n`);
+  },
+);
+
 test('a node that is still opening is live, but not ready', async () => {
   await using stage = await new AdminPortFixture().start(false);
   expect(await stage.get('/livez')).toMatchObject({ status: 200 });
