@@ -6,6 +6,7 @@ import type { RawMachine } from '../machine/raw.ts';
 import { causesOf, errorCodes } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { WRITE_COUNTER_FILE, customStateMachineName } from '../storage/data-directory.ts';
+import { toScratchFailure } from '../storage/disk-error.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
 import { readWriteCounter } from '../storage/write-counter.ts';
 import { readDurableVoterState } from '../storage/voter-state.ts';
@@ -50,8 +51,8 @@ export async function auditNode(
   { scratch, machineOf, onProgress }: NodeAuditOptions,
 ): Promise<NodeAuditResult> {
   await removeStaleTemporaries(scratch);
-  await mkdir(scratch);
   try {
+    await mkdir(scratch);
     await using node = await openStoppedNode(path, scratch);
     const verifier = backupVerifyContextFor([node]);
     const log = await readUndamaged(node, verifier);
@@ -74,7 +75,7 @@ export async function auditNode(
     const { epoch } = epochs.configuration;
     return { ...checked, genesis, node: log.node, epoch, certified, snapshot: log.snapshot, state };
   } catch (error) {
-    throw asDamage(path, error);
+    throw toScratchFailure(scratch, asDamage(path, error));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }

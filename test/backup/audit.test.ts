@@ -1,8 +1,9 @@
 /** B5: tests the reports of an audit about unchanged and damaged directories. */
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
+import { SafeLevelDb } from '../../src/storage/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
@@ -42,6 +43,12 @@ test('a correct node: the report lists the checks, and nothing changes', async (
   expect(contentOf(stage.cwd)).toEqual(before);
   const json = JSON.parse(await stage.do('audit', node(), '--json')) as unknown;
   expect(json).toMatchObject({ node: 'node1', to: last, state: last, requests: 3, epoch: '0' });
+});
+
+test('a disk that has no room for the replayed state is named', async () => {
+  const full = new Error('IO error: 000005.ldb: No space left on device');
+  vi.spyOn(SafeLevelDb.prototype, 'compactRange').mockRejectedValue(full);
+  expect(await stage.fail(8, 'audit', node())).toContain('the disk is full');
 });
 
 test('a correct backup', async () => {
