@@ -74,21 +74,19 @@ function* fragmentsOf(file: Buffer): Generator<Fragment, void, undefined> {
   }
 }
 
-/**
- * The records of a write (LevelDB's db/write_batch.cc). A damaged write yields those that can be decoded, but no
- * deletions, because nothing confirms their keys.
- */
-export function recordsOfWrite({ bytes, isIntact }: JournalWrite): readonly LevelRecord[] {
-  const records = wellFormedPrefix(decodeWrite(new LevelDbDecoder(bytes)));
-  return isIntact ? records : records.filter(({ value }) => value !== null);
+/** The records of a write (LevelDB's db/write_batch.cc), as far as they can be decoded. */
+export function recordsOfWrite(write: JournalWrite): readonly LevelRecord[] {
+  return wellFormedPrefix(decodeWrite(write));
 }
 
-function* decodeWrite(write: LevelDbDecoder): Generator<LevelRecord, void, undefined> {
+function* decodeWrite({ bytes, isIntact }: JournalWrite): Generator<LevelRecord, void, undefined> {
+  const write = new LevelDbDecoder(bytes);
   let sequence = write.uint(8);
   // The count of records is not needed.
   write.take(4);
   while (!write.isAtEnd) {
     const isDeletion = write.uint(1) === RECORD_TYPE.deletion;
-    yield { key: write.string(), value: isDeletion ? null : write.string(), sequence: sequence++ };
+    const key = write.string();
+    yield { key, value: isDeletion ? null : write.string(), sequence: sequence++, isIntact };
   }
 }

@@ -5,6 +5,8 @@ export interface LevelRecord {
   readonly key: Buffer;
   readonly value: Buffer | null;
   readonly sequence: number;
+  /** Whether LevelDB's checksum confirms it. */
+  readonly isIntact: boolean;
 }
 
 export const RECORD_TYPE = { deletion: 0, value: 1 } as const;

@@ -1,6 +1,6 @@
 /**
  * D6: copies what is left of a damaged log into an empty database. It needs no manifest, and changes no file. Records
- * from damaged blocks are copied too, because most of them are intact, and each record of the log has its own digest.
+ * from damaged blocks are copied too if they have their own digest, because most of them are intact.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,13 +19,26 @@ type Versions = Map<string, LevelRecord>;
  * Merges the tables in the order of their first keys. So only tables that overlap are in memory together, and the new
  * tables do not overlap, and need no compaction.
  */
-export async function salvageRecords(path: string, target: SafeLevelDb): Promise<void> {
+export async function salvageRecords(
+  path: string,
+  target: SafeLevelDb,
+  hasOwnDigest: (key: Uint8Array) => boolean,
+): Promise<void> {
+  // Nothing confirms the key of a deletion in a damaged block.
+  const counts = ({ key, value, isIntact }: LevelRecord): boolean =>
+    isIntact || (value !== null && hasOwnDigest(key));
+  const newestIn = (table: Buffer): Versions => {
+    const oldestFirst = new LevelDbTable(table).records().filter(counts).reverse();
+    return new Map(oldestFirst.map((record) => [record.key.toString('latin1'), record]));
+  };
   const { tables, journals } = await listDatabaseFiles(path);
   const read = (name: string): Promise<Buffer> => readFile(join(path, name));
   const pending: Versions = new Map();
   // The journals are newer than all tables. Their order decides, because a sequence number may be damaged.
   for (const { name } of journals)
-    for (const record of readJournal(await read(name)).writes.flatMap(recordsOfWrite))
+    for (const record of readJournal(await read(name))
+      .writes.flatMap(recordsOfWrite)
+      .filter(counts))
       pending.set(record.key.toString('latin1'), { ...record, sequence: Infinity });
   const starts: { readonly name: string; readonly first: string }[] = [];
   for (const { name } of tables) {
@@ -38,11 +51,6 @@ export async function salvageRecords(path: string, target: SafeLevelDb): Promise
       if (record.sequence > (pending.get(key)?.sequence ?? -1)) pending.set(key, record);
   }
   await moveRecords(pending, () => true, target);
-}
-
-function newestIn(table: Buffer): Versions {
-  const oldestFirst = new LevelDbTable(table).records().toReversed();
-  return new Map(oldestFirst.map((record) => [record.key.toString('latin1'), record]));
 }
 
 async function moveRecords(

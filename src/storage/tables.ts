@@ -92,16 +92,16 @@ function isIntact(block: Block): boolean {
   return end > 0 && block.readUInt32LE(end) === maskedCrc32c(block.subarray(0, end));
 }
 
-/** A damaged block yields the records that can be decoded, but no deletions, because nothing confirms their keys. */
+/** The records of a block, as far as they can be decoded. */
 function recordsOf(block: Block): readonly LevelRecord[] {
-  const hasDeletions = isIntact(block);
+  const isBlockIntact = isIntact(block);
   return wellFormedPrefix(entriesOf(block)).flatMap(([tagged, value]): LevelRecord[] => {
     if (tagged.length < TAG_BYTES) return [];
     const key = tagged.subarray(0, -TAG_BYTES);
     const tag = new LevelDbDecoder(tagged.subarray(-TAG_BYTES));
     const [type, sequence] = [tag.uint(1), tag.uint(TAG_BYTES - 1)];
-    if (type !== RECORD_TYPE.deletion || value.length > 0) return [{ key, value, sequence }];
-    return hasDeletions ? [{ key, value: null, sequence }] : [];
+    const isDeletion = type === RECORD_TYPE.deletion && value.length === 0;
+    return [{ key, value: isDeletion ? null : value, sequence, isIntact: isBlockIntact }];
   });
 }
 

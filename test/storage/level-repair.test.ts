@@ -136,6 +136,19 @@ describe('a damaged table', () => {
     expect((await live()).records).toMatchObject({ a: 'first', c: 'third' });
   });
 
+  test('loses the records of a damaged block that have no digest, like the entries of plain Raft', async () => {
+    await live([
+      ['a', 'first'],
+      ['b', 'second'],
+    ]);
+    await live();
+    change(newest(TABLE), (table) => table.write('X', table.indexOf('second')));
+    const hasOwnDigest = (key: Uint8Array): boolean => key[0] === utf8('a')[0];
+    const checks = { lacksWrites: () => false, hasOwnDigest, verify: () => Promise.resolve() };
+    await (await openNodeDatabase(directory, 'log', checks)).database.close();
+    expect((await live()).records).toEqual({ a: 'first' });
+  });
+
   test('is no damage if a crash left it unfinished', async () => {
     await live([['a', '1']]);
     fs.writeFileSync(inLog('000099.ldb'), 'unfinished');
@@ -211,8 +224,13 @@ test('no other process can open the log during a repair', async () => {
     other.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
     await once(other, 'close');
   };
-  await using _ = (await openNodeDatabase(directory, 'log', { lacksWrites: () => false, verify }))
-    .database;
+  await using _ = (
+    await openNodeDatabase(directory, 'log', {
+      lacksWrites: () => false,
+      hasOwnDigest: () => true,
+      verify,
+    })
+  ).database;
   expect(output).toBe('LEVEL_LOCKED\n');
 });
 
