@@ -85,8 +85,7 @@ export async function takeBackup(
   let wasTaken = false;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const last = attempt === 0 ? await findCurrentBackup(path, client, options.signal) : null;
-    const index = last ?? (await client.snapshots.order(options));
-    const proven = await waitForProof(index, client, genesis, options);
+    const proven = await obtainSnapshot(last, client, genesis, options);
     wasTaken ||= proven !== null;
     const manifest =
       proven === null ? null : await copyParts(proven.stable, get, options.onProgress);
@@ -98,7 +97,7 @@ export async function takeBackup(
     const record = { header, checkpoints };
     options.check();
     await writeBackup(path, parts, { proofs, machine: proven.machine, record, manifest });
-    return { index, timestamp: header.timestamp, bytes, newBytes };
+    return { index: header.index, timestamp: header.timestamp, bytes, newBytes };
   }
   if (wasTaken)
     throw new BackupError(
@@ -134,13 +133,35 @@ async function findCurrentBackup(
   return (await client.snapshots.newest(signal)) === index ? index : null;
 }
 
-/** Waits until f+1 voters have signed the same snapshot; null on timeout. */
+/**
+ * Orders a snapshot, unless the one at `last` will do, and waits for its proof. B1: the nodes skip some orders, and drop
+ * a snapshot if a later one becomes stable first. This then orders another at once. Returns null on timeout.
+ */
+async function obtainSnapshot(
+  last: LogIndex | null,
+  client: TangaroaClient,
+  genesis: Genesis,
+  options: TakeBackupOptions,
+): Promise<ProvenSnapshot | null> {
+  let untilMs = Infinity;
+  for (let orders = 0; performance.now() < untilMs; orders++) {
+    const index = (orders === 0 ? last : null) ?? (await client.snapshots.order(options));
+    const proven = await waitForProof(index, client, genesis, options);
+    if (proven !== 'not taken') return proven;
+    untilMs = Math.min(untilMs, performance.now() + options.timeoutMs);
+    // Nodes whose snapshots fail give the same answer, so the orders slow down.
+    await sleep(Math.min(orders, POLL_MS), undefined, { signal: options.signal });
+  }
+  return null;
+}
+
+/** Waits until f+1 voters have signed the same snapshot, or say that they will not; null on timeout. */
 async function waitForProof(
   index: LogIndex,
   client: TangaroaClient,
   genesis: Genesis,
   { timeoutMs, signal, onProgress }: TakeBackupOptions,
-): Promise<ProvenSnapshot | null> {
+): Promise<ProvenSnapshot | 'not taken' | null> {
   const { clusterId } = genesis;
   const [epochs, ed25519] = [new EpochHistory(genesis.entry), bestNativeEd25519()];
   let progressMs = performance.now();
@@ -161,7 +182,12 @@ async function waitForProof(
     const stable = checkpoints.proven.find((each) => each.index === index);
     const agreed = infos.find(({ machine }) => agreeOn((other) => other.machine === machine));
     if (stable !== undefined && agreed !== undefined) return { stable, machine: agreed.machine };
+    const signers = new Set(checkpoints.at(index).map(({ signer }) => signer));
+    const lacking = [...reports].flatMap(([id, { isDue }]) =>
+      isDue || signers.has(id) ? [] : [id],
+    );
     if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
+    else if (isBlockingSet(voters, new Set(lacking))) return 'not taken';
     await sleep(POLL_MS, undefined, { signal });
   }
   return null;

@@ -15,6 +15,7 @@ const FEATURE_PONGS = {
   encryption: Uint8Array.of(8),
   privileges: Uint8Array.of(8),
   parameters: Uint8Array.of(8),
+  'snapshot-schedule': Uint8Array.of(9),
 } as const;
 /** Features of the same release share a payload, which is sent once. */
 export const OWN_FEATURE_PONGS: readonly Uint8Array[] = [

@@ -16,8 +16,8 @@ export function onCheckpointDue(s: TangaroaState, due: PendingCheckpointEntry | 
     s.dueCheckpoint = null;
     return;
   }
-  const sinceMs = due.isTimed ? (s.dueCheckpoint?.sinceMs ?? s.now.monotonicMs) : null;
-  s.dueCheckpoint = { checkpoints: due.checkpoints, sinceMs };
+  const started = s.dueCheckpoint?.timer ?? { sinceMs: s.now.monotonicMs, index: snapshot.index };
+  s.dueCheckpoint = { checkpoints: due.checkpoints, timer: due.isTimed ? started : null };
 }
 
 /** Returns each due checkpoint entry only once in a term. */
@@ -34,8 +34,8 @@ export function takePendingCheckpoint(
 }
 
 /**
- * Stops the timer for suspecting the leader when a checkpoint entry for a newer snapshot commits. An entry that repeats
- * a snapshot does not stop it, because a faulty leader could use such entries to stall.
+ * Stops the timer for suspecting the leader when a checkpoint entry commits for the snapshot that started it, or a newer
+ * one. Otherwise a faulty leader could stall with entries for ever older snapshots.
  */
 export function onCheckpointsCommitted(s: TangaroaState, committed: readonly Entry[]): void {
   for (const { content } of committed) {
@@ -43,7 +43,7 @@ export function onCheckpointsCommitted(s: TangaroaState, committed: readonly Ent
     const { index } = checkpointOf(content.checkpoints);
     if (index <= s.checkpointed) continue;
     s.checkpointed = index;
-    s.dueCheckpoint = null;
+    if (index >= (s.dueCheckpoint?.timer?.index ?? 0)) s.dueCheckpoint = null;
     s.isCertificateUrgent = true;
   }
 }

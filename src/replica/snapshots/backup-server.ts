@@ -32,8 +32,8 @@ export class SnapshotBackupServer {
     if (!roleHasPrivilege(role, 'backup')) return { result: encodeError('forbidden') };
     if (query.type === 'about') {
       const { index } = query;
-      const isDue = applied() < index || this.#builder.index === index;
-      const bytes = this.#builder.index === index ? this.#builder.bytes : 0;
+      const isDue = applied() < index || this.#builder.has(index);
+      const bytes = this.#builder.has(index) ? this.#builder.bytes : 0;
       const checkpoints = this.#checkpoints.at(index);
       return { result: snapshotInfoCodec.encode({ machine, isDue, bytes, checkpoints }) };
     }

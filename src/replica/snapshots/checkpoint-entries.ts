@@ -2,7 +2,6 @@
  * K3: decides which stable snapshot, meaning one that a quorum has signed, needs a checkpoint entry in the log. It also
  * records the checkpoint entries that commit.
  */
-import { limits } from '../../base/limits.ts';
 import { checkpointOf } from '../../consensus/model/entry.ts';
 import type { CheckpointCertificate, Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
@@ -30,11 +29,11 @@ export class CheckpointEntryTracker {
   readonly #gate: CheckpointFeatureGate;
   #committed: readonly CheckpointedSnapshot[] = [];
   /**
-   * The indexes of the newest snapshots that this process has taken. This process has seen every entry after them, so
-   * it knows whether they have checkpoint entries.
+   * The indexes of the snapshots that this process has taken, and that lack a checkpoint entry. This process knows that,
+   * because it has seen every entry after them.
    */
   #taken: readonly LogIndex[] = [];
-  /** The index of the last applied entry, not counting backup requests and checkpoint entries for new snapshots. */
+  /** The index of the last applied entry, not counting checkpoint entries for new snapshots, and orders that cause a backup's snapshot. */
   #lastWrite: number | null = null;
   /** The newest stable snapshot whose certificate a peer has forwarded. */
   #forwarded: CertifiedSnapshot | null = null;
@@ -55,7 +54,7 @@ export class CheckpointEntryTracker {
     this.#gate = new CheckpointFeatureGate(deps);
   }
 
-  /** The snapshots of the last checkpoint entries that this process has applied, the newest first. */
+  /** The snapshot of the last applied checkpoint entry, and those of earlier ones that this node may still name; the newest first. */
   get committed(): readonly CheckpointedSnapshot[] {
     return this.#committed;
   }
@@ -68,7 +67,7 @@ export class CheckpointEntryTracker {
   }
 
   onTaken(index: LogIndex): void {
-    this.#taken = [...this.#taken, index].slice(-limits.checkpointsPerVoterMax);
+    this.#taken = [...this.#taken, index];
   }
 
   /**
@@ -82,16 +81,24 @@ export class CheckpointEntryTracker {
 
   /**
    * Records an applied entry, and returns whether it is the checkpoint entry of a newer snapshot. `isForBackup` is true
-   * if the entry requests a backup (B1).
+   * if the entry causes a backup's snapshot (B1). `isPending` says whether the log may still name an earlier snapshot.
    */
-  onApplied({ header, content }: Entry, isForBackup: boolean): boolean {
+  onApplied(
+    { header, content }: Entry,
+    isForBackup: boolean,
+    isPending: (earlier: CheckpointedSnapshot) => boolean,
+  ): boolean {
+    this.#gate.onApplied(header);
     const stable = content.kind === 'checkpoint' ? certifiedSnapshotOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
       if (!isForBackup) this.#lastWrite = header.index;
       return false;
     }
-    const all = [{ ...stable, entryIndex: header.index }, ...this.#committed];
-    this.#committed = all.slice(0, limits.checkpointsPerVoterMax);
+    this.#committed = [
+      { ...stable, entryIndex: header.index },
+      ...this.#committed.filter(isPending),
+    ];
+    this.#taken = this.#taken.filter((index) => index > stable.index);
     return true;
   }
 
@@ -106,6 +113,7 @@ export class CheckpointEntryTracker {
   /** Notifies the core of the checkpoint entry that is due. */
   review(): void {
     const { self, epochs, onCheckpointDue } = this.#deps;
+    this.#gate.warnOfOtherSchedules();
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
     // The leader also proceeds once f+1 voters have forwarded a snapshot. Otherwise a faulty node could block

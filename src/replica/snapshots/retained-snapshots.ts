@@ -1,8 +1,7 @@
 /**
  * K4: the snapshots that a node keeps: the snapshot that replaces the log's deleted entries, the previous such
- * snapshot, and the newest snapshots taken since.
+ * snapshot, and those that may still replace it.
  */
-import { limits } from '../../base/limits.ts';
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { LocalSnapshot } from './snapshot-builder.ts';
 
@@ -35,7 +34,11 @@ export class RetainedSnapshots {
   }
 
   add(own: LocalSnapshot): void {
-    this.#newest = [...this.#newest, own].slice(-limits.checkpointsPerVoterMax);
+    this.#newest = [...this.#newest, own].sort((a, b) => a.position.index - b.position.index);
+  }
+
+  keep(isKept: (index: LogIndex) => boolean): void {
+    this.#newest = this.#newest.filter(({ position }) => isKept(position.index));
   }
 
   /** Records that this snapshot now replaces the log's deleted entries. */

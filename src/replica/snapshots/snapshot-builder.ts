@@ -1,4 +1,4 @@
-/** K1: builds a snapshot of the state when one is due, while further entries are applied. */
+/** K1: freezes the state whenever a snapshot is due, and builds one snapshot at a time while further entries are applied. */
 import { errorText } from '../../base/text.ts';
 import { positionOf } from '../../consensus/model/entry.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
@@ -6,10 +6,11 @@ import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { Position } from '../../consensus/model/position.ts';
 import type { DatabaseIterator } from '../../machine/database.ts';
 import type { SnapshotManifest } from '../../wire/snapshot.ts';
-import type { SnapshotKeyRange } from './snapshot-layout.ts';
+import type { SnapshotBuildPlan, SnapshotKeyRange } from './snapshot-layout.ts';
 import { SnapshotPartWriter } from './parts.ts';
-import { DEFAULT_SNAPSHOT_SIZES } from './ports.ts';
+import { snapshotSpacingBytes, DEFAULT_SNAPSHOT_SIZES } from './ports.ts';
 import type { FrozenStateView, SnapshotManagerDeps, SnapshotSizeSettings } from './ports.ts';
+import type { DueSnapshot } from './schedule.ts';
 
 /** How many rows, or bytes, are read in one batch, which takes a millisecond or two. */
 const SCAN_BATCH_ROWS = 1_024;
@@ -17,7 +18,7 @@ export const SNAPSHOT_SCAN_BATCH_BYTES = 262_144;
 /**
  * The bounds of the pause after each batch of rows. While entries are being applied, the pause is nine times as long as
  * the batch took. Snapshots must not slow a node down, because all nodes take them at the same time, and so writes
- * would slow down too.
+ * would slow down too. Only a snapshot that the log has outrun gets all the time that it can use.
  */
 const PAUSE_MS = 5;
 const PAUSE_MS_MAX = 1_000;
@@ -38,20 +39,30 @@ interface SnapshotBuilderDeps extends Pick<
   readonly onBuilt: (own: LocalSnapshot | null) => void;
 }
 
+interface FrozenSnapshot extends DueSnapshot, Pick<SnapshotManifest, 'header' | 'stateDigest'> {
+  readonly position: Position;
+  readonly state: FrozenStateView;
+  readonly plan: SnapshotBuildPlan;
+  readonly readsAll: boolean;
+  /** The builder's count of applied bytes when the state was frozen. */
+  readonly atBytes: number;
+  /** Whether its checkpoint entry is committed. */
+  hasEntry: boolean;
+}
+
 export class SnapshotBuilder {
   readonly #deps: SnapshotBuilderDeps;
   readonly #sizes: SnapshotSizeSettings;
-  /**
-   * How much the log has grown since the last snapshot began. `seen` is the value of `entries` at the last pause, and
-   * shows whether entries were applied since.
-   */
-  #grown = { entries: 0, bytes: 0, seen: 0 };
+  /** The size of all applied entries. */
+  #appliedBytes = 0;
+  /** The value of `#appliedBytes` for the last snapshot that read the whole state. */
+  #verifiedAtBytes = 0;
+  /** Whether an entry was applied since the last pause. */
+  #isBusy = false;
   #stateBytes = 0;
-  #inProgress: {
-    readonly index: LogIndex;
-    readonly writer: SnapshotPartWriter;
-    readonly readsAll: boolean;
-  } | null = null;
+  /** The oldest first. */
+  #waiting: readonly FrozenSnapshot[] = [];
+  #inProgress: { readonly of: FrozenSnapshot; readonly writer: SnapshotPartWriter } | null = null;
 
   constructor(deps: SnapshotBuilderDeps) {
     this.#deps = deps;
@@ -68,43 +79,91 @@ export class SnapshotBuilder {
     return this.#inProgress?.writer.bytes ?? 0;
   }
 
-  get index(): LogIndex | null {
-    return this.#inProgress?.index ?? null;
+  /** The size of the last snapshot that the node has built or installed. */
+  get stateBytes(): number {
+    return this.#stateBytes;
   }
 
-  /** Abandons any snapshot in progress. Called when the node's state was replaced. */
+  /** Whether the snapshot at this index is in progress, or waits for its turn. */
+  has(index: LogIndex): boolean {
+    return this.#find(index) !== undefined;
+  }
+
+  #find(index: LogIndex): FrozenSnapshot | undefined {
+    return [this.#inProgress?.of, ...this.#waiting].find((each) => each?.position.index === index);
+  }
+
+  /** Abandons all snapshots. Called when the node's state was replaced. */
   reset(stateBytes: number): void {
     this.#inProgress = null;
     this.#stateBytes = stateBytes;
-    this.#grown = { entries: 0, bytes: 0, seen: 0 };
+    this.#keepWaiting(() => false);
   }
 
-  applied(entry: Entry, stateDigest: Hash, isForBackup = false): void {
-    this.#grown.entries++;
-    this.#grown.bytes += entry.payload.length;
-    const growth = { ...this.#grown, stateBytes: this.#stateBytes };
-    // B1: a snapshot for a backup replaces the one in progress.
-    if (
-      !isForBackup &&
-      (this.#inProgress !== null || !isSnapshotDue(entry.header.index, growth, this.#sizes))
-    )
-      return;
-    // K7: a backup's snapshot normally reuses unchanged parts. If it replaces a snapshot that reads the whole state, it
-    // reads the whole state too, because only that detects disk corruption.
-    this.#begin(entry, stateDigest, !isForBackup || this.#inProgress?.readsAll === true);
+  /** Must be called before the next entry is applied, because a snapshot must not contain later entries. */
+  applied(entry: Entry, stateDigest: Hash, due: DueSnapshot | null): void {
+    this.#appliedBytes += entry.payload.length;
+    this.#isBusy = true;
+    if (due === null) return;
+    // K7: a backup's snapshot normally reuses unchanged parts. If backups take the place of the other snapshots, some
+    // read the whole state, because only that detects disk corruption.
+    const readsAll = due.cause !== 'backup' || this.#hasLogGrownSince(this.#verifiedAtBytes);
+    const frozen: FrozenSnapshot = {
+      ...due,
+      header: entry.header,
+      position: positionOf(entry),
+      stateDigest,
+      plan: this.#deps.layout.begin(readsAll),
+      state: this.#deps.openState(),
+      readsAll,
+      atBytes: this.#appliedBytes,
+      hasEntry: false,
+    };
+    this.#waiting = [...this.#waiting, frozen];
+    this.#beginNext();
   }
 
-  /** Starts to build a snapshot. If `readsAll` is true, it reads the whole state and reuses no parts. */
-  #begin(entry: Entry, stateDigest: Hash, readsAll: boolean): void {
-    const position = positionOf(entry);
-    this.#grown = { entries: 0, bytes: 0, seen: 0 };
+  /** Whether the log has grown by the spacing of snapshots. */
+  #hasLogGrownSince(atBytes: number): boolean {
+    return this.#appliedBytes - atBytes >= snapshotSpacingBytes(this.#stateBytes, this.#sizes);
+  }
+
+  /**
+   * Called when the snapshot at `index` has got its checkpoint entry. Abandons earlier snapshots, but not one in
+   * progress that has an entry, too: a slow node would otherwise never finish any.
+   */
+  onCheckpointed(index: LogIndex): void {
+    const checkpointed = this.#find(index);
+    if (checkpointed !== undefined) checkpointed.hasEntry = true;
+    const current = this.#inProgress?.of;
+    if (current?.hasEntry === false && current.position.index < index) this.#inProgress = null;
+    this.#keepWaiting(({ position }) => position.index >= index);
+    this.#beginNext();
+  }
+
+  #keepWaiting(isKept: (frozen: FrozenSnapshot) => boolean): void {
+    const kept = this.#waiting.filter(isKept);
+    for (const { state } of this.#waiting.filter((each) => !kept.includes(each)))
+      state.close().catch(this.#deps.onUnreadable);
+    this.#waiting = kept;
+  }
+
+  /** Prefers the snapshot that has a checkpoint entry, and then the newest, on which a quorum is likeliest to meet. */
+  #beginNext(): void {
+    if (this.#inProgress !== null) return;
+    this.#keepWaiting((each) => each.hasEntry || each.isWorthwhile());
+    const next =
+      this.#waiting.find(({ hasEntry }) => hasEntry) ??
+      this.#waiting.findLast(({ cause }) => cause !== 'aligned') ??
+      this.#waiting.at(-1);
+    if (next === undefined) return;
+    this.#waiting = this.#waiting.filter((each) => each !== next);
+    const { header, stateDigest, position, state, plan } = next;
     const writer = new SnapshotPartWriter(this.#deps.parts, this.#deps.digest, this.#sizes);
-    this.#inProgress = { index: position.index, writer, readsAll };
-    const plan = this.#deps.layout.begin(readsAll);
-    // The state is opened at once, because the snapshot must not contain later entries.
-    const state = this.#deps.openState();
+    this.#inProgress = { of: next, writer };
+    this.#isBusy = false;
     void this.#build(state, plan.ranges, writer)
-      .then(async (isDone) => (isDone ? writer.end({ header: entry.header, stateDigest }) : null))
+      .then(async (isDone) => (isDone ? writer.end({ header, stateDigest }) : null))
       .catch((error: unknown) => {
         if (this.#inProgress?.writer === writer) this.#warn(position, errorText(error));
         return null;
@@ -114,9 +173,11 @@ export class SnapshotBuilder {
         this.#inProgress = null;
         if (written !== null) {
           this.#stateBytes = writer.bytes;
+          if (next.readsAll) this.#verifiedAtBytes = Math.max(this.#verifiedAtBytes, next.atBytes);
           plan.end(writer.ranges);
         }
         this.#deps.onBuilt(written && { position, ...written });
+        this.#beginNext();
       });
   }
 
@@ -148,7 +209,8 @@ export class SnapshotBuilder {
         });
         if (rows.length === 0) return true;
         await writer.add(rows);
-        await this.#pause(clock.now().monotonicMs - sinceMs);
+        if (this.#inProgress?.writer === writer)
+          await this.#pause(clock.now().monotonicMs - sinceMs);
         if (this.#inProgress?.writer !== writer) return false;
       }
     } finally {
@@ -157,9 +219,9 @@ export class SnapshotBuilder {
   }
 
   #pause(roundMs: number): Promise<void> {
-    const grown = this.#grown;
-    const busyPauseMs = grown.entries > grown.seen ? BUSY_PAUSE_FACTOR * roundMs : 0;
-    grown.seen = grown.entries;
+    const isOutrun = this.#hasLogGrownSince(this.#inProgress?.of.atBytes ?? 0);
+    const busyPauseMs = this.#isBusy && !isOutrun ? BUSY_PAUSE_FACTOR * roundMs : 0;
+    this.#isBusy = false;
     return new Promise((resolve) => {
       const pauseMs = Math.min(Math.max(PAUSE_MS, busyPauseMs), PAUSE_MS_MAX);
       const end = this.#deps.clock.every(pauseMs, () => {
@@ -173,27 +235,4 @@ export class SnapshotBuilder {
     const text = `there is no snapshot of the state after entry ${index}, and the log keeps its entries until there is a later one: ${reason}`;
     this.#deps.log('error', 'snapshot-failed', text, { index });
   }
-}
-
-interface GrowthSinceSnapshot {
-  readonly entries: number;
-  readonly bytes: number;
-  /** The size of the state at the last snapshot. */
-  readonly stateBytes: number;
-}
-
-/**
- * Whether to take a snapshot after this entry. A snapshot should cost less than the log that it replaces, so the log
- * must grow by twice the state's size between snapshots. That distance, in entries, is rounded up to a power of two,
- * and snapshots are taken at its multiples. So nodes that arrive at different powers still take some snapshots at the
- * same indexes.
- */
-export function isSnapshotDue(
-  index: number,
-  { entries, bytes, stateBytes }: GrowthSinceSnapshot,
-  { spacingBytesMin, spacingOfState }: SnapshotSizeSettings = DEFAULT_SNAPSHOT_SIZES,
-): boolean {
-  let spacing = 1;
-  while (index % (2 * spacing) === 0) spacing *= 2;
-  return spacing * bytes >= Math.max(spacingOfState * stateBytes, spacingBytesMin) * entries;
 }

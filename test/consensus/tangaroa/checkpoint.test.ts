@@ -69,6 +69,20 @@ test.each([true, false])(
   },
 );
 
+test.each([
+  [1, true],
+  [2, false],
+])(
+  'K3: if a voter waits for the entry of snapshot 2, one for snapshot %i leaves its timer running: %s',
+  (ordered, isSuspected) => {
+    const { cluster, report, requestTimeoutMs } = begin();
+    report(2, checkpointsAt(2));
+    report(1, checkpointsAt(ordered));
+    cluster.run(2 * requestTimeoutMs);
+    expect(cluster.node(2).reports.includes('suspect')).toBe(isSuspected);
+  },
+);
+
 test('K4: a node stores the commit certificate of a checkpoint entry at once', () => {
   const { cluster, report } = begin();
   let stored = 0;

@@ -9,11 +9,12 @@ import type { SnapshotSizeSettings } from '../../../src/replica/snapshots/ports.
 import { SnapshotBuilder } from '../../../src/replica/snapshots/snapshot-builder.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
 import { MemoryPartStore } from './memory-parts.ts';
+import type { DueSnapshot } from '../../../src/replica/snapshots/schedule.ts';
 
 const { genesis } = makeTestCluster();
-/** With these sizes, parts are small, and a snapshot is due after each entry. */
+/** With these sizes, parts are small, and the log outruns a snapshot after ten entries. */
 export const sizes: SnapshotSizeSettings = {
-  spacingBytesMin: 0,
+  spacingBytesMin: 10 * genesis.payload.length,
   spacingOfState: 0,
   partBytesMin: 60,
   partBytesMax: 240,
@@ -31,8 +32,11 @@ export class SnapshotBuilderFixture {
   onRest: (ms: number) => void = () => undefined;
   #nowMs = 0;
   #index = 1;
-  #onBuilt: (snapshot: Hash | undefined) => void = () => undefined;
-  readonly #cutter = new SnapshotBuilder({
+  readonly #onBuilt = new Map<number, (snapshot: Hash | undefined) => void>();
+  /** The indexes of the finished snapshots, and the number of frozen states. */
+  readonly built: number[] = [];
+  frozen = 0;
+  readonly builder = new SnapshotBuilder({
     digest,
     sizes,
     parts: this.parts,
@@ -47,8 +51,12 @@ export class SnapshotBuilderFixture {
     },
     log: (_, code, text) => expect.unreachable(`${code}: ${text}`),
     onUnreadable: (error) => expect.unreachable(String(error)),
-    onBuilt: (own) => this.#onBuilt(own?.snapshot),
+    onBuilt: (own) => {
+      this.built.push(own?.position.index ?? 0);
+      this.#onBuilt.get(own?.position.index ?? 0)?.(own?.snapshot);
+    },
     openState: () => {
+      this.frozen++;
       const then = [...this.state].map(([key, value]) => [utf8(key), utf8(value)] as const);
       then.sort(([a], [b]) => compareBytes(a, b));
       const close = (): Promise<void> => Promise.resolve();
@@ -64,7 +72,7 @@ export class SnapshotBuilderFixture {
           };
           return { nextv, close };
         },
-        close,
+        close: async () => void this.frozen--,
       };
     },
   });
@@ -77,15 +85,16 @@ export class SnapshotBuilderFixture {
 
   /** Takes a snapshot for a backup, or one that is due. */
   async takeSnapshot(isOrdered = true): Promise<Hash | undefined> {
-    const cut = new Promise<Hash | undefined>((resolve) => (this.#onBuilt = resolve));
-    this.apply(isOrdered);
+    const cut = new Promise<Hash | undefined>((resolve) => this.#onBuilt.set(this.#index, resolve));
+    this.apply(isOrdered ? 'backup' : 'mark');
     return cut;
   }
 
-  /** Applies the next entry. */
-  apply(isOrdered = false): void {
+  /** Applies the next entry, after which a snapshot is due if it has a cause. Returns its index. */
+  apply(cause?: DueSnapshot['cause'], isWorthwhile = (): boolean => true): LogIndex {
     const header = { ...genesis.header, index: this.#index++ as LogIndex };
-    this.#cutter.applied({ ...genesis, header }, ZERO_HASH, isOrdered);
+    this.builder.applied({ ...genesis, header }, ZERO_HASH, cause ? { cause, isWorthwhile } : null);
+    return header.index;
   }
 
   /** The snapshot that a node would take if it had just started. */

@@ -15,8 +15,8 @@ test('K4: a stable snapshot deletes nothing until its checkpoint entry is commit
   net.ordersCheckpoints = false;
   await net.run(1, 50);
   for (const node of net.nodes) {
-    expect([node.cuts, dueAt(node), node.due?.isTimed]).toEqual([[], 48, true]);
-    expect(node.snapshots.status.snapshots.stable?.index).toBe(48);
+    expect([node.cuts, dueAt(node), node.due?.isTimed]).toEqual([[], 32, true]);
+    expect(node.snapshots.status.snapshots.stable?.index).toBe(32);
   }
 });
 
@@ -50,6 +50,16 @@ test('K3, B2: no checkpoint entry follows backups until another entry does', asy
     expect(net.nodes.map(dueAt)).toEqual([null, null, null, null]);
   }
   await net.run(7, 7);
+  expect(net.nodes.map(dueAt)).toEqual([6, 6, 6, 6]);
+});
+
+test('K3, B1: an order that the nodes skip counts as a write, so that backups alone truncate the log', async () => {
+  const net = new SnapshotTestNetwork();
+  await net.run(1, 4);
+  for (const index of [5, 6, 7]) {
+    for (const node of net.nodes) node.apply(index, true);
+    await net.pass(250);
+  }
   expect(net.nodes.map(dueAt)).toEqual([6, 6, 6, 6]);
 });
 
@@ -92,6 +102,21 @@ test('K3: a restarted voter times no entry, because it may have applied that ent
   expect([dueAt(node), node.due?.isTimed]).toEqual([32, false]);
 });
 
+test('K3: the first entry waits for a node that was never heard, unless the cluster has just begun', async () => {
+  const dueAfter = async (hasRestarted: boolean) => {
+    const net = new SnapshotTestNetwork();
+    const [node, , , absent] = net.nodes as FourNodes;
+    for (const set of [net.old, net.neverHeard]) set.add(absent.id);
+    net.up.delete(absent.id);
+    net.ordersCheckpoints = false;
+    await net.run(1, 4);
+    if (hasRestarted) for (const each of net.nodes) each.restart();
+    await net.run(5, 18);
+    return dueAt(node);
+  };
+  expect([await dueAfter(false), await dueAfter(true)]).toEqual([16, null]);
+});
+
 test.each([
   ['is linked', true],
   ['was linked', false],
@@ -107,7 +132,8 @@ test.each([
     await net.pass(11_000);
     expect(dueAt(node)).toBeNull();
     expect(node.log.filter((line) => line.startsWith('upgrade-needed'))).toEqual([
-      expect.stringContaining(`upgrade ${old.id}.`),
+      ...(isLinked ? [expect.stringContaining(`take other snapshots: upgrade ${old.id}`)] : []),
+      expect.stringContaining(`start or upgrade ${old.id}.`),
     ]);
     net.ms += 3_600_000;
     await net.pass(250);

@@ -79,7 +79,7 @@ test('B1: the state machine does not see the order, and the answer is always the
   expect(results[0]).toEqual(results[1]);
 });
 
-test('B1: an ordered snapshot replaces one that is in progress', async () => {
+test('B1: an ordered snapshot waits for one that is in progress, and abandons nothing', async () => {
   const net = new SnapshotTestNetwork();
   for (const node of net.nodes) node.parts.stands = true;
   await net.run(1, 16);
@@ -88,7 +88,8 @@ test('B1: an ordered snapshot replaces one that is in progress', async () => {
   await net.settle();
   for (const { parts, snapshots } of net.nodes) {
     expect(snapshots.status.snapshots.stable?.index).toBe(17);
-    expect(parts.all.size).toBe(2);
+    // Two manifests, and a part for each.
+    expect(parts.all.size).toBe(4);
   }
 });
 

@@ -1,47 +1,119 @@
+/** K1, B1: the committed log alone decides after which entries snapshots are due. */
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
-import { limits } from '../../../src/base/limits.ts';
-import { isSnapshotDue } from '../../../src/replica/snapshots/snapshot-builder.ts';
+import { expect, test } from 'vitest';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
+import { SnapshotSchedule } from '../../../src/replica/snapshots/schedule.ts';
 
-/** The indexes after which a node makes a snapshot, for a state and entries of these sizes. */
-function dueIn(from: number, to: number, entryBytes: number, stateBytes: number): number[] {
-  const due: number[] = [];
-  let entries = 0;
-  for (let index = from; index <= to; index++) {
-    entries++;
-    if (!isSnapshotDue(index, { entries, bytes: entries * entryBytes, stateBytes })) continue;
-    due.push(index);
-    entries = 0;
+const SIZES = { spacingBytesMin: 100, spacingOfState: 2, partBytesMin: 1, partBytesMax: 1 };
+
+const checkpointsOf = (index: number) => [{ statement: { index } }];
+
+/** A log whose first entry is the genesis. */
+class Log {
+  readonly entries: Entry[] = [];
+
+  constructor(length = 1) {
+    while (this.entries.length < length) this.add(10);
   }
-  return due;
+
+  /** `checkpointed` makes it the checkpoint entry of the snapshot at that index. */
+  add(bytes: number, checkpointed?: number): Entry {
+    const content =
+      checkpointed === undefined
+        ? { kind: 'batch' }
+        : { kind: 'checkpoint', checkpoints: checkpointsOf(checkpointed) };
+    const header = { index: this.entries.length + 1 };
+    const entry = { header, content, payload: { length: bytes } } as unknown as Entry;
+    this.entries.push(entry);
+    return entry;
+  }
+
+  /** The schedule of a node that starts now, and whose log names the snapshot at `named`. */
+  start(named: number | null = null, stateBytes = 0): SnapshotSchedule {
+    return new SnapshotSchedule({
+      sizes: SIZES,
+      epochs: { beginningOf: () => this.entries[0] } as never,
+      store: {
+        base: named && { checkpoints: checkpointsOf(named) },
+        readCommitted: async (from: number, to: { index: number }) =>
+          this.entries.slice(from - 1, Math.min(to.index, from + 2)),
+      } as never,
+      onLogUnreadable: (error) => expect.unreachable(String(error)),
+      bytesAt: () => stateBytes,
+      stateBytes: () => stateBytes,
+    });
+  }
+
+  /** Adds entries of 10 bytes, and returns for each node the indexes at which a snapshot is due for this cause. */
+  async grow(count: number, nodes: readonly SnapshotSchedule[], cause = 'mark') {
+    const due = nodes.map((): number[] => []);
+    for (let i = 0; i < count; i++) {
+      const entry = this.add(10);
+      for (const [at, node] of nodes.entries())
+        if (node.applied(entry, cause === 'backup')?.cause === cause)
+          due[at]?.push(entry.header.index);
+      await settled();
+    }
+    return due;
+  }
 }
 
-describe('K1: a snapshot is due', () => {
-  test('once the log has grown by twice the size of the state, and again before it is four times that', () => {
-    const sizes = fc.record({
-      entryBytes: fc.integer({ min: 20_000, max: 2_000_000 }),
-      stateBytes: fc.integer({ min: 0, max: 200_000_000 }),
-    });
-    fc.assert(
-      fc.property(sizes, ({ entryBytes, stateBytes }) => {
-        const price = Math.max(2 * stateBytes, limits.snapshotSpacingBytesMin);
-        const to = Math.ceil((8 * price) / entryBytes);
-        const due = dueIn(1, to, entryBytes, stateBytes);
-        expect(due.length).toBeGreaterThan(1);
-        const gaps = due.slice(1).map((index, i) => (index - (due[i] as number)) * entryBytes);
-        for (const gap of gaps) {
-          expect(gap).toBeGreaterThanOrEqual(price);
-          expect(gap).toBeLessThan(4 * price);
-        }
-      }),
-      { numRuns: 40, seed: 1 },
-    );
-  });
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  test('at indexes that nodes have in common even if they disagree about the size of the log', () => {
-    const [one, other] = [dueIn(1, 20_000, 50_000, 0), dueIn(700, 20_000, 20_000, 0)];
-    expect(one.length).toBeGreaterThan(other.length);
-    expect(other.length).toBeGreaterThan(3);
-    for (const index of other) expect(one).toContain(index);
-  });
+test('K1: snapshots are due at doubling marks, from twice the size of the state on', async () => {
+  const log = new Log();
+  expect(await log.grow(90, [log.start(), log.start(null, 150)])).toEqual([
+    [11, 21, 41, 81],
+    [41, 81],
+  ]);
+});
+
+test('K1: the marks count from the newest snapshot that has a checkpoint entry, also if it was not due here', async () => {
+  const log = new Log();
+  const node = log.start();
+  await log.grow(12, [node]);
+  node.applied(log.add(10, 11), false);
+  expect(await log.grow(8, [node])).toEqual([[21]]);
+  for (const checkpointed of [18, 11]) node.applied(log.add(10, checkpointed), false);
+  expect(await log.grow(15, [node])).toEqual([[28, 38]]);
+});
+
+test('K1: a node that has restarted finds the same marks as one that has not, whatever the leader ordered', async () => {
+  const step = fc.tuple(fc.integer({ min: 1, max: 60 }), fc.option(fc.nat(20), { freq: 2 }));
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, pick) => {
+      const log = new Log();
+      const running = log.start();
+      const nameable: (number | null)[] = [null];
+      for (const [bytes, back] of steps) {
+        const checkpointed = back === null ? undefined : Math.max(1, log.entries.length - back);
+        if (checkpointed !== undefined) nameable.push(checkpointed);
+        running.applied(log.add(bytes, checkpointed), false);
+      }
+      const nodes = [running, log.start(nameable[pick % nameable.length])];
+      await log.grow(1, nodes);
+      const [one, other] = await log.grow(60, nodes);
+      expect(other).toEqual(one);
+    }),
+    { numRuns: 40 },
+  );
+});
+
+test('K1: nodes whose origins differ share no mark, but an aligned index once their logs are overdue', async () => {
+  const dueFor = (cause: string) => {
+    const log = new Log(1_000);
+    return log.grow(200, [log.start(997), log.start(990), log.start(923)], cause);
+  };
+  const shared = ([first = [], ...others]: number[][]) =>
+    first.filter((index) => others.every((each) => each.includes(index)));
+  expect(shared(await dueFor('mark'))).toEqual([]);
+  expect(shared(await dueFor('aligned'))).toEqual([1_152]);
+});
+
+test('B1: the 1st, 2nd, 4th and 8th order cause snapshots, and a checkpoint entry starts the count again', async () => {
+  const log = new Log();
+  const node = log.start();
+  expect(await log.grow(9, [node], 'backup')).toEqual([[2, 3, 5, 9]]);
+  node.applied(log.add(10, 9), false);
+  expect(await log.grow(3, [node], 'backup')).toEqual([[12, 13]]);
 });

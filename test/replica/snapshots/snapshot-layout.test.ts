@@ -24,16 +24,16 @@ const write = fc.record({
 });
 const writes = fc.array(write, { maxLength: 8 });
 
-test('nodes agree on snapshots, whatever is written between them, during one, or before an abandoned one', async () => {
-  const step = fc.record({ before: writes, givenUp: fc.option(writes), during: writes });
+test('nodes agree on snapshots, whatever is written between them, during one, or while one waits', async () => {
+  const step = fc.record({ before: writes, whileWaiting: fc.option(writes), during: writes });
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
       const node = new SnapshotBuilderFixture();
-      for (const { before, givenUp, during } of steps) {
+      for (const { before, whileWaiting, during } of steps) {
         for (const { key, value } of before) node.write(key, value);
-        if (givenUp !== null) {
+        if (whileWaiting !== null) {
           void node.takeSnapshot();
-          for (const { key, value } of givenUp) node.write(key, value);
+          for (const { key, value } of whileWaiting) node.write(key, value);
         }
         const expected = node.takeFreshSnapshot();
         const cut = node.takeSnapshot();
@@ -77,14 +77,10 @@ test('K6: after another state has replaced it, a snapshot reads the whole state'
   expect(node.read).toHaveLength(KEYS.length);
 });
 
-test('K7: a regular snapshot reads everything, even if it replaces an abandoned one', async () => {
+test('K7: a regular snapshot reads everything', async () => {
   const node = await filled();
-  const [first = '', second = ''] = KEYS;
+  const [first = ''] = KEYS;
   node.state.set(first, 'a flipped bit');
-  let expected = node.takeFreshSnapshot();
+  const expected = node.takeFreshSnapshot();
   expect(await node.takeSnapshot(false)).toBe(await expected);
-  node.state.set(second, 'a flipped bit');
-  void node.takeSnapshot(false);
-  expected = node.takeFreshSnapshot();
-  expect(await node.takeSnapshot()).toBe(await expected);
 });
