@@ -64,6 +64,7 @@ const SEEDS = [
 const LONG = [
   script('further seeds', 'sim', '--from', '7', '--seeds', '40'),
   script('calm seeds', 'sim', '--calm', '--seeds', '60'),
+  script('load seeds', 'sim', '--load', '--seeds', '16'),
   script('many seeds', 'sim', '--from', '1001', '--minutes', '3'),
   script('many seeds of plain Raft', 'sim', '--protocol=raft', '--from', '1001', '--minutes', '1'),
   script('mutants', 'mutants'),

@@ -244,7 +244,7 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
       clients: all
         .filter(({ kind }) => kind !== 'guest')
         .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
-      parameters: (plan.calm ?? SIM_SETTINGS_BY_PROTOCOL[plan.protocol]).parameters,
+      parameters: (plan.calm ?? plan.load ?? SIM_SETTINGS_BY_PROTOCOL[plan.protocol]).parameters,
     },
     digest,
   );

@@ -20,6 +20,7 @@ import type { SimSnapshotPlan } from './snapshot-plan.ts';
 import { randomSnapshotPlan } from './snapshot-plan.ts';
 import type { ProtocolParameters } from '../../consensus/model/configuration.ts';
 import { toCalmPlan } from './calm/plan.ts';
+import { toLoadPlan, type SimLoadPlan } from './load-run.ts';
 
 export interface SimPlan {
   readonly protocol: ProtocolName;
@@ -88,6 +89,8 @@ export interface SimPlan {
   readonly watches: readonly AttackPlan[] | null;
   /** Set in a calm seed, which has no fault phase: the parameters of its genesis. */
   readonly calm?: { readonly parameters: ProtocolParameters };
+  /** Set in a load seed, which has no fault phase either. */
+  readonly load?: SimLoadPlan;
 }
 
 /** Values that the caller fixes; null leaves them to the seed. */
@@ -110,6 +113,8 @@ export interface SimPlanOverrides {
   readonly watches: boolean;
   /** Whether every seed is calm (`calm/run.ts`). Otherwise none is. */
   readonly calm: boolean;
+  /** Whether every seed tests the bound on the log (`load-run.ts`). Otherwise none does. */
+  readonly load: boolean;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }
@@ -126,6 +131,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   etcd: false,
   watches: false,
   calm: false,
+  load: false,
   without: [],
 };
 
@@ -139,6 +145,11 @@ export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
     const honest = { ...fixed, calm: false, traitors: 0, changes: true, healedDelayMs: 1 };
     const calm = toCalmPlan(randomSimPlan(seed, honest), generatorsOf(seed)('parameters'));
     return fixed.without.reduce(leaveOut, calm);
+  }
+  if (fixed.load) {
+    const honest = { ...fixed, load: false, nodes: fixed.nodes ?? 4, traitors: 0 };
+    const load = toLoadPlan(randomSimPlan(seed, honest), generatorsOf(seed)('load'));
+    return fixed.without.reduce(leaveOut, load);
   }
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');

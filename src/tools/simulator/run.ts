@@ -16,6 +16,7 @@ import { randomSimPlan, NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan }
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
 import { SimCluster } from './cluster.ts';
 import { runCalmCluster } from './calm/run.ts';
+import { runUnderLoad } from './load-run.ts';
 
 export interface SimRunResult {
   readonly seed: number;
@@ -112,6 +113,7 @@ function formatOptions({
   etcd,
   watches,
   calm,
+  load,
   without,
 }: SimPlanOverrides): string {
   const options = [
@@ -126,6 +128,7 @@ function formatOptions({
     etcd ? ' --etcd' : '',
     watches ? ' --watches' : '',
     calm ? ' --calm' : '',
+    load ? ' --load' : '',
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];
   return options.join('');
@@ -141,9 +144,16 @@ export async function runSeed(
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   try {
-    if (!fixed.calm) return await runWorld(world, seed, runtime.openPrograms(world));
-    const steps = await runCalmCluster(world, world.random.fork());
-    return resultOf(world, seed, steps, { answered: 0, healedMs: 0, boundMs: 0 });
+    const { calm, load } = world.plan;
+    const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
+    if (calm)
+      return resultOf(world, seed, await runCalmCluster(world, world.random.fork()), unhealed);
+    if (load)
+      return resultOf(world, seed, new Map(), {
+        ...unhealed,
+        answered: await runUnderLoad(world, load),
+      });
+    return await runWorld(world, seed, runtime.openPrograms(world));
   } catch (error) {
     throw new SimFailure(seed, fixed, error, world);
   }
@@ -182,7 +192,7 @@ async function runWorld(
   return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
 }
 
-/** `answered` counts the calls of etcd programs. */
+/** `answered` counts the calls of clients other than `world.clients`. */
 function resultOf(
   world: SimCluster,
   seed: number,

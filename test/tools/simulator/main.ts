@@ -40,6 +40,7 @@ const USAGE = `npm run sim -- [options]
   --etcd           every seed has programs that speak etcd (default: a quarter of them)
   --watches        every seed has programs that watch values which expire (default: an eighth of them)
   --calm           every seed has only honest nodes and a good network, and fails at the first election
+  --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
   --without A,B    leave out these attacks, or other features that --list names
   --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
@@ -67,6 +68,7 @@ const OPTIONS = {
   etcd: { type: 'boolean' },
   watches: { type: 'boolean' },
   calm: { type: 'boolean' },
+  load: { type: 'boolean' },
   without: { type: 'string' },
   json: { type: 'string' },
   shrink: { type: 'boolean' },
@@ -137,15 +139,18 @@ function readFixed(values: Values): SimPlanOverrides {
   const stormMs = storm === null ? null : storm * 1000;
   const healedDelayMs = readNumber(values, 'delay');
   const { changes = false, snapshots = false, etcd = false, watches = false } = values;
-  const { calm = false } = values;
+  const { calm = false, load = false } = values;
   if (
-    calm &&
+    (calm || load) &&
     (protocol !== 'tangaroa' ||
+      (load && (calm || changes || watches)) ||
       etcd ||
       [traitors, attacks, storm, healedDelayMs].some((each) => each !== null))
   )
-    fail('--calm goes only with --nodes, --changes, --snapshots, --watches and --without');
-  const features = { changes, snapshots, etcd, watches, calm, without };
+    fail(
+      '--calm and --load draw their own faults and features: leave out the options that set these',
+    );
+  const features = { changes, snapshots, etcd, watches, calm, load, without };
   return { protocol, nodes, traitors, attacks, stormMs, healedDelayMs, ...features };
 }
 

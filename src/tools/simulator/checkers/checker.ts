@@ -25,6 +25,8 @@ export const CHECKER_DESCRIPTIONS = {
     'equal digests of the state, sessions included, at equal indexes; equal snapshots; equal records at the end',
   snapshots:
     'what a log no longer has is in a snapshot that an honest node signed, and that is whole on the same disk; at every write, that disk can prove the snapshot by its checkpoint entry',
+  'log size':
+    'with --load: a log stays within a multiple of the state, and of what is written during a snapshot',
   certificates:
     'certificates, bundles and evidence that nodes store can be verified with the genesis document and the proofs of later epochs',
   specification:

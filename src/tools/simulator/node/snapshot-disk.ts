@@ -17,9 +17,12 @@ export class SimSnapshotDisk {
   readonly #deps: SimSnapshotDiskDeps;
   #files = new Map<Hash, Uint8Array>();
   #session = 0;
+  /** How long the next part takes to write; by default as long as a sync of the log. */
+  writeMs: () => number;
 
   constructor(deps: SimSnapshotDiskDeps) {
     this.#deps = deps;
+    this.writeMs = deps.syncMs;
   }
 
   /** A copy of the durable parts. */
@@ -67,8 +70,8 @@ export class SimSnapshotDisk {
   }
 
   #sync(): Promise<void> {
-    const { scheduler, syncMs, hasFailed } = this.#deps;
+    const { scheduler, hasFailed } = this.#deps;
     if (hasFailed()) return Promise.reject(new Error('ENOSPC: no space left on device'));
-    return new Promise((resolve) => scheduler.after(syncMs(), resolve));
+    return new Promise((resolve) => scheduler.after(this.writeMs(), resolve));
   }
 }

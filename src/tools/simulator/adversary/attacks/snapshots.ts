@@ -6,6 +6,7 @@ import type { SnapshotFrame } from '../../../../wire/snapshot.ts';
 import type { AttackDescriptor } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
+import type { PendingCheckpointEntry } from '../../../../consensus/core.ts';
 
 type Checkpoint = Extract<SnapshotFrame, { readonly kind: 'checkpoint' }>;
 type Offer = Extract<SnapshotFrame, { readonly kind: 'offer' }>;
@@ -92,6 +93,30 @@ const noCheckpointEntries: AttackDescriptor = {
   }),
 };
 
+const oldCheckpointEntries: AttackDescriptor = {
+  name: 'old-checkpoint-entries',
+  tries:
+    'orders checkpoint entries just in time, but for the oldest snapshots that lack one (K3, S1)',
+  make: () => {
+    const withheld: PendingCheckpointEntry[] = [];
+    let newest = 0;
+    let nextMs = 0;
+    return {
+      onInput: (input, me) => {
+        if (input.type !== 'checkpoint' || input.due === null) return input;
+        const { index } = checkpointOf(input.due.checkpoints);
+        if (index > newest) withheld.push(input.due);
+        newest = Math.max(newest, index);
+        const due = me.nowMs < nextMs ? undefined : withheld.shift();
+        if (due === undefined) return null;
+        nextMs = me.nowMs + me.coordinator.configuration.parameters.requestTimeoutMs / 2;
+        if (me.status.role === 'leader') me.log('orders an old checkpoint entry');
+        return { ...input, due };
+      },
+    };
+  },
+};
+
 /**
  * Falsifies an offer: it claims that the log was compacted, and may name a wrong checkpoint entry or a wrong snapshot.
  */
@@ -150,4 +175,5 @@ export const SNAPSHOT_EXCHANGE_ATTACKS: readonly AttackDescriptor[] = [
   partFlood,
   noCheckpointEntries,
   falseOffers,
+  oldCheckpointEntries,
 ];
