@@ -1,6 +1,6 @@
 /**
- * Runs checks within a time limit and counts their results. A check that the limit cuts off counts as skipped, not as
- * failed.
+ * Runs checks within a time limit and counts their results. A check that the limit cuts off has failed, because it
+ * has shown nothing.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -88,7 +88,7 @@ export class Checks {
 
   /** @param {string} name @param {string} command @param {number} [count] */
   #cutOff(name, command, count = 1) {
-    this.count.skipped += count;
+    this.count.failed += Math.max(1, count);
     this.#print(`not run: ${name}, because the time was over; run it with \`${command}\``);
   }
 }

@@ -23,12 +23,12 @@ test('a failed check prints its output, and warnings are no failure', async () =
   expect(lines[2]).toBe('why');
 });
 
-test('checks that reach the time limit, or come after it, count as skipped', async () => {
+test('checks that reach the time limit, or come after it, have failed', async () => {
   const { lines, checks } = checksWithin(100);
   await checks.run({ name: 'endless', args: ['-e', 'setInterval(() => {}, 1000)'], command });
   await checks.run({ name: 'next', args: ['-e', 'process.exit(1)'], command });
   await checks.runTests({ name: 'tests', args: ['-e', 'process.exit(1)'], command });
-  expect(checks.count).toEqual({ passed: 0, failed: 0, skipped: 3 });
+  expect(checks.count).toEqual({ passed: 0, failed: 3, skipped: 0 });
   expect(lines).toEqual([
     'not run: endless, because the time was over; run it with `npm run it`',
     'not run: next, because the time was over; run it with `npm run it`',
@@ -52,7 +52,7 @@ test('tests that ended in time count, and the report names the files of the othe
   const notRun = ['test/a.test.ts', 'test/b.test.ts'];
   const results = { passed: 5, failed: 1, skipped: 0, notRun };
   const { lines, count } = await afterTests(results, TIME_OVER);
-  expect(count).toEqual({ passed: 5, failed: 1, skipped: 2 });
+  expect(count).toEqual({ passed: 5, failed: 3, skipped: 0 });
   expect(lines[0]).toMatch(/^FAILED tests .* \(5 passed, 1 failed\)$/u);
   expect(lines[1]).toContain('run it with `npm test -- test/a.test.ts test/b.test.ts`');
 });
