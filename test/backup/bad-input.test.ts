@@ -188,3 +188,11 @@ test('a client with the writer role cannot take backups, and plain Raft has none
   const args = ['backup', stage.path('r'), '--key', 'admin', '--cluster', stage.path('raft')];
   expect(await stage.fail(7, ...args)).toContain('tangaroa export');
 });
+
+test('B1: a backup whose order the nodes skip does not wait for its timeout', async () => {
+  // Of four orders without a write between them, the nodes skip at least one.
+  for (const name of ['a', 'b', 'c', 'd']) {
+    await stage.do('backup', stage.path(`again-${name}`), '--key', 'admin', '--timeout', '1h');
+    expect(readdirSync(stage.path(`again-${name}`, 'snapshots'))).not.toEqual([]);
+  }
+});
