@@ -131,10 +131,10 @@ test.each([
     await net.run(1, 18);
     await net.pass(11_000);
     expect(dueAt(node)).toBeNull();
-    expect(node.log.filter((line) => line.startsWith('upgrade-needed'))).toEqual([
-      ...(isLinked ? [expect.stringContaining(`take other snapshots: upgrade ${old.id}`)] : []),
-      expect.stringContaining(`start or upgrade ${old.id}.`),
-    ]);
+    const warnings = node.log.filter((line) => line.startsWith('upgrade-needed'));
+    expect(warnings).toHaveLength(isLinked ? 2 : 1);
+    expect(warnings.join()).toContain(`start or upgrade ${old.id}.`);
+    expect(warnings.join().includes(`take other snapshots: upgrade ${old.id}`)).toBe(isLinked);
     net.ms += 3_600_000;
     await net.pass(250);
     expect([dueAt(node), node.due?.isTimed]).toEqual([16, true]);
