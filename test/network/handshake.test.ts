@@ -23,7 +23,12 @@ describe('L1: a handshake', () => {
   >([
     ['a client', { id: CLIENT }, {}, 'connected'],
     ['a voter with a higher id', { id: 'gamma' }, {}, 'connected'],
-    ['another cluster', { clusterId: sha256('other') as ClusterId }, {}, 'does not serve'],
+    [
+      'another cluster',
+      { clusterId: sha256('other') as ClusterId },
+      {},
+      'belongs to another cluster',
+    ],
     ['an unknown node', { id: 'mallory' }, {}, 'no node of this cluster is "mallory"'],
     ['an unknown client', { role: 'client', id: sha256('?') }, {}, 'no client'],
     ['a client in a node’s place', { role: 'peer', id: CLIENT }, {}, 'no node'],
