@@ -23,6 +23,9 @@ type CheckpointEntryTrackerDeps = Pick<
   'self' | 'epochs' | 'store' | 'links' | 'clock' | 'log' | 'applied' | 'onCheckpointDue'
 >;
 
+/** B1, B2: further backup orders count as writes, so that backups alone truncate the log, too. */
+const ORDERS_WITHOUT_ENTRY = 2;
+
 export class CheckpointEntryTracker {
   readonly #deps: CheckpointEntryTrackerDeps;
   readonly #checkpoints: CheckpointTracker;
@@ -33,8 +36,11 @@ export class CheckpointEntryTracker {
    * because it has seen every entry after them.
    */
   #taken: readonly LogIndex[] = [];
-  /** The index of the last applied entry, not counting checkpoint entries for new snapshots, and orders that cause a backup's snapshot. */
+  /** The index of the last applied entry, not counting checkpoint entries for new snapshots, and the first backup orders after one. */
   #lastWrite: number | null = null;
+  /** The backup orders since the last checkpoint entry. */
+  #orders = 0;
+  #isAllowed = false;
   /** The newest stable snapshot whose certificate a peer has forwarded. */
   #forwarded: CertifiedSnapshot | null = null;
   /**
@@ -66,6 +72,11 @@ export class CheckpointEntryTracker {
     return Math.max(named, this.#committed[0]?.index ?? 0);
   }
 
+  /** False while the first checkpoint entry waits for nodes of earlier releases. */
+  get isAllowed(): boolean {
+    return this.#isAllowed;
+  }
+
   onTaken(index: LogIndex): void {
     this.#taken = [...this.#taken, index];
   }
@@ -81,7 +92,7 @@ export class CheckpointEntryTracker {
 
   /**
    * Records an applied entry, and returns whether it is the checkpoint entry of a newer snapshot. `isForBackup` is true
-   * if the entry causes a backup's snapshot (B1). `isPending` says whether the log may still name an earlier snapshot.
+   * if the entry orders a backup (B1). `isPending` says whether the log may still name an earlier snapshot.
    */
   onApplied(
     { header, content }: Entry,
@@ -91,7 +102,7 @@ export class CheckpointEntryTracker {
     this.#gate.onApplied(header);
     const stable = content.kind === 'checkpoint' ? certifiedSnapshotOf(content) : null;
     if (stable === null || stable.index <= this.#checkpointed) {
-      if (!isForBackup) this.#lastWrite = header.index;
+      if (!isForBackup || ++this.#orders > ORDERS_WITHOUT_ENTRY) this.#lastWrite = header.index;
       return false;
     }
     this.#committed = [
@@ -99,6 +110,7 @@ export class CheckpointEntryTracker {
       ...this.#committed.filter(isPending),
     ];
     this.#taken = this.#taken.filter((index) => index > stable.index);
+    this.#orders = 0;
     return true;
   }
 
@@ -116,6 +128,7 @@ export class CheckpointEntryTracker {
     this.#gate.warnOfOtherSchedules();
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
+    this.#isAllowed = isAllowed;
     // The leader also proceeds once f+1 voters have forwarded a snapshot. Otherwise a faulty node could block
     // checkpoint entries by posing as an earlier release to the leader alone.
     const isAwaited = isBlockingSet(epochs.configuration.voters, this.#forwarders);

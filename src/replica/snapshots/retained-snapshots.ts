@@ -4,6 +4,7 @@
  */
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { LocalSnapshot } from './snapshot-builder.ts';
+import { limits } from '../../base/limits.ts';
 
 export class RetainedSnapshots {
   #named: LocalSnapshot | null = null;
@@ -35,6 +36,11 @@ export class RetainedSnapshots {
 
   add(own: LocalSnapshot): void {
     this.#newest = [...this.#newest, own].sort((a, b) => a.position.index - b.position.index);
+  }
+
+  /** K2: keeps only as many as peers keep Checkpoints of. */
+  keepNewest(): void {
+    this.#newest = this.#newest.slice(-limits.checkpointsPerVoterMax);
   }
 
   keep(isKept: (index: LogIndex) => boolean): void {

@@ -30,6 +30,8 @@ interface SnapshotScheduleDeps extends Pick<
 
 /** The log is overdue at this multiple of the spacing, where it has passed two marks. */
 const OVERDUE_SPACINGS = 4;
+/** B1: an order after this pause counts as the first, so that regular backups work while the origin cannot move. */
+const ORDER_PAUSE_MS = 60_000;
 /** How much of the log is read at once. Decoding it blocks the event loop for a few milliseconds. */
 const READ_BYTES = 262_144;
 
@@ -42,8 +44,10 @@ export class SnapshotSchedule {
   #bytes = 0;
   /** The value of `#bytes` at each due snapshot, which may become the next origin. */
   #offsets = new Map<LogIndex, number>();
-  /** The backup orders that this process has seen since the origin last moved. */
+  /** The backup orders that this process has seen since the origin last moved, or since their last pause. */
   #orders = 0;
+  /** The timestamp of the last order's entry. */
+  #orderedAtMs = -Infinity;
   /** The last applied entry, while earlier ones are read from the log. */
   #reading: { upTo: Position } | null = null;
 
@@ -70,7 +74,7 @@ export class SnapshotSchedule {
     const isNext = this.#reading === null && index === this.#counted + 1;
     if (!isNext) this.#readUpTo(positionOf(entry));
     const mark = isNext ? this.#count(entry) : 0;
-    const due = this.#dueAtOrder(isBackupOrder) ?? this.#dueAtMark(mark);
+    const due = (isBackupOrder ? this.#dueAtOrder(entry) : null) ?? this.#dueAtMark(mark);
     if (!isNext) return due;
     const any = due ?? this.#dueAtAlignedIndex(index);
     if (any !== null) this.#offsets.set(index, this.#bytes);
@@ -78,8 +82,10 @@ export class SnapshotSchedule {
   }
 
   /** B1: only the 1st, 2nd, 4th, 8th… order causes a snapshot, so that every node can keep up with all of them. */
-  #dueAtOrder(isBackupOrder: boolean): DueSnapshot | null {
-    if (!isBackupOrder || !Number.isInteger(Math.log2(++this.#orders))) return null;
+  #dueAtOrder({ header: { timestamp } }: Entry): DueSnapshot | null {
+    if (timestamp - this.#orderedAtMs >= ORDER_PAUSE_MS) this.#orders = 0;
+    this.#orderedAtMs = timestamp;
+    if (!Number.isInteger(Math.log2(++this.#orders))) return null;
     return { cause: 'backup', isWorthwhile: () => true };
   }
 

@@ -23,6 +23,8 @@ export const SNAPSHOT_SCAN_BATCH_BYTES = 262_144;
 const PAUSE_MS = 5;
 const PAUSE_MS_MAX = 1_000;
 const BUSY_PAUSE_FACTOR = 9;
+/** Doubling distances keep the frozen states far below this number, unless no checkpoint entry comes for a long time. */
+const WAITING_MAX = 32;
 
 /** A snapshot that this node made, or installed. */
 export interface LocalSnapshot {
@@ -119,6 +121,8 @@ export class SnapshotBuilder {
       atBytes: this.#appliedBytes,
       hasEntry: false,
     };
+    const kept = this.#waiting.slice(1 - WAITING_MAX);
+    this.#keepWaiting((each) => each.hasEntry || kept.includes(each));
     this.#waiting = [...this.#waiting, frozen];
     this.#beginNext();
   }

@@ -208,3 +208,17 @@ test.each([
     expect([restarts.deleted, runs.deleted]).toEqual([48, 48]);
   },
 );
+
+test('K1, K3: while the first entry waits for an earlier release, a node keeps only four snapshots', async () => {
+  const net = new SnapshotTestNetwork();
+  const [node, , , old] = net.nodes as FourNodes;
+  net.old.add(old.id);
+  old.snapshots.stop();
+  await net.run(1, 1);
+  for (let index = 2; index <= 40; index++) {
+    node.apply(index, true);
+    await net.settle();
+  }
+  // A manifest and a part for each.
+  expect(node.parts.all.size).toBe(8);
+});

@@ -11,6 +11,7 @@ const checkpointsOf = (index: number) => [{ statement: { index } }];
 /** A log whose first entry is the genesis. */
 class Log {
   readonly entries: Entry[] = [];
+  timeMs = 0;
 
   constructor(length = 1) {
     while (this.entries.length < length) this.add(10);
@@ -22,7 +23,7 @@ class Log {
       checkpointed === undefined
         ? { kind: 'batch' }
         : { kind: 'checkpoint', checkpoints: checkpointsOf(checkpointed) };
-    const header = { index: this.entries.length + 1 };
+    const header = { index: this.entries.length + 1, timestamp: this.timeMs };
     const entry = { header, content, payload: { length: bytes } } as unknown as Entry;
     this.entries.push(entry);
     return entry;
@@ -110,10 +111,12 @@ test('K1: nodes whose origins differ share no mark, but an aligned index once th
   expect(shared(await dueFor('aligned'))).toEqual([1_152]);
 });
 
-test('B1: the 1st, 2nd, 4th and 8th order cause snapshots, and a checkpoint entry starts the count again', async () => {
+test('B1: the 1st, 2nd, 4th and 8th order cause snapshots, and a checkpoint entry or a pause starts the count again', async () => {
   const log = new Log();
   const node = log.start();
   expect(await log.grow(9, [node], 'backup')).toEqual([[2, 3, 5, 9]]);
   node.applied(log.add(10, 9), false);
   expect(await log.grow(3, [node], 'backup')).toEqual([[12, 13]]);
+  log.timeMs += 60_000;
+  expect(await log.grow(3, [node], 'backup')).toEqual([[15, 16]]);
 });
