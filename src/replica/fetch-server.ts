@@ -125,7 +125,10 @@ export class FetchServer {
         if (isRepeat || body === null) accounts.charge(to, us, nowMs());
         // After a full answer the peer will ask for more at once, so skip the pause.
         const { fetchEntriesTarget, fetchBytesMax } = limits;
-        if (records >= fetchEntriesTarget || 2 * bytes >= fetchBytesMax) lane.nextAtMs = 0;
+        const isFull = records >= fetchEntriesTarget || 2 * bytes >= fetchBytesMax;
+        // A small answer is full, too, if the next uncommitted entry was too large for it.
+        const isCutShort = !isRepeat && 'body' in request && request.body.headers.length > 0;
+        if (isFull || isCutShort) lane.nextAtMs = 0;
         if (body !== null) send(to, body, after);
         this.serveWaiting();
         onIdle();

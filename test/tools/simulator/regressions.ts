@@ -117,4 +117,9 @@ export const REGRESSIONS: readonly Regression[] = [
     fixed: { changes: true, snapshots: true },
     cause: 'a learner that was removed while it downloaded a state never learned of it',
   },
+  {
+    seed: 36,
+    fixed: { calm: true },
+    cause: 'a voter that the quorum needed waited after each small answer between large entries',
+  },
 ];
