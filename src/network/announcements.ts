@@ -15,6 +15,7 @@ const FEATURE_PONGS = {
   encryption: Uint8Array.of(8),
   privileges: Uint8Array.of(8),
   parameters: Uint8Array.of(8),
+  capacity: Uint8Array.of(9),
   'snapshot-schedule': Uint8Array.of(9),
 } as const;
 /** Features of the same release share a payload, which is sent once. */

@@ -66,4 +66,5 @@ export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<ReleaseGatedFeature, stri
   encryption: `${OUTDATED_OR_OFFLINE} that links are encrypted`,
   privileges: `${OUTDATED_OR_OFFLINE} the roles signer, backup and compactor`,
   parameters: `${OUTDATED_OR_OFFLINE} a change of timeouts`,
+  capacity: `${OUTDATED_OR_OFFLINE} so small a capacity for so many voters`,
 };

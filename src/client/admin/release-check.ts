@@ -20,6 +20,7 @@ const GATED_FEATURES = {
   encryption: ['knowsEncryption', 'encrypted links without certificates'],
   privileges: ['knowsEncryption', 'the roles signer, backup and compactor'],
   parameters: ['knowsEncryption', 'changes of timeouts'],
+  capacity: ['knowsSmallCapacity', 'so small a capacity for so many voters'],
 } as const;
 
 interface FeatureSupportOptions extends Pick<CallOptions, 'signal'> {

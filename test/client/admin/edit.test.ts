@@ -10,6 +10,7 @@ import { configurationChangeProblem } from '../../../src/consensus/model/change.
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { addedGatedFeatures } from '../../../src/consensus/model/configuration.ts';
 
 const { configuration: PRESENT } = makeTestCluster(4, { administrators: 2 });
 const KEY = toHex(new Uint8Array(32).fill(7));
@@ -208,14 +209,10 @@ describe('clients', () => {
   });
 });
 
-test('S4: no edit leaves a voter less capacity than releases before 0.5.0 demand, unless it had less before', () => {
-  const withCapacity = (capacityBytes: number): Configuration => ({
-    ...PRESENT,
-    parameters: { ...PRESENT.parameters, capacityBytes },
-  });
-  const add: Edit = { type: 'add-member', ...NEW };
-  expect(refused(add, withCapacity(6_000_000))).toContain(
-    '5 voters need a capacity of 6553600 bytes, and the cluster has 6000000: raise it first',
-  );
-  expect(after(add, withCapacity(5_000_000)).target).toHaveLength(5);
+test('S4: a voter for which the capacity has no largest request needs nodes of 0.5.0', () => {
+  const gatedWith = (capacityBytes: number): readonly string[] => {
+    const present = { ...PRESENT, parameters: { ...PRESENT.parameters, capacityBytes } };
+    return addedGatedFeatures(present, after({ type: 'add-member', ...NEW }, present));
+  };
+  expect([gatedWith(6_000_000), gatedWith(7_000_000)]).toEqual([['capacity'], []]);
 });
