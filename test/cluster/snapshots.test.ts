@@ -128,7 +128,7 @@ test(
     await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
     await state.close();
     // D8: otherwise the node would notice that another program has opened its state.
-    await stampStateWithRelease(cluster.dataDirectory('node3'));
+    await stampStateWithRelease(path.join(cluster.dataDirectory('node3'), 'state'));
     await cluster.start('node3');
     const local = { consistency: 'local', node: 'node3' } as const;
     const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);
