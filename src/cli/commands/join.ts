@@ -168,7 +168,9 @@ async function printRequest(
 
 function parseRequestedName(text: string, before: string | undefined): string {
   if (text.includes(':'))
-    throw new InvalidArgumentError('It is only a name: whoever lists the client chooses its role.');
+    throw new InvalidArgumentError(
+      'It is only a name: the party that lists the client chooses its role.',
+    );
   return parseClientName(singleValue(text, before));
 }
 
