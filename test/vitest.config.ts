@@ -25,8 +25,14 @@ export default defineConfig({
     teardownTimeout: 10_000,
     // Two workers for two cores, because a cluster test runs four node processes besides them.
     maxWorkers: 2,
-    // The standard WebSocket, which Node.js has without this option from version 22 on.
-    execArgv: ['--experimental-websocket'],
+    execArgv: [
+      // The standard WebSocket, which Node.js has without this option from version 22 on.
+      '--experimental-websocket',
+      // Tests run much code for a short time. Inlining it costs the compiler more than it saves.
+      '--no-turbo-inlining',
+      // Fewer garbage collections.
+      '--max-semi-space-size=64',
+    ],
     // Test files share a worker with its loaded modules, because no module keeps state, and a new worker needs half a
     // second to start.
     isolate: false,
