@@ -50,17 +50,10 @@ const TOOL_TESTS = ['attack/*.ts', 'examples/**', 'tools/playground/**'].map(
   (files) => `--exclude=test/${files}`,
 );
 
-const CODE = [
-  tool('lint', 'oxlint/bin/oxlint', '--type-aware'),
-  tool('unused code', 'knip/bin/knip.js', '--no-progress'),
-];
+const LINT = tool('lint', 'oxlint/bin/oxlint', '--type-aware');
+const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
-const SEEDS = [
-  script('simulator', 'sim', '--seeds', '3'),
-  script('simulator, calm', 'sim', '--calm', '--from', '9', '--seeds', '1'),
-  script('simulator, plain Raft', 'sim', '--protocol', 'raft', '--seeds', '1'),
-];
-
+/** test/tools/simulator/seeds.test.ts has the first seeds. */
 const LONG = [
   script('further seeds', 'sim', '--from', '4', '--seeds', '43'),
   script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
@@ -77,6 +70,8 @@ process.env['GOMEMLIMIT'] ??= '2GiB';
 
 const [extent, minutes, ...filters] = process.argv.slice(2);
 const isAll = extent === 'all';
+// Each process would read these certificates for a tenth of a second. Only long tests may need them, to install packages.
+if (!isAll) delete process.env['NODE_EXTRA_CA_CERTS'];
 const checks = new Checks(Number(minutes) * 60_000);
 
 /** @param {readonly Check[]} list */
@@ -100,7 +95,7 @@ if (filters.length > 0 || extent === 'unit') {
   // Tests of real processes often wait, so the other checks run beside them.
   await Promise.all([
     runTests(isAll ? [] : TOOL_TESTS),
-    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES, FORMAT] : []), ...CODE, ...SEEDS]),
+    runEach([SCRIPT_TYPES, LINT, ...(isAll ? [TEST_TYPES, FORMAT, UNUSED_CODE] : [])]),
   ]);
   if (isAll) for (const check of LONG) await checks.run(check, { inherit: true });
 }
