@@ -2,33 +2,37 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { run } from './fake-world.ts';
 
-/** The suggestions of bash for the last word of a command line. */
-async function complete(...words: readonly string[]): Promise<string[]> {
-  const { out } = await run(['completion', 'bash']);
-  const quoted = ['tangaroa', ...words].map((word) => `'${word}'`).join(' ');
-  const script = `${out}
-COMP_WORDS=(${quoted}); COMP_CWORD=${words.length}; _tangaroa; printf '%s\\n' "\${COMPREPLY[@]}"`;
-  return execFileSync('bash', ['-c', script], { encoding: 'utf8' })
-    .split('\n')
-    .filter((word) => word !== '');
-}
+/** Command lines, and the suggestions for their last word. */
+const SUGGESTIONS = {
+  comp: 'completion',
+  'completion ': 'bash zsh fish',
+  'completion --h': '--help',
+  'keys ': 'generate show check',
+  'evidence ': 'list show verify export watch',
+  'evidence show --e': '--explain',
+  'keys generate --k': '--kind',
+  'keys generate --kind ': 'client node',
+  'init d --protocol ': 'tangaroa raft',
+  // Another command has a flag of this name that takes a value.
+  'init --encrypted ye': '',
+  'get somekey --key-as h': 'hex',
+  'set somekey --co': '--counter',
+  'evidence ls --ti': '--timeout',
+  'start --superv': '',
+};
 
 test('bash completes commands, subcommands, flags and the values of flags', async () => {
-  expect(await complete('comp')).toEqual(['completion']);
-  expect(await complete('completion', '')).toEqual(['bash', 'zsh', 'fish']);
-  expect(await complete('completion', '--h')).toEqual(['--help']);
-  expect(await complete('keys', '')).toEqual(['generate', 'show', 'check']);
-  expect(await complete('evidence', '')).toEqual(['list', 'show', 'verify', 'export', 'watch']);
-  expect(await complete('evidence', 'show', '--e')).toEqual(['--explain']);
-  expect(await complete('keys', 'generate', '--k')).toEqual(['--kind']);
-  expect(await complete('keys', 'generate', '--kind', '')).toEqual(['client', 'node']);
-  expect(await complete('init', 'd', '--protocol', '')).toEqual(['tangaroa', 'raft']);
-  // Another command has a flag of this name that takes a value.
-  expect(await complete('init', '--encrypted', 'ye')).toEqual([]);
-  expect(await complete('get', 'somekey', '--key-as', 'h')).toEqual(['hex']);
-  expect(await complete('set', 'somekey', '--co')).toEqual(['--counter']);
-  expect(await complete('evidence', 'ls', '--ti')).toEqual(['--timeout']);
-  expect(await complete('start', '--superv')).toEqual([]);
+  const { out } = await run(['completion', 'bash']);
+  const calls = Object.keys(SUGGESTIONS).map((line) => {
+    const words = line.split(' ').map((word) => `'${word}'`);
+    return `(COMP_WORDS=(tangaroa ${words.join(' ')}); COMP_CWORD=${words.length}; _tangaroa; echo "${line}: \${COMPREPLY[*]}")`;
+  });
+  const printed = execFileSync('bash', ['-c', [out, ...calls].join('\n')], { encoding: 'utf8' });
+  expect(printed).toBe(
+    Object.entries(SUGGESTIONS)
+      .map(([line, words]) => `${line}: ${words}\n`)
+      .join(''),
+  );
 });
 
 test('every known shell has a script, and others are refused', async () => {

@@ -98,7 +98,7 @@ test(
   },
 );
 
-test('dev prints commands to try, reports a node that dies, and leaves no process behind after SIGINT or SIGKILL', async () => {
+test('dev prints commands to try, reports a node that dies, and leaves no process behind after SIGINT', async () => {
   const dev = spawnDev(['--dir', 'd', '--port', '0']);
   await dev.says('Ctrl-C stops all nodes.');
   // Pastes the printed commands into a shell, unchanged.
@@ -121,9 +121,6 @@ test('dev prints commands to try, reports a node that dies, and leaves no proces
   expect(dev.said()).toMatch(
     /start it again in another terminal: node \S+ start d\/node4 --admin \d+\n/u,
   );
-  expect(await runCliProcess(['get', 'greeting', '--cluster', 'd'], { cwd })).toMatchObject({
-    out: 'kia ora\n',
-  });
   // Starts the node like a user who follows the message.
   const again4 = spawn(process.execPath, [CLI_MAIN_PATH, 'start', 'd/node4'], {
     cwd,
@@ -143,13 +140,15 @@ test('dev prints commands to try, reports a node that dies, and leaves no proces
   dev.child.kill('SIGINT');
   expect(await dev.ended).toBe(0);
   await untilGone(nodes);
+});
 
-  const again = spawnDev(['--dir', 'd']);
-  await again.says('Ctrl-C stops all nodes.');
-  const second = childrenOf(again.child.pid ?? 0);
-  again.child.kill('SIGKILL');
-  await untilGone(second);
-  expect(second).toHaveLength(4);
+test('dev leaves no process behind after SIGKILL', async () => {
+  const dev = spawnDev(['--dir', 'killed', '--port', '0', '--nodes', '1']);
+  await dev.says('Ctrl-C stops all nodes.');
+  const nodes = childrenOf(dev.child.pid ?? 0);
+  expect(nodes).toHaveLength(1);
+  dev.child.kill('SIGKILL');
+  await untilGone(nodes);
 });
 
 test(

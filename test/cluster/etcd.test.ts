@@ -77,25 +77,29 @@ test('commands of the key-value service name the right tool for an etcd cluster'
   expect(ran.err).toMatch(/tangaroa init --service etcd/u);
 });
 
-test('a node with certificates of another authority uses them for etcd clients', async () => {
-  await using company = await TestCertificates.make();
-  await using other = await RealCluster.make(1, ['--service', 'etcd', '--tls']);
-  await company.save('node1', await company.holder('node/node1'));
-  const [ca, cert] = [path.join(company.directory, 'ca.pem'), company.fileOf('node1')];
-  const [free, secure] = await findFreePorts('127.0.0.1', 2);
-  // The node's client has a certificate of the cluster's own authority.
-  const places = ['--etcd', `${free}`, '--etcd', `0.0.0.0:${secure}`];
-  const flags = ['--tls-ca', ca, '--tls-cert', cert, ...places];
-  await other.spawn('node1', undefined, flags).ready;
-  const body = JSON.stringify({ key: base64('a'), value: base64('1') });
-  const answer = await fetch(`http://127.0.0.1:${free}/v3/kv/put`, { method: 'POST', body });
-  expect(await answer.json()).toMatchObject({ header: { revision: '2' } });
-  const plain = fetch(`http://127.0.0.1:${secure}/v3/kv/put`, { method: 'POST', body });
-  await expect(plain).rejects.toThrow();
-  await other.end('SIGTERM');
-  await other.spawn('node1', undefined, [...flags, '--client-certificates']).ready;
-  expect(other.log('node1')).toContain('"code":"etcd-uncertified"');
-});
+test(
+  'a node with certificates of another authority uses them for etcd clients',
+  { tags: 'long' },
+  async () => {
+    await using company = await TestCertificates.make();
+    await using other = await RealCluster.make(1, ['--service', 'etcd', '--tls']);
+    await company.save('node1', await company.holder('node/node1'));
+    const [ca, cert] = [path.join(company.directory, 'ca.pem'), company.fileOf('node1')];
+    const [free, secure] = await findFreePorts('127.0.0.1', 2);
+    // The node's client has a certificate of the cluster's own authority.
+    const places = ['--etcd', `${free}`, '--etcd', `0.0.0.0:${secure}`];
+    const flags = ['--tls-ca', ca, '--tls-cert', cert, ...places];
+    await other.spawn('node1', undefined, flags).ready;
+    const body = JSON.stringify({ key: base64('a'), value: base64('1') });
+    const answer = await fetch(`http://127.0.0.1:${free}/v3/kv/put`, { method: 'POST', body });
+    expect(await answer.json()).toMatchObject({ header: { revision: '2' } });
+    const plain = fetch(`http://127.0.0.1:${secure}/v3/kv/put`, { method: 'POST', body });
+    await expect(plain).rejects.toThrow();
+    await other.end('SIGTERM');
+    await other.spawn('node1', undefined, [...flags, '--client-certificates']).ready;
+    expect(other.log('node1')).toContain('"code":"etcd-uncertified"');
+  },
+);
 
 test(
   'programs stay connected when their node trusts another authority',

@@ -1,4 +1,8 @@
-/** Tests clusters with TLS, as `init` and `cert` make them. */
+/**
+ * Tests clusters with TLS, as `init` and `cert` make them.
+ *
+ * @module-tag long
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -73,7 +77,7 @@ async function count(client: TangaroaClient, until: AbortSignal): Promise<bigint
 
 test(
   'a running cluster changes to TLS node by node, without an effect on clients',
-  { tags: 'long', timeout: LIMIT_MS },
+  { timeout: LIMIT_MS },
   async () => {
     await using cluster = await RealCluster.make();
     await cluster.start();

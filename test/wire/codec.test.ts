@@ -4,12 +4,15 @@ import { peerMessages } from '../arbitrary-messages.ts';
 import { codecs, mutatedBytes } from './codecs.ts';
 
 const RUNS = 30;
+const additionalBytes = fc.uint8Array({ minLength: 1, maxLength: 9 });
 
 describe.each(codecs)('one canonical form: $name', ({ sample, decode }) => {
-  test('an encoded value decodes to the same value, which has the same bytes', () => {
+  test('an encoded value decodes to the same value, which has the same bytes; fewer or more bytes are refused', () => {
     fc.assert(
-      fc.property(sample, ({ value, bytes }) => {
+      fc.property(sample, fc.nat(), additionalBytes, ({ value, bytes }, cut, more) => {
         expect(decode(bytes)).toEqual({ ok: true, value: { value, bytes } });
+        expect(decode(bytes.subarray(0, cut % bytes.length)).ok).toBe(false);
+        expect(decode(Uint8Array.of(...bytes, ...more)).ok).toBe(false);
       }),
       { numRuns: RUNS },
     );
@@ -21,24 +24,6 @@ describe.each(codecs)('one canonical form: $name', ({ sample, decode }) => {
         const decoded = decode(bytes);
         if (decoded.ok) expect(decoded.value.bytes).toEqual(bytes);
         else expect(decoded.reason).toMatch(/^\S.{4,300}$/su);
-      }),
-      { numRuns: RUNS },
-    );
-  });
-
-  test('every proper prefix is refused', () => {
-    fc.assert(
-      fc.property(sample, fc.nat(), ({ bytes }, cut) => {
-        expect(decode(bytes.subarray(0, cut % bytes.length)).ok).toBe(false);
-      }),
-      { numRuns: RUNS },
-    );
-  });
-
-  test('additional bytes at the end are refused', () => {
-    fc.assert(
-      fc.property(sample, fc.uint8Array({ minLength: 1, maxLength: 9 }), ({ bytes }, more) => {
-        expect(decode(Uint8Array.of(...bytes, ...more)).ok).toBe(false);
       }),
       { numRuns: RUNS },
     );

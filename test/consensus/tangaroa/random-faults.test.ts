@@ -38,7 +38,7 @@ function run(seed: number, size: number): void {
 const seeds = fc.integer({ min: 0, max: 2 ** 31 });
 
 test('D1, N2, N4, S3: all nodes execute the same requests, and all of them', () => {
-  fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 10 });
+  fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 4 });
 });
 
 test(

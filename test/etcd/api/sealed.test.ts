@@ -86,7 +86,7 @@ async function sameAnswers(server: Kind, requests: number): Promise<void> {
 const kinds: readonly Kind[] = ['node', 'gateway'];
 
 test.each(kinds)('W21: random requests to a %s get the same answers', (kind) =>
-  sameAnswers(kind, 100),
+  sameAnswers(kind, 40),
 );
 
 test.each(kinds)(

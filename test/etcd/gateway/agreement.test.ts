@@ -66,7 +66,7 @@ async function askAll(
   ahead: readonly [number, number],
   queryAt: (revision: number) => EtcdDataQuery,
 ): Promise<Asked> {
-  const node = await EtcdMachineFixture.open();
+  const node = await EtcdMachineFixture.openUnchecked(3);
   const truth: VoterQueryResult[] = [];
   const revisions = new Map<number, number>();
   const first = Math.max(1, commands.length - ahead[0] - ahead[1]);

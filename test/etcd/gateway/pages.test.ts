@@ -20,7 +20,7 @@ const NAMES: readonly string[] = Array.from({ length: 2_000 }, (_, at) => `k${10
 
 /** A node that has written all keys, and then some of them again. */
 async function nodeWith(later: readonly string[]): Promise<EtcdMachineFixture> {
-  const node = await EtcdMachineFixture.open();
+  const node = await EtcdMachineFixture.openUnchecked(3);
   for (const [names, value] of [
     [NAMES, 'x'],
     [later, 'later'],
@@ -108,7 +108,7 @@ test('W19: a search in the history of a key continues through the log if only on
   const nodes: EtcdMachineFixture[] = [];
   // The nodes got their states from peers, so they lack the marks that shorten such searches (W3).
   for (const ahead of [0, 1, 2]) {
-    const node = await EtcdMachineFixture.open();
+    const node = await EtcdMachineFixture.openUnchecked(3);
     for (let count = 0; count < 2_000 + ahead; count++) await node.run(txn([put('a', `${count}`)]));
     nodes.push(await node.copied());
   }

@@ -127,7 +127,7 @@ export class EtcdMachineFixture {
     );
   }
 
-  /** Runs each command only once, which is enough if the test knows the exact result. */
+  /** Runs each command only once, for tests that know the exact result, or that test the readers of answers. */
   static async openUnchecked(edition: EtcdFormatVersion): Promise<EtcdMachineFixture> {
     const database = memoryDatabase();
     return new EtcdMachineFixture(await open(database, etcdMachine(edition)), database);

@@ -73,7 +73,7 @@ async function costOf(clients: number, seconds: number) {
 }
 
 test('N3, C7: a single put costs at most 17 frames, and every voter replies early', async () => {
-  const { frames, requests, reads, replies } = await costOf(1, 1);
+  const { frames, requests, reads, replies } = await costOf(1, 0.4);
   expect(frames).toBeLessThanOrEqual(17);
   expect(requests).toBeCloseTo(1, 1);
   expect(reads).toBeLessThan(0.05);

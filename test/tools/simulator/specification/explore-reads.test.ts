@@ -8,11 +8,16 @@ import {
 
 const CHANGES = [0, 1, 2, 3].map((replaced) => ({ voters: 4, replaced }));
 
-test.each(CHANGES)('no read is stale while $replaced of $voters voters are replaced', (change) => {
-  const { states, stale } = modelCheckReads(change);
-  expect(stale).toBeNull();
-  expect(states).toBeGreaterThan(100);
-});
+for (const change of CHANGES)
+  test(
+    `no read is stale while ${change.replaced} of 4 voters are replaced`,
+    { tags: change.replaced > 2 ? ['long'] : [] },
+    () => {
+      const { states, stale } = modelCheckReads(change);
+      expect(stale).toBeNull();
+      expect(states).toBeGreaterThan(100);
+    },
+  );
 
 test.each([...QUORUM_READ_RULES, READ_REPLY_RULE].map(({ rule }) => rule))(
   'without %s, a read is stale',

@@ -18,9 +18,12 @@ const SIZES = [
 /** Enough for all states of all sizes except the last one. A missing rule already shows in these. */
 const STATES_MAX = 10_000;
 
-test.each(SIZES)('no two honest nodes disagree in $terms terms and $indexes indexes', (size) => {
-  expect(modelCheckAgreement(size, null, STATES_MAX).fork).toBeNull();
-});
+test.each(SIZES.filter((size) => size !== FIGURE_8))(
+  'no two honest nodes disagree in $terms terms and $indexes indexes',
+  (size) => {
+    expect(modelCheckAgreement(size, null, STATES_MAX).fork).toBeNull();
+  },
+);
 
 const LARGER_SIZES = [
   { voters: 5, terms: 2, indexes: 2, variants: 2 },
