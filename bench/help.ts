@@ -25,7 +25,10 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
         'N',
         'clients, each with its own connections and, where possible, its own key (default: one for each 256 in flight)',
       ],
-      'value-bytes': ['N', 'size of a value (default 200; for the state of backups: 65536)'],
+      'value-bytes': [
+        'N',
+        'size of a value (default 200; for the state of backups: 65536); with --keys or --reads, no row has another size',
+      ],
       keys: [
         'N',
         'number of keys (default 4096; snapshots: 100000; for the state of backups: 16000)',

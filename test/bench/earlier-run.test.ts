@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { earlierRunSection } from '../../bench/reports/earlier-run.ts';
@@ -48,4 +51,17 @@ test('a result of 0.4.0 is shown, with the number of clients that its labels lac
     rounds: row.rounds.map((round) => ({ ...round, isWarm: true })),
   }));
   expect(earlierRunSection(result, { ...result, rows }).text).toContain('fixed warm-up');
+});
+
+test('a stored row names no more clients than it had operations in flight', ({
+  onTestFinished,
+}) => {
+  const directory = mkdtempSync(join(tmpdir(), 'tangaroa-bench-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'result.json');
+  const rows = [
+    rowOf('raft:1', 'plain Raft', { ...closedLoopWorkload('put', 4, 200), clients: 64 }),
+  ];
+  writeFileSync(file, JSON.stringify({ ...resultOf('scale'), rows }));
+  expect(readBenchResult(file).rows[0]?.workload.label).toBe('put 200 B, 4 in flight, 4 clients');
 });

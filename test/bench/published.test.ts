@@ -1,7 +1,9 @@
 /** The figures of README and manual are those of the committed run. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { parseBenchArguments } from '../../bench/arguments.ts';
+import { writeOutputs } from '../../bench/outputs.ts';
 import { REPOSITORY_URL } from '../../bench/paths.ts';
 import {
   PUBLISHED_RESULT_FILE,
@@ -56,4 +58,17 @@ test.for<[string, BenchResult]>([
   ['a measurement failed', { ...published, failures: [{ where: 'etcd', round: 1, message: '' }] }],
 ])('a run is not published: %s', ([reason, result]) => {
   expect(whyUnpublishable(result)).toContain(reason);
+});
+
+test('a run that measured nothing does not replace the last rejected result', async () => {
+  const writtenMs = () =>
+    statSync(pathOf('dist/unpublished.json'), { throwIfNoEntry: false })?.mtimeMs;
+  const before = writtenMs();
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  await writeOutputs(
+    { ...published, rows: [], outages: [], incomplete: 'interrupted' },
+    parseBenchArguments(['publish'], ['publish']),
+    null,
+  );
+  expect(writtenMs()).toBe(before);
 });

@@ -1,5 +1,7 @@
+import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { delayBeforeKillMs, killsPerRound } from '../../bench/run/failovers.ts';
+import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { delayBeforeKillMs, killsPerRound, runFailovers } from '../../bench/run/failovers.ts';
 import { groupBySubject, orderForRound } from '../../bench/run/rounds.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { closedLoopWorkload } from '../../bench/workloads.ts';
@@ -45,4 +47,26 @@ test('killsPerRound distributes all kills over the rounds', () => {
 test('kills fall at different moments of the time between heartbeats', () => {
   const moments = Array.from({ length: 30 }, (_, at) => delayBeforeKillMs(at));
   expect(new Set(moments.map((ms) => Math.floor(ms / 10))).size).toBeGreaterThan(15);
+});
+
+test('every other round of failovers reverses the order of subjects, too', async () => {
+  const failing = [a, b].map((subject) => ({
+    ...subject,
+    start: () => Promise.reject(new Error(subject.id)),
+  }));
+  const stop = new AbortController().signal;
+  const ignore = () => undefined;
+  const { failures } = await runFailovers(
+    failing,
+    { rounds: 2, kills: 2, seconds: 1, warmUpSeconds: 0, valueBytes: 200 },
+    {
+      stop,
+      children: new ProcessSupervisor(stop),
+      directory: tmpdir(),
+      isLate: () => false,
+      note: ignore,
+      log: ignore,
+    },
+  );
+  expect(failures.map(({ message }) => message)).toEqual([a.id, b.id, b.id, a.id]);
 });
