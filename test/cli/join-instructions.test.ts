@@ -3,8 +3,16 @@
  * `client add` issue them.
  */
 import { X509Certificate } from 'node:crypto';
-import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { readCluster } from '../../src/network/cluster-directory.ts';
 import {
   csrResponsePath,
@@ -18,9 +26,16 @@ import { subjectAltNamesOf } from '../../src/network/tls/owner.ts';
 import { AdminCommandFixture } from './fake-cluster.ts';
 
 let stage: AdminCommandFixture;
+/** Each test gets a copy of its certificates. */
+let template: AdminCommandFixture;
+beforeAll(async () => {
+  template = await AdminCommandFixture.make();
+  await template.out('cert', 'create');
+});
+afterAll(() => template[Symbol.dispose]());
 beforeEach(async () => {
   stage = await AdminCommandFixture.make();
-  await stage.out('cert', 'create');
+  cpSync(template.path('c'), stage.path('c'), { recursive: true });
 });
 afterEach(() => stage[Symbol.dispose]());
 
