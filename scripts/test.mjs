@@ -61,7 +61,8 @@ const LONG = [
   script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
   script('further seeds of plain Raft', 'sim', '--protocol=raft', '--from', '2', '--seeds', '40'),
   script('mutants', 'mutants'),
-  script('fuzzer', 'fuzz', '--minutes', '3'),
+  // A shorter run would not detect memory leaks.
+  script('fuzzer', 'fuzz', '--minutes', '6'),
 ];
 
 // The compiler and the linter are programs in Go. With these settings they collect garbage less often.

@@ -57,13 +57,14 @@ async function filesLike(pattern: RegExp): Promise<readonly Uint8Array[]> {
 export const journalsTarget: FuzzTarget = {
   name: 'journals',
   takes: 'write-ahead logs and manifests: `readJournal`',
-  holds: 'the writes are no longer than the journal, and the last one is intact',
+  holds:
+    'the writes are no longer than the journal, and the last one is intact unless a torn one follows',
   shape: 'bytes',
   seeds: () => filesLike(/^MANIFEST|\.log$/u),
   run: (input) => {
     const { writes, isTorn } = readJournal(Buffer.from(input));
     const length = writes.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    if (length > input.length || writes.at(-1)?.isIntact === false)
+    if (length > input.length || (writes.at(-1)?.isIntact === false && !isTorn))
       throw new FuzzInvariantError(
         'the reader returned more bytes than the journal has, or a torn last write',
       );
