@@ -1,5 +1,6 @@
 // Two colluders fork a cluster of four, which tolerates one. The leader shows the two honest nodes different entries,
 // and both colluders tell each honest node that they agree with it. So each sees a quorum of three for its own entry.
+// This is a race: the cluster holds if the honest nodes compare their entries before they commit them.
 //
 //   npm run sim -- --attacks examples/attacks/colluding-fork.js --nodes 4 --traitors 2 --seeds 20
 //   npm run attack -- examples/attacks/colluding-fork.js --traitors 2

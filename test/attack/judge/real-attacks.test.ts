@@ -100,7 +100,10 @@ test.for([
   expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(reason)]);
 });
 
-test('two colluders fork Tangaroa', { tags: 'long' }, async () => {
+// The colluders race against the honest nodes, and sometimes lose. A judge that misses forks fails every attempt.
+const UNTIL_FORKED = { tags: 'long', retry: { count: 5, condition: /'held'/u } };
+
+test('two colluders fork Tangaroa', UNTIL_FORKED, async () => {
   const file = path.join(root, 'examples/attacks/colluding-fork.js');
   const { verdict, reasons } = await attack(file, ['--rogues', '2']);
   expect([verdict, reasons]).toEqual([
