@@ -53,13 +53,12 @@ const TOOL_TESTS = ['attack/*.ts', 'examples/**', 'tools/playground/**'].map(
 const LINT = tool('lint', 'oxlint/bin/oxlint', '--type-aware');
 const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
-/** test/tools/simulator/seeds.test.ts has the first seeds. */
 const LONG = [
-  script('further seeds', 'sim', '--from', '4', '--seeds', '43'),
+  script('seeds', 'sim', '--seeds', '46'),
   script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
   // test/tools/simulator/load.test.ts has the seeds 1, 11 and 15.
   script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
-  script('further seeds of plain Raft', 'sim', '--protocol=raft', '--from', '2', '--seeds', '40'),
+  script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
   script('mutants', 'mutants'),
   // A shorter run would not detect memory leaks.
   script('fuzzer', 'fuzz', '--minutes', '6'),
@@ -82,8 +81,8 @@ async function runEach(list) {
 
 /** @param {readonly string[]} selection */
 function runTests(selection) {
-  const tags = isAll ? [] : ['--tags-filter=!long'];
-  const args = ['run', '--config=test/vitest.config.ts', ...tags, ...selection];
+  const suite = isAll ? '--mode=long' : '--tags-filter=!long';
+  const args = ['run', '--config=test/vitest.config.ts', suite, ...selection];
   const command = isAll ? 'npm run check --' : 'npm test --';
   return checks.runTests({ ...tool('tests', 'vitest/vitest.mjs', ...args), command });
 }

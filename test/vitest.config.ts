@@ -6,7 +6,7 @@ import { ResultsFileReporter } from './checks/results-file.ts';
 
 const resultsFile = process.env['TANGAROA_TEST_RESULTS'];
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   root: fileURLToPath(new URL('..', import.meta.url)),
   // Only the npm scripts name a file, and they build first. Otherwise the build may be out of date.
   plugins: resultsFile === undefined ? [] : [builtSource],
@@ -23,15 +23,13 @@ export default defineConfig({
     testTimeout: 300_000,
     hookTimeout: 300_000,
     teardownTimeout: 10_000,
-    // Two workers for two cores, because a cluster test runs four node processes besides them.
-    maxWorkers: 2,
+    // A third worker keeps two cores busy while tests wait for disks and timers. Long tests keep them busy anyway.
+    maxWorkers: mode === 'long' ? 2 : 3,
     execArgv: [
       // The standard WebSocket, which Node.js has without this option from version 22 on.
       '--experimental-websocket',
-      // Tests run much code for a short time. Inlining it costs the compiler more than it saves.
-      '--no-turbo-inlining',
-      // Fewer garbage collections.
-      '--max-semi-space-size=64',
+      // Short tests end before inlining has repaid the compiler's time.
+      ...(mode === 'long' ? [] : ['--no-turbo-inlining']),
     ],
     // Test files share a worker with its loaded modules, because no module keeps state, and a new worker needs half a
     // second to start.
@@ -41,4 +39,4 @@ export default defineConfig({
     silent: 'passed-only',
     slowTestThreshold: 2_000,
   },
-});
+}));

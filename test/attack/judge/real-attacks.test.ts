@@ -50,7 +50,9 @@ const FORGERY = HARMS.find(({ name }) => name.includes('a key of nobody'))!;
 
 test('a leader of plain Raft forges a record, and the lab finds it and shows what the script printed', async () => {
   const prints = "onTick() { if (!seen.tick) console.log('a line of mine'); seen.tick = true; }";
-  const file = saved(`${hooksOf(FORGERY)}, ${prints}`);
+  // Late replies slow the clients down, which leaves the cores to other tests.
+  const delays = 'onReply(m, to, node) { node.delay(60, () => node.reply(to, m)); return []; }';
+  const file = saved(`${hooksOf(FORGERY)}, ${prints}, ${delays}`);
   const { output, verdict, reasons } = await attack(file, [...RAFT, '--verbose']);
   expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORGERY.reason)]);
   expect(output).toContain('printed: a line of mine');

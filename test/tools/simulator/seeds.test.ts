@@ -5,7 +5,6 @@ import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../../src/tools/sim
 import { runSeed } from '../../../src/tools/simulator/run.ts';
 
 test.each<[number, Partial<SimPlanOverrides>]>([
-  [1, {}],
   [2, {}],
   [3, {}],
   [9, { calm: true }],

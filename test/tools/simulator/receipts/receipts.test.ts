@@ -32,7 +32,9 @@ import {
 const LATER = 15;
 const FORGERIES = 300;
 
-test('R2: under random faults, with a node that lies to clients', () => play(1, 1_500));
+test('R2: under random faults, with a node that lies to clients', { tags: 'long' }, () =>
+  play(1, 1_500),
+);
 
 test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 'long' }, (seed) =>
   play(seed, 4_000),
