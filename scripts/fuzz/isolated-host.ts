@@ -28,6 +28,9 @@ import { FuzzInvariantError } from './target.ts';
 /** This node was a follower in the recorded traffic, so it can follow the same history again. */
 export const SELF = 'n3' as NodeId;
 const START_WALL_MS = 1_790_000_000_000;
+export const TICK_MS = 25;
+/** L2: how long a client may have to wait, if the steps have used up its share of the node's time. */
+const THROTTLED_MS_MAX = 1_000;
 
 export type Database = MemoryLevel<Uint8Array, Uint8Array>;
 
@@ -211,10 +214,16 @@ export class IsolatedHost {
     const read = { kind: 'read', statement, signature: sign(statement), query } as const;
     this.fromClient(client, encodeClientMessage(read));
     await this.settle();
-    const isAnswered = this.#answers.some(
-      (answer) => answer.kind === 'read-reply' && answer.signed.statement.nonce === nonce,
-    );
-    if (!isAnswered) throw new FuzzInvariantError('an honest client got no answer');
+    const isAnswered = (): boolean =>
+      this.#answers.some(
+        (answer) => answer.kind === 'read-reply' && answer.signed.statement.nonce === nonce,
+      );
+    for (let waitedMs = 0; !isAnswered(); waitedMs += TICK_MS) {
+      if (waitedMs > THROTTLED_MS_MAX)
+        throw new FuzzInvariantError('an honest client got no answer');
+      this.clock.pass(TICK_MS);
+      await this.settle();
+    }
   }
 
   /** Throws if the host has reported an internal error, or a disk error, because its disk never fails. */

@@ -1,9 +1,11 @@
 /** Replays all inputs of the corpus, each of which once revealed an error. */
 import { existsSync } from 'node:fs';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { TESTS_OF_FORMER_TARGETS, FUZZ_TARGETS, findTarget } from '../../scripts/fuzz/catalogue.ts';
 import { readCorpus } from '../../scripts/fuzz/corpus.ts';
 import { runInput } from '../../scripts/fuzz/engine.ts';
+import { fuzzClusterOf } from '../../scripts/fuzz/fuzz-cluster.ts';
+import { IsolatedHost } from '../../scripts/fuzz/isolated-host.ts';
 
 afterAll(async () => {
   for (const target of FUZZ_TARGETS) await target.close?.();
@@ -14,6 +16,15 @@ test.each(readCorpus())('$target/$name: $showed', async ({ target: name, input }
   if (target === null) throw new Error(`there is no target ${name}`);
   await target.seeds();
   expect(await runInput(target, input)).toEqual({ verdict: expect.any(String) as string });
+});
+
+test('negative control: a host that never gets a read is reported', async () => {
+  const lone = new IsolatedHost('raft');
+  await lone.open();
+  vi.spyOn(lone, 'fromClient').mockReturnValue();
+  const [client] = fuzzClusterOf('raft').genesis.configuration.clients;
+  await expect(lone.checkAnswers(client!.id)).rejects.toThrow('got no answer');
+  await lone.end();
 });
 
 test('names of former targets lead to their tests', () => {

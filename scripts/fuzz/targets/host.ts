@@ -2,7 +2,7 @@
 import type { ClientId, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { fuzzClusterOf } from '../fuzz-cluster.ts';
-import { IsolatedHost, SELF } from '../isolated-host.ts';
+import { IsolatedHost, SELF, TICK_MS } from '../isolated-host.ts';
 import { resealFrame } from '../reseal.ts';
 import { decodeSteps, encodeSteps, STEPS_MAX, type FuzzStep } from '../steps.ts';
 import type { Mutation, FuzzTarget, FuzzVerdict } from '../target.ts';
@@ -11,7 +11,6 @@ import { semanticMutation } from '../semantic-mutation.ts';
 
 /** The kinds of steps. `who` is the peer, the client, or the number of ticks of 25 ms. */
 export const HOST_STEP_KIND = { peer: 0, client: 1, time: 2 } as const;
-const TICK_MS = 25;
 
 interface Heard {
   readonly atMs: number;
