@@ -212,13 +212,19 @@ export class IsolatedHost {
     const nonce = (++this.#reads).toString(16).padStart(32, 'f');
     const statement = { kind: 'read', client, nonce, queryDigest: context.digest(query) } as const;
     const read = { kind: 'read', statement, signature: sign(statement), query } as const;
+    // A waiting frame may be invalid. The host would then close the link, and drop the read, too.
+    await this.#passTimeUntil(() => this.host.status().queues.clientFrames === 0);
     this.fromClient(client, encodeClientMessage(read));
     await this.settle();
     const isAnswered = (): boolean =>
       this.#answers.some(
         (answer) => answer.kind === 'read-reply' && answer.signed.statement.nonce === nonce,
       );
-    for (let waitedMs = 0; !isAnswered(); waitedMs += TICK_MS) {
+    await this.#passTimeUntil(isAnswered);
+  }
+
+  async #passTimeUntil(isServed: () => boolean): Promise<void> {
+    for (let waitedMs = 0; !isServed(); waitedMs += TICK_MS) {
       if (waitedMs > THROTTLED_MS_MAX)
         throw new FuzzInvariantError('an honest client got no answer');
       this.clock.pass(TICK_MS);
