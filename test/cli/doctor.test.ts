@@ -238,16 +238,20 @@ test('doctor checks the ports that the flags of start name', async () => {
   expect(taken.found['address']).toBe(`fault: ${listen} is taken by another process`);
 });
 
-test('doctor checks a node according to the newest configuration that it knows', async () => {
-  await init('c');
-  await start('c/node1', 'c/node2', 'c/node3', 'c/node4');
-  const flags = ['--cluster', path.join(cwd, 'c'), '--timeout', '1m'];
-  expect(await run(['member', 'rotate-key', 'node3', ...flags])).toMatchObject({ code: 0 });
-  await nodes[2]?.stop();
-  const { code, found } = await doctor('c/node3');
-  expect(found).toMatchObject({ files: 'ok', 'peer node1': 'ok' });
-  expect(code).toBe(0);
-});
+test(
+  'doctor checks a node according to the newest configuration that it knows',
+  { tags: 'long' },
+  async () => {
+    await init('c');
+    await start('c/node1', 'c/node2', 'c/node3', 'c/node4');
+    const flags = ['--cluster', path.join(cwd, 'c'), '--timeout', '1m'];
+    expect(await run(['member', 'rotate-key', 'node3', ...flags])).toMatchObject({ code: 0 });
+    await nodes[2]?.stop();
+    const { code, found } = await doctor('c/node3');
+    expect(found).toMatchObject({ files: 'ok', 'peer node1': 'ok' });
+    expect(code).toBe(0);
+  },
+);
 
 test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };

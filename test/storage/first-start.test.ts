@@ -101,18 +101,22 @@ function unfinished(): readonly Files[] {
   );
 }
 
-test('a power failure before the databases are complete: the next start creates them', async () => {
-  for (const files of unfinished()) {
+test(
+  'a power failure before the databases are complete: the next start creates them',
+  { tags: 'long' },
+  async () => {
+    for (const files of unfinished()) {
+      await forget();
+      await write(join(path, 'log'), files);
+      await startAndStop();
+    }
     await forget();
-    await write(join(path, 'log'), files);
+    const [first] = manifests;
+    const current = Buffer.from('MANIFEST-000001\n');
+    await write(join(path, 'state'), { CURRENT: current, 'MANIFEST-000001': first.subarray(1) });
     await startAndStop();
-  }
-  await forget();
-  const [first] = manifests;
-  const current = Buffer.from('MANIFEST-000001\n');
-  await write(join(path, 'state'), { CURRENT: current, 'MANIFEST-000001': first.subarray(1) });
-  await startAndStop();
-});
+  },
+);
 
 test('a power failure while the write counter and the first record are written', async () => {
   await startAndStop();
