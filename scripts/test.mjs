@@ -50,7 +50,13 @@ const TOOL_TESTS = ['attack/*.ts', 'examples/**', 'tools/playground/**'].map(
   (files) => `--exclude=test/${files}`,
 );
 
-const LINT = tool('lint', 'oxlint/bin/oxlint', '--type-aware');
+const OXLINT = 'oxlint/bin/oxlint';
+const LINT = tool('lint', OXLINT, '--type-aware');
+/** The rules that need types take nine tenths of the linter's time, so `npm test` applies them only to the source. */
+const QUICK_LINT = [
+  tool('lint of src', OXLINT, '--type-aware', 'src'),
+  tool('lint of the rest', OXLINT, '--ignore-pattern=/src'),
+];
 const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
 const LONG = [
@@ -95,7 +101,7 @@ if (filters.length > 0 || extent === 'unit') {
   // Tests of real processes often wait, so the other checks run beside them.
   await Promise.all([
     runTests(isAll ? [] : TOOL_TESTS),
-    runEach([SCRIPT_TYPES, LINT, ...(isAll ? [TEST_TYPES, FORMAT, UNUSED_CODE] : [])]),
+    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT)]),
   ]);
   if (isAll) for (const check of LONG) await checks.run(check, { inherit: true });
 }

@@ -98,49 +98,53 @@ test(
   },
 );
 
-test('dev prints commands to try, reports a node that dies, and leaves no process behind after SIGINT', async () => {
-  const dev = spawnDev(['--dir', 'd', '--port', '0']);
-  await dev.says('Ctrl-C stops all nodes.');
-  // Pastes the printed commands into a shell, unchanged.
-  const printed = [...dev.said().matchAll(/^ {2}(node .*)$/gmu)].map(([, command]) => command);
-  expect(printed).toHaveLength(5);
-  const pasted = await run('bash', ['-ec', printed.join('\n')], { cwd });
-  expect(pasted.stdout).toMatch(/^\d+\.\d+\nkia ora\n1\n.*node1 /su);
-  const told = /^Dashboard: (\S+) \(other nodes: (\d+), \d+, \d+\)$/mu.exec(dev.said()) ?? [];
-  for (const dashboard of [told[1] ?? '', `http://127.0.0.1:${told[2]}/`])
-    expect(await (await fetch(dashboard)).text()).toContain('<script type="module"');
-  const nodes = childrenOf(dev.child.pid ?? 0);
-  expect(nodes).toHaveLength(4);
-  expect(dev.said()).toContain(
-    `\nProcess ids: ${nodes.map((pid, at) => `node${at + 1} ${pid}`).join(', ')}\n`,
-  );
-  process.kill(nodes[3] ?? 0, 'SIGKILL');
-  await dev.says(
-    'node4 was killed by SIGKILL; its log is d/logs/node4.log; the other nodes keep running;',
-  );
-  expect(dev.said()).toMatch(
-    /start it again in another terminal: node \S+ start d\/node4 --admin \d+\n/u,
-  );
-  // Starts the node like a user who follows the message.
-  const again4 = spawn(process.execPath, [CLI_MAIN_PATH, 'start', 'd/node4'], {
-    cwd,
-    stdio: 'ignore',
-  });
-  started.push(again4);
-  const port = Number(/127\.0\.0\.1:\d+ … 127\.0\.0\.1:(\d+)/u.exec(dev.said())?.[1]);
-  while (await isPortFree('127.0.0.1', port)) await sleep(50);
-  process.kill(nodes[2] ?? 0, 'SIGKILL');
-  await dev.says('node3.log; the other nodes keep running; start it again in another terminal');
-  again4.kill('SIGTERM');
-  await once(again4, 'exit');
-  process.kill(nodes[1] ?? 0, 'SIGKILL');
-  await dev.says(
-    'node2.log; 1 of 4 nodes are still running, and writes need 3; start it again in another terminal',
-  );
-  dev.child.kill('SIGINT');
-  expect(await dev.ended).toBe(0);
-  await untilGone(nodes);
-});
+test(
+  'dev prints commands to try, reports a node that dies, and leaves no process behind after SIGINT',
+  { tags: 'long' },
+  async () => {
+    const dev = spawnDev(['--dir', 'd', '--port', '0']);
+    await dev.says('Ctrl-C stops all nodes.');
+    // Pastes the printed commands into a shell, unchanged.
+    const printed = [...dev.said().matchAll(/^ {2}(node .*)$/gmu)].map(([, command]) => command);
+    expect(printed).toHaveLength(5);
+    const pasted = await run('bash', ['-ec', printed.join('\n')], { cwd });
+    expect(pasted.stdout).toMatch(/^\d+\.\d+\nkia ora\n1\n.*node1 /su);
+    const told = /^Dashboard: (\S+) \(other nodes: (\d+), \d+, \d+\)$/mu.exec(dev.said()) ?? [];
+    for (const dashboard of [told[1] ?? '', `http://127.0.0.1:${told[2]}/`])
+      expect(await (await fetch(dashboard)).text()).toContain('<script type="module"');
+    const nodes = childrenOf(dev.child.pid ?? 0);
+    expect(nodes).toHaveLength(4);
+    expect(dev.said()).toContain(
+      `\nProcess ids: ${nodes.map((pid, at) => `node${at + 1} ${pid}`).join(', ')}\n`,
+    );
+    process.kill(nodes[3] ?? 0, 'SIGKILL');
+    await dev.says(
+      'node4 was killed by SIGKILL; its log is d/logs/node4.log; the other nodes keep running;',
+    );
+    expect(dev.said()).toMatch(
+      /start it again in another terminal: node \S+ start d\/node4 --admin \d+\n/u,
+    );
+    // Starts the node like a user who follows the message.
+    const again4 = spawn(process.execPath, [CLI_MAIN_PATH, 'start', 'd/node4'], {
+      cwd,
+      stdio: 'ignore',
+    });
+    started.push(again4);
+    const port = Number(/127\.0\.0\.1:\d+ … 127\.0\.0\.1:(\d+)/u.exec(dev.said())?.[1]);
+    while (await isPortFree('127.0.0.1', port)) await sleep(50);
+    process.kill(nodes[2] ?? 0, 'SIGKILL');
+    await dev.says('node3.log; the other nodes keep running; start it again in another terminal');
+    again4.kill('SIGTERM');
+    await once(again4, 'exit');
+    process.kill(nodes[1] ?? 0, 'SIGKILL');
+    await dev.says(
+      'node2.log; 1 of 4 nodes are still running, and writes need 3; start it again in another terminal',
+    );
+    dev.child.kill('SIGINT');
+    expect(await dev.ended).toBe(0);
+    await untilGone(nodes);
+  },
+);
 
 test('dev leaves no process behind after SIGKILL', async () => {
   const dev = spawnDev(['--dir', 'killed', '--port', '0', '--nodes', '1']);

@@ -5,6 +5,7 @@ import { trafficOf } from '../../scripts/fuzz/traffic.ts';
 
 test.each(['tangaroa', 'raft'] as const)(
   'a new replica of %s continues where the last one stopped, with the same links, log and state machine',
+  { tags: 'long' },
   async (protocol) => {
     const steps = stepsReceivedBy(SELF, await trafficOf(protocol));
     // Peers quote signatures of the recorded node. Here this node has made all of them itself, so it does not consider

@@ -50,28 +50,32 @@ async function start(id: string, ca?: string, plain = false): Promise<void> {
   nodes.set(id, await startNode({ directory, tls: { files, plain } }, { log: () => undefined }));
 }
 
-test('L1: a node does not start if its peers would refuse it, so that a rolling restart cannot lose the quorum', async () => {
-  await init('--tls');
-  await Promise.all(NODES.map((id) => start(id)));
-  const root = path.join(company.directory, 'ca.pem');
-  await expect(start('node1', root)).rejects.toMatchObject({ code: 'certificate-untrusted' });
-  // Now it trusts the others, but they do not trust it.
-  appendFileSync(authoritiesOf('node1'), readFileSync(root));
-  await expect(start('node1', authoritiesOf('node1'))).rejects.toThrow(
-    /node1 cannot connect to node2, node3 and node4 .*let all other nodes trust that authority first/u,
-  );
-  // Running nodes trust an appended authority after a few seconds, a starting node at once.
-  for (const id of NODES.slice(1)) {
-    appendFileSync(authoritiesOf(id), readFileSync(root));
-    await start(id);
-  }
-  for (const id of NODES) await start(id, authoritiesOf(id));
-  const cluster = path.join(cwd, 'c');
-  const written = await run(['put', 'a', 'b', '--cluster', cluster, '--tls-ca', root], {
-    cwd: process.cwd(),
-  });
-  expect(written).toMatchObject({ code: 0, err: '' });
-});
+test(
+  'L1: a node does not start if its peers would refuse it, so that a rolling restart cannot lose the quorum',
+  { tags: 'long' },
+  async () => {
+    await init('--tls');
+    await Promise.all(NODES.map((id) => start(id)));
+    const root = path.join(company.directory, 'ca.pem');
+    await expect(start('node1', root)).rejects.toMatchObject({ code: 'certificate-untrusted' });
+    // Now it trusts the others, but they do not trust it.
+    appendFileSync(authoritiesOf('node1'), readFileSync(root));
+    await expect(start('node1', authoritiesOf('node1'))).rejects.toThrow(
+      /node1 cannot connect to node2, node3 and node4 .*let all other nodes trust that authority first/u,
+    );
+    // Running nodes trust an appended authority after a few seconds, a starting node at once.
+    for (const id of NODES.slice(1)) {
+      appendFileSync(authoritiesOf(id), readFileSync(root));
+      await start(id);
+    }
+    for (const id of NODES) await start(id, authoritiesOf(id));
+    const cluster = path.join(cwd, 'c');
+    const written = await run(['put', 'a', 'b', '--cluster', cluster, '--tls-ca', root], {
+      cwd: process.cwd(),
+    });
+    expect(written).toMatchObject({ code: 0, err: '' });
+  },
+);
 
 test('L1: a node with TLS only does not start among nodes without TLS', async () => {
   await init();
