@@ -25,12 +25,12 @@ test('bash completes commands, subcommands, flags and the values of flags', asyn
   const { out } = await run(['completion', 'bash']);
   const calls = Object.keys(SUGGESTIONS).map((line) => {
     const words = line.split(' ').map((word) => `'${word}'`);
-    return `(COMP_WORDS=(tangaroa ${words.join(' ')}); COMP_CWORD=${words.length}; _tangaroa; echo "${line}: \${COMPREPLY[*]}")`;
+    return `(COMP_WORDS=(tangaroa ${words.join(' ')}); COMP_CWORD=${words.length}; _tangaroa; IFS=,; echo "${line}: \${COMPREPLY[*]}")`;
   });
   const printed = execFileSync('bash', ['-c', [out, ...calls].join('\n')], { encoding: 'utf8' });
   expect(printed).toBe(
     Object.entries(SUGGESTIONS)
-      .map(([line, words]) => `${line}: ${words}\n`)
+      .map(([line, words]) => `${line}: ${words.replaceAll(' ', ',')}\n`)
       .join(''),
   );
 });

@@ -124,6 +124,9 @@ test(
     expect(dev.said()).toMatch(
       /start it again in another terminal: node \S+ start d\/node4 --admin \d+\n/u,
     );
+    expect(await runCliProcess(['get', 'greeting', '--cluster', 'd'], { cwd })).toMatchObject({
+      out: 'kia ora\n',
+    });
     // Starts the node like a user who follows the message.
     const again4 = spawn(process.execPath, [CLI_MAIN_PATH, 'start', 'd/node4'], {
       cwd,

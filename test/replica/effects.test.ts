@@ -110,7 +110,9 @@ describe('N3: a message is sent once everything that it promises is durable', ()
             (highest, input) => (input.type === 'stored' ? input.ticket : highest),
             0,
           );
-          expect(sentBy(rig).filter((each) => wanted.get(each)! > durable)).toEqual([]);
+          expect(sentBy(rig).filter((each) => (wanted.get(each) ?? Infinity) > durable)).toEqual(
+            [],
+          );
           expect(rig.store.underWay).toBeLessThanOrEqual(1);
         };
         for (const step of script) {

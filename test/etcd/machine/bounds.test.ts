@@ -60,7 +60,7 @@ test('in a query, the ranges of its transaction count', async () => {
 });
 
 test('a put that keeps the value counts as a write of this value', async () => {
-  const etcd = await EtcdMachineFixture.openUnchecked(3);
+  const etcd = await EtcdMachineFixture.open();
   const names = Array.from({ length: 17 }, (_, at) => `k${at}`);
   for (const name of names) await etcd.run(txn([put(name, MIB)]));
   const keep = (some: readonly string[]): EtcdTransaction =>
@@ -91,7 +91,7 @@ test('compared values count', async () => {
 });
 
 test('the search for an earlier value of a key continues in the next query after too many reads', async () => {
-  const etcd = await EtcdMachineFixture.openUnchecked(3);
+  const etcd = await EtcdMachineFixture.open();
   for (let at = 0; at < 17; at++) await etcd.run(txn([put('k', MIB)]));
   const query = { type: 'range', keys: singleKey('k'), at: { revision: 3, place: 0 } } as const;
   const options = { limit: 1, withValues: false, isCounting: false, resume: null };
