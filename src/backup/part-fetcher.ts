@@ -1,6 +1,6 @@
 /** B2: downloads the parts of a snapshot from a cluster. Any node may serve a part, because the digest verifies it. */
 import { backoffMs } from '../base/backoff.ts';
-import { concatBytes } from '../base/bytes.ts';
+import { joinBytes } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
@@ -83,7 +83,7 @@ export class SnapshotPartFetcher {
       this.#error = error;
       return 'failed';
     }
-    const all = concatBytes(...chunks);
+    const all = joinBytes(chunks);
     if (nativeDigest(all) === digest) return all;
     this.#error = new TangaroaError(
       'incompatible',

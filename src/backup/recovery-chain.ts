@@ -4,6 +4,7 @@
  * all earlier commits (section 6 of protocol.md). Among such chains it prefers the highest certificate, and then the
  * longest chain.
  */
+import { maxOf } from '../base/collections.ts';
 import {
   certifiedPosition,
   certificateRankOf,
@@ -97,7 +98,7 @@ export async function chooseRecoveryChain(
   );
   for (const position of [...committed, ...ofTerm.map(certifiedPosition)])
     if (!(await containsPosition(best, position, verifier))) throw forkError(best, position);
-  const certified = Math.max(...committed.map(({ index }) => index)) as LogIndex;
+  const certified = maxOf(committed.map(({ index }) => index)) as LogIndex;
   const ending = best.tail.findLast(endsEpoch);
   return {
     ...best,

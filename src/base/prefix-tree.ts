@@ -2,6 +2,7 @@
  * A map whose keys are bytes, as a radix tree. It finds the values of all prefixes of a key in one pass over the key,
  * and allocates nothing for that.
  */
+import { pushAll } from './collections.ts';
 
 /** Each node but the root has a value, or at least two children. So there are at most two nodes for each key. */
 interface Node<Value> {
@@ -18,7 +19,7 @@ export class PrefixTree<Value> {
   /** The number of nodes, excluding the root. */
   get nodes(): number {
     const all = [this.#root];
-    for (const { children } of all) all.push(...children.values());
+    for (const { children } of all) pushAll(all, children.values());
     return all.length - 1;
   }
 

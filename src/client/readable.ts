@@ -40,7 +40,9 @@ function jsonOf(name: string, field: unknown): Json {
 }
 
 function fieldsOf(answer: object, json: typeof jsonOf): Json {
-  return Object.assign({}, ...Object.entries(answer).map((field) => json(...field))) as Json;
+  return Object.fromEntries(
+    Object.entries(answer).flatMap(([name, field]) => Object.entries(json(name, field))),
+  );
 }
 
 function describeValue({ key }: ValueHolder): string {

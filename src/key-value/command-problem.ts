@@ -1,4 +1,5 @@
 /** Finds commands that cannot be encoded, so that a client can report them before it signs anything. */
+import { pushAll } from '../base/collections.ts';
 import { limits } from '../base/limits.ts';
 import type { KeyValueCommand, TransactionCompare, KeyValueOperation } from './command.ts';
 import {
@@ -123,7 +124,7 @@ export function commandProblem(
       return invalid(
         `a list of the transaction has ${list.length} items where at most ${itemsMax} are allowed in each`,
       );
-    items.push(...list);
+    pushAll(items, list);
   }
   for (const item of items) {
     const problem = problemOf(item, version);

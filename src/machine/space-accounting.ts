@@ -116,7 +116,7 @@ export async function discountExpiredRecords(
     const own = sizes.filter(({ key }) => sum.isCounted && startsWith(key, start));
     return { ...sum, used: own.reduce((used, size) => used - size.bytes, sum.used) };
   });
-  return { sums: discounted, next: Uint8Array.of(...last[0], 0) };
+  return { sums: discounted, next: Uint8Array.from([...last[0], 0]) };
 }
 
 interface PrefixUsage {

@@ -2,6 +2,7 @@
  * Detects clocks that differ by more than the allowed drift (N2). Once a second, each node sends its time in an
  * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases neither send nor read such pongs.
  */
+import { maxOf } from '../base/collections.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew, type ClockOffsetBounds } from '../replica/clocks.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
@@ -63,7 +64,7 @@ export class PeerClockMonitor {
     const clocks = new Map<NodeId, ClockOffsetBounds>([[self, { leastMs: 0, mostMs: 0 }]]);
     for (const [peer, readings] of this.#readings)
       if (readings.length === READINGS) {
-        const aheadMs = Math.max(...readings);
+        const aheadMs = maxOf(readings);
         clocks.set(peer, { leastMs: aheadMs, mostMs: aheadMs });
       }
     const checks = new Map<string, number>();

@@ -3,6 +3,7 @@
  * its own clock, so a faulty node can only make itself look wrong. A clock counts as wrong if most clocks, including
  * those of f+1 voters, differ from it in the same direction. At least one of these voters is honest.
  */
+import { minOf } from '../base/collections.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { formatList } from '../base/text.ts';
 import { isBlockingSet } from '../consensus/model/quorum.ts';
@@ -46,7 +47,7 @@ export function compareClocks(
         .filter(({ ms }) => ms > allowedMs);
       if (gaps.length === 0) continue;
       const others = gaps.map(({ id }) => id);
-      const nearestMs = Math.min(...gaps.map(({ ms }) => ms));
+      const nearestMs = minOf(gaps.map(({ ms }) => ms));
       if (gaps.length > clocks.size / 2 && isBlockingSet(voters, new Set(others)))
         wrong.push({ node, aheadMs: sign * nearestMs, others, isOutvoted: true, allowedMs });
       const furthest = gaps.reduce((a, b) => (b.ms > a.ms ? b : a));

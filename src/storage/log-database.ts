@@ -41,7 +41,10 @@ export async function readLogValue(
   database: LogDatabase,
   key: Uint8Array,
 ): Promise<Uint8Array | null> {
-  for await (const [, value] of scanLogRange(database, { gte: key, lt: Uint8Array.of(...key, 0) }))
+  for await (const [, value] of scanLogRange(database, {
+    gte: key,
+    lt: Uint8Array.from([...key, 0]),
+  }))
     return value;
   return null;
 }

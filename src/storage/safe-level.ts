@@ -16,6 +16,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
+import { maxOf } from '../base/collections.ts';
 import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import { CheckedIterator, FailureLatch } from './checked-iterator.ts';
@@ -271,7 +272,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
     waitMs: number,
   ): Promise<{ readonly ended: Promise<void> } | null> {
     if (!(await this.#awaitSnapshots(waitMs))) return null;
-    const journal = Math.max(...(await this.#journals()));
+    const journal = maxOf(await this.#journals());
     this.#isJournalListed = false;
     const ended = this.#level.compactRange(start, end).then(() => this.#checkFlushed(journal));
     const progress = { hasEnded: false };

@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { copyFile, mkdir, symlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { maxOf } from '../base/collections.ts';
 import { Sealer, type SealingKeyFileState } from '../client/sealing/sealer.ts';
 import { errorCode, errorCodes } from '../platform/error-code.ts';
 import { secureRandomBytes, nativeDigest } from '../platform/native-crypto.ts';
@@ -151,7 +152,7 @@ export function readSealingKeyFiles(location: string): readonly StoredSealingKey
 function fileNameOf({ prefix, keys }: SealingKeyFile): string {
   const slug = prefix.replaceAll(/[^\w.]+/gu, '-').slice(0, NAME_CHARACTERS_MAX);
   const name = slug.replaceAll(/^[-.]+|-+$/gu, '') || 'all';
-  const latest = new Date(Math.max(...keys.map(({ fromMs }) => fromMs)));
+  const latest = new Date(maxOf(keys.map(({ fromMs }) => fromMs)));
   const time = latest.toISOString().replaceAll(/[-:]|\.\d+/gu, '');
   return `${name}_${time}_${keys.at(-1)?.id}${KEY_FILE_SUFFIX}`;
 }

@@ -5,6 +5,7 @@
  * sum equals the duration of a compaction, it compacts the range of the last slow scan. This affects only speed, never
  * results.
  */
+import { maxOf, minOf } from '../base/collections.ts';
 import type {
   DatabaseIterator,
   DatabaseKeyRange,
@@ -39,7 +40,7 @@ const PROBES = 3;
  */
 const PROBE_BYTES = 1_048_576;
 /** A key that is never written, and that sorts directly after the key of the applied position. */
-const UNUSED_KEY: Uint8Array = Uint8Array.of(...APPLIED_POSITION_KEY, 0);
+const UNUSED_KEY: Uint8Array = Uint8Array.from([...APPLIED_POSITION_KEY, 0]);
 
 type ReadableTables = Pick<StateDatabase, 'getSync' | 'snapshot' | 'iterator'>;
 
@@ -99,7 +100,7 @@ export function autoCompactingReader(
     }
     // Compact only if even the fastest read of the batch is slower than the slowest empty read. Any single read may be
     // slow just because it waited for a thread or the disk.
-    if (Math.min(...walks) > Math.max(...waits) + ROW_MS * rows.length) {
+    if (minOf(walks) > maxOf(waits) + ROW_MS * rows.length) {
       const beganMs = nowMs();
       await deps.compact(scan.gte, rows[scan.size - 1]?.[0] ?? scan.lt);
       thresholdMs = Math.max(LOST_MS_MIN, nowMs() - beganMs);

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { equalBytes, toHex } from '../../base/bytes.ts';
+import { pushAll } from '../../base/collections.ts';
 import { shellQuote, formatList } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { signCertRequest } from '../../network/certificates/requests.ts';
@@ -144,13 +145,14 @@ export async function instructionsAfterChange(
     const file = clientKeyFile(directory, name);
     const key = existsSync(file) ? await readKeyFile(file, 'client') : null;
     if (key === null || !equalBytes(deriveKeyPair(key.secretKey).publicKey, publicKey))
-      steps.push(...newMemberInstructions({ join: 'client', name }, session));
+      pushAll(steps, newMemberInstructions({ join: 'client', name }, session));
     else {
       const certify = await prepareClientCertificate(
         { name, publicKey: toHex(publicKey) },
         session,
       );
-      steps.push(`the key of ${name}: ${displayPath(file, session.cwd)}`, ...(await certify(true)));
+      steps.push(`the key of ${name}: ${displayPath(file, session.cwd)}`);
+      pushAll(steps, await certify(true));
     }
   }
   return steps;

@@ -1,5 +1,6 @@
 /** `tangaroa doctor`: finds problems that would keep a node from working, before it starts. */
 import path from 'node:path';
+import { maxOf } from '../../base/collections.ts';
 import { parseAddress } from '../../network/address.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
@@ -90,7 +91,7 @@ async function doctor(cli: CliContext, directory: string): Promise<void> {
   try {
     const node = await readNodeForDiagnosis(path.resolve(cli.cwd, directory));
     const findings = await examine(node, cli);
-    const width = Math.max(...findings.map(({ check }) => check.length));
+    const width = maxOf(findings.map(({ check }) => check.length));
     const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli.out.style)));
     const fields = { directory: shown, node: node.self, checks: findings };
     await printResult(cli, fields, withProgramName(text, cli.program));

@@ -1,5 +1,6 @@
 /** `tangaroa explain`: prints the meaning of error codes. Each meaning is defined beside its code in the source. */
 import { getSystemErrorMap } from 'node:util';
+import { pushAll } from '../../base/collections.ts';
 import { BACKUP_ERRORS } from '../../backup/backup-error.ts';
 import { CLIENT_ERRORS } from '../../client/errors.ts';
 import { HANDSHAKE_REJECT_REASONS } from '../../consensus/model/handshake.ts';
@@ -50,7 +51,7 @@ function explain(cli: CliContext, code: string | undefined): Promise<void> {
     const found = Object.entries(meanings).filter(([name]) => matches(name));
     return found.length === 0 ? [] : [[`${source}:\n`, ...found.map(rowOf)].join('')];
   });
-  sections.push(...explainSystemCode(code));
+  pushAll(sections, explainSystemCode(code));
   if (sections.length === 0)
     throw new CliError('not-found', `no error has the code '${code}'`, {
       hint: "tangaroa explain lists all codes; a node's log explains each code in the same line",

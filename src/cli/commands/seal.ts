@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
+import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { keyPrefixWarning } from '../../base/prefix.ts';
 import { isValidPrefix, KEY_PREFIX_SYNTAX } from '../../base/space-limit.ts';
@@ -253,7 +254,7 @@ function pendingActivationMs(
     .map(
       (each) => sortSealingKeys(files.filter((file) => file.prefix === each)).at(-1)?.fromMs ?? 0,
     );
-  const latestMs = Math.max(...times);
+  const latestMs = maxOf(times);
   return latestMs > Date.now() ? latestMs : null;
 }
 

@@ -1,4 +1,5 @@
 /** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
+import { maxOf, minOf } from '../../base/collections.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
 import { hasLiveLink, isConfirmedByEnoughNodes } from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
@@ -38,7 +39,7 @@ function termRequestsIn(lines: readonly NodeStatusRow[]): readonly UnprovenSuspi
   const voters = [...new Set(reported.map(({ voter }) => voter))].sort();
   return voters.map((about) => {
     const own = reported.filter(({ voter }) => voter === about);
-    const wanted = Math.max(...own.map((each) => each.wanted));
+    const wanted = maxOf(own.map((each) => each.wanted));
     const newest = own.filter((each) => each.wanted === wanted);
     const reason = newest[0]?.reason ?? '';
     return {
@@ -77,7 +78,7 @@ function silenceSuspicions(
     return isSilent ? [{ by, lastHeardAgoMs: link.lastHeardAgoMs ?? Infinity }] : [];
   });
   if (reporters.length === 0) return [];
-  const agoMs = Math.min(...reporters.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
+  const agoMs = minOf(reporters.map(({ lastHeardAgoMs }) => lastHeardAgoMs));
   const isNever = agoMs === Infinity;
   const when = isNever ? 'no message since they started' : `last message ${formatAge(agoMs)} ago`;
   const detail = { type: 'silent', lastHeardAgoMs: isNever ? null : agoMs };

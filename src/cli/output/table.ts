@@ -1,4 +1,5 @@
 /** Formats text tables with a header row. Each column is as wide as its widest cell. */
+import { maxOf, minOf } from '../../base/collections.ts';
 import { joinLines } from './text.ts';
 import { visibleLength, type TextStyler } from './style.ts';
 
@@ -44,12 +45,12 @@ export function formatTable(
 ): string {
   let shown = columns.map((column, at) => {
     const cells = [column.title, ...rows.map((row) => row[at] ?? '')];
-    return { ...column, cells, width: Math.max(...cells.map(visibleLength)) };
+    return { ...column, cells, width: maxOf(cells.map(visibleLength)) };
   });
   const width = (): number =>
     shown.reduce((sum, column) => sum + column.width + GAP.length, -GAP.length);
   for (;;) {
-    const next = Math.min(...shown.map(({ leftOut }) => leftOut));
+    const next = minOf(shown.map(({ leftOut }) => leftOut));
     if (next === Infinity || width() <= widthMax) break;
     shown = shown.filter(({ leftOut }) => leftOut !== next);
   }

@@ -1,4 +1,5 @@
 /** Formats lines, numbers and times, and prints the result of a command. */
+import { maxOf } from '../../base/collections.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { CliContext, CliFlags } from '../command.ts';
 import { makeCommandsPasteable } from '../printed-commands.ts';
@@ -17,7 +18,7 @@ export function wrapText(text: string, width: number, label = ''): string {
 }
 
 export function formatFields(fields: JsonObject): string {
-  const width = Math.max(...Object.keys(fields).map((name) => name.length)) + 2;
+  const width = maxOf(Object.keys(fields).map((name) => name.length)) + 2;
   const entries = Object.entries(fields);
   return joinLines(entries.map(([name, value]) => `${`${name}:`.padEnd(width)} ${String(value)}`));
 }

@@ -3,6 +3,7 @@
  * request. Each poll evaluates the answers separately.
  */
 import { backoffMs } from '../../base/backoff.ts';
+import { maxOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
@@ -70,7 +71,7 @@ export class QuorumPollRound {
     const { polls, answers } = options;
     this.options = options;
     this.open = new Set(polls);
-    this.since = Math.max(...polls.map(({ since }) => since ?? answers.awaited));
+    this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
   }
 
   /**

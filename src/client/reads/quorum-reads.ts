@@ -4,6 +4,7 @@
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { equalBytes } from '../../base/bytes.ts';
+import { minOf } from '../../base/collections.ts';
 import type { CommandType } from '../answers.ts';
 import type { QuorumPoller } from './polls.ts';
 import type { AbortSignalLike, ClientClock } from '../ports.ts';
@@ -60,5 +61,5 @@ function agreedResult(
 ): QuorumReadResult | null {
   const group = findAgreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
   if (group[0] === undefined) return null;
-  return { index: Math.min(...group.map(({ applied }) => applied)), result: group[0].bytes };
+  return { index: minOf(group.map(({ applied }) => applied)), result: group[0].bytes };
 }

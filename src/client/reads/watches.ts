@@ -3,6 +3,7 @@
  * voters. A notification only triggers another read, which is verified like any other.
  */
 import { toHex } from '../../base/bytes.ts';
+import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply } from '../../consensus/model/message.ts';
@@ -140,7 +141,7 @@ export class WatchSubscriber {
   #send(watches: readonly Watch[]): void {
     const { identity, links, randomBytes } = this.#deps;
     const nonce = toHex(randomBytes(16));
-    const since = Math.max(...watches.map((watch) => watch.since));
+    const since = maxOf(watches.map((watch) => watch.since));
     const query = encodeWatchQuery({ since, watched: watches.map(({ watched }) => watched) });
     const subscription = { watches, frame: identity.read(nonce, query) };
     this.#subscriptions.set(nonce, subscription);

@@ -3,6 +3,7 @@
  * detect a slow leader only by timing requests that they have received (S5), but each such request costs them work. So
  * a client broadcasts only after slow answers, and clients whose requests share log entries take turns.
  */
+import { maxOf, minOf } from '../../base/collections.ts';
 import type { Random } from '../../base/random.ts';
 import { tickIntervalMs, type ProtocolParameters } from '../../consensus/model/configuration.ts';
 import type { ReplyTally } from './tally.ts';
@@ -84,8 +85,5 @@ function requestsInEntry(tally: ReplyTally): number {
   const counts = [...tally.values()].map(({ reply: { answer } }) =>
     answer?.kind === 'shared-reply' ? answer.signed.statement.count : 0,
   );
-  return Math.max(
-    1,
-    Math.min(Math.max(...counts), REQUESTS_PER_FOLLOWER_REPLY * Math.min(...counts)),
-  );
+  return Math.max(1, Math.min(maxOf(counts), REQUESTS_PER_FOLLOWER_REPLY * minOf(counts)));
 }

@@ -2,6 +2,7 @@
  * N1: decides when a leader proposes its next batch. An entry costs the voters about the same whatever its size. So
  * while many clients write, the leader accumulates their requests. With few clients, requests hardly ever wait.
  */
+import { maxOf } from '../../base/collections.ts';
 import type { ProtocolParameters } from '../model/configuration.ts';
 import type { ClientId, Hash } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
@@ -28,7 +29,7 @@ export class BatchScheduler {
 
   get sizes(): Readonly<Record<string, number>> {
     const clients = this.#recent.map((each) => each.clients.size);
-    return { recent: this.#recent.length, clients: Math.max(0, ...clients) };
+    return { recent: this.#recent.length, clients: maxOf(clients, 0) };
   }
 
   made(requests: readonly ClientRequest[], nowMs: number): void {

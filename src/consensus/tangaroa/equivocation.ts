@@ -3,6 +3,7 @@
  * bound memory, it keeps only the most recent indexes of each signer.
  */
 import { assert } from '../../base/assert.ts';
+import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import type { HashedHeader } from '../model/entry.ts';
 import { hashHeader, type EntryHeader } from '../model/header.ts';
@@ -113,7 +114,7 @@ export class EquivocationDetector {
 
   get sizes(): Readonly<Record<'signers' | 'indexes', number>> {
     const indexes = [...this.#claims.values()].map((known) => known.size);
-    return { signers: this.#claims.size, indexes: Math.max(0, ...indexes) };
+    return { signers: this.#claims.size, indexes: maxOf(indexes, 0) };
   }
 }
 

@@ -2,6 +2,7 @@
  * Fetches missing entries (N2, F1 to F4), from one peer at a time and in ascending order. Headers link an answer's last
  * entry to a proven position, so a node never holds unproven entries.
  */
+import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { emitSendEffect } from '../core-state.ts';
 import { certifiedPosition, type CommitCertificate } from '../model/certificate.ts';
@@ -301,7 +302,10 @@ function proofsOf(s: TangaroaState, body: FetchedEntriesBody): readonly ProvenTa
 }
 
 function highestIndex(proofs: readonly ProvenTarget[]): LogIndex {
-  return Math.max(0, ...proofs.map(({ head }) => head.index)) as LogIndex;
+  return maxOf(
+    proofs.map(({ head }) => head.index),
+    0,
+  ) as LogIndex;
 }
 
 function highestProof(

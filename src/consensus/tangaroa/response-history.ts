@@ -2,6 +2,7 @@
  * B6: the positions that this node remembers signing in this epoch, and the highest Response that it has received from
  * each other voter.
  */
+import { maxOf } from '../../base/collections.ts';
 import type { LogIndex, NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse } from '../model/message.ts';
 import type { RecoveredState } from '../model/record.ts';
@@ -68,7 +69,7 @@ function raiseNamedIndex(
   ...indexes: readonly LogIndex[]
 ): void {
   const known = named.get(term);
-  if (known !== undefined) named.set(term, Math.max(known, ...indexes) as LogIndex);
+  if (known !== undefined) named.set(term, maxOf(indexes, known) as LogIndex);
 }
 
 function highestIn({ accepted, prepared }: ResponseStatement): number {

@@ -4,6 +4,7 @@
  * callers are idle, longest idle first. Waiting calls are admitted newest first, so that many idle callers do not delay
  * others.
  */
+import { minOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { etcdError, EtcdError } from './errors.ts';
 import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './state/clock.ts';
@@ -206,7 +207,7 @@ export class MemoryPool {
     this.checks++;
     const nowMs = this.time.now();
     const waitingBytes = this.#waiting.reduce((sum, { bytes }) => sum + bytes, 0);
-    const most = Math.min(...this.#waiting.map(({ below }) => below));
+    const most = minOf(this.#waiting.map(({ below }) => below));
     let excess = this.#used + waitingBytes - most;
     const idle = [...this.reservations].filter((reservation) => reservation.isIdle(nowMs));
     for (const reservation of idle.toSorted((a, b) => a.idleSinceMs - b.idleSinceMs)) {

@@ -4,6 +4,7 @@
  * mixes data of several revisions.
  */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import { maxOf } from '../../base/collections.ts';
 import type { VoterQueryResult } from '../../client/reads/polls.ts';
 import { findAgreeingAnswers } from '../../client/reads/poll-answer-collector.ts';
 import {
@@ -99,7 +100,10 @@ export function agreedWritesById(
   results: readonly VoterQueryResult[],
   faults: number,
 ): EtcdAnswer | null {
-  const needed = Math.max(0, ...ids.map(({ revision }) => revision));
+  const needed = maxOf(
+    ids.map(({ revision }) => revision),
+    0,
+  );
   const claims = decodeVoterAnswers(results).filter(({ revision }) => revision >= needed);
   return findAgreeingAnswers(claims, faults, hasSameContent)[0]?.answer ?? null;
 }
@@ -225,7 +229,7 @@ export function agreedHistory(
   // A faulty node must not determine this index. A value too high would make the gateway wait for the next entry while
   // it still lacks writes. A value too low would cause useless queries.
   const followed = highestConfirmedClaim(applied, faults);
-  const isSure = isEnough || Math.max(...applied) - followed <= NEARBY;
+  const isSure = isEnough || maxOf(applied) - followed <= NEARBY;
   return {
     history: {
       ...history,

@@ -245,5 +245,5 @@ function encodeText(text: string): readonly Buffer[] {
   const head = [most];
   let left = bytes.length - most;
   for (; left >= 128; left = Math.floor(left / 128)) head.push((left % 128) + 128);
-  return [Buffer.of(...head, left), bytes];
+  return [Buffer.from([...head, left]), bytes];
 }

@@ -2,7 +2,7 @@
  * The etcd state machine: keys with their history, transactions and leases. It depends neither on the server nor on
  * time, so servers of different releases can run together (W7). It validates every command of a client.
  */
-import { concatBytes, utf8 } from '../../base/bytes.ts';
+import { joinBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import {
@@ -329,7 +329,7 @@ function assembleTransaction(
     parts.push(piece.bytes);
     state.delete(at);
   }
-  const whole = decodeEtcdCommand(concatBytes(...parts), 2);
+  const whole = decodeEtcdCommand(joinBytes(parts), 2);
   if (!whole.ok || whole.value.type !== 'transaction') throw new Rejected('no-transaction');
   return whole.value;
 }

@@ -7,6 +7,7 @@
  * put.
  */
 import { toBinaryString } from '../../base/bytes.ts';
+import { pushAll } from '../../base/collections.ts';
 import type { EtcdOperation, EtcdFormatVersion } from './transaction-layout.ts';
 import type { KeySelector } from './write.ts';
 
@@ -53,7 +54,7 @@ class WrittenKeys {
     for (const branch of branches) {
       for (const key of branch.#puts) this.#puts.add(key);
       for (const key of branch.#deletes) this.#deletes.add(key);
-      this.#ranges.push(...branch.#ranges);
+      pushAll(this.#ranges, branch.#ranges);
     }
     return isFree;
   }

@@ -2,28 +2,36 @@
 
 export type ElementAttributes = Readonly<Record<string, string>>;
 
+type Content = Node | string | readonly (Node | string)[];
+
 const SVG = 'http://www.w3.org/2000/svg';
 
 export function htmlElement<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
   attributes: ElementAttributes = {},
-  ...children: readonly (Node | string)[]
+  ...children: readonly Content[]
 ): HTMLElementTagNameMap[Tag] {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  element.append(...children);
+  element.append(fragmentOf(children));
   return element;
 }
 
 export function svgElement(
   tag: string,
   attributes: ElementAttributes = {},
-  ...children: readonly Node[]
+  ...children: readonly Content[]
 ): SVGElement {
   const element = document.createElementNS(SVG, tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  element.append(...children);
+  element.append(fragmentOf(children));
   return element;
+}
+
+function fragmentOf(content: readonly Content[]): DocumentFragment {
+  const fragment = document.createDocumentFragment();
+  for (const child of content.flat()) fragment.append(child);
+  return fragment;
 }
 
 export function elementById(id: string): HTMLElement {
@@ -46,5 +54,5 @@ export function renderIfChanged(
   const key = JSON.stringify(of);
   if (shown.get(id) === key) return;
   shown.set(id, key);
-  elementById(id).replaceChildren(...make());
+  elementById(id).replaceChildren(fragmentOf(make()));
 }

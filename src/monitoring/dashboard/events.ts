@@ -16,7 +16,7 @@ export function renderEvents(events: readonly NumberedClusterEvent[]): HTMLEleme
       htmlElement('span', {}, text),
     ),
   );
-  return htmlElement('ol', { class: 'events' }, ...items);
+  return htmlElement('ol', { class: 'events' }, items);
 }
 
 export function renderClients({ clients }: ClusterOverview): HTMLElement {
@@ -29,5 +29,5 @@ export function renderClients({ clients }: ClusterOverview): HTMLElement {
       htmlElement('td', {}, htmlElement('code', {}, key)),
     ),
   );
-  return htmlElement('table', {}, htmlElement('tbody', {}, ...rows));
+  return htmlElement('table', {}, htmlElement('tbody', {}, rows));
 }

@@ -33,12 +33,7 @@ function renderCulprit(culprit: string, pieces: readonly EvidenceOverview[]): HT
     'article',
     {},
     htmlElement('h3', {}, `${culprit} signed contradictory statements`),
-    htmlElement(
-      'ul',
-      {},
-      ...items,
-      ...(more > 0 ? [htmlElement('li', {}, `and ${more} more`)] : []),
-    ),
+    htmlElement('ul', {}, items, more > 0 ? [htmlElement('li', {}, `and ${more} more`)] : []),
     htmlElement('p', {}, MEANING),
     htmlElement(
       'p',

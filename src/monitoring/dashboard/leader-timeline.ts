@@ -19,7 +19,7 @@ export function renderLeaderTimeline(
   const strip = htmlElement(
     'ol',
     { class: 'bands' },
-    ...bands.map((band) => renderBand(band, axis, members)),
+    bands.map((band) => renderBand(band, axis, members)),
   );
   return htmlElement(
     'figure',

@@ -1,4 +1,5 @@
 /** The table of the cluster's nodes, and the row of markers for its voters. */
+import { maxOf } from '../../base/collections.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
 import type { MemberOverview, ClusterOverview } from '../health/overview.ts';
 import { htmlElement } from './elements.ts';
@@ -9,9 +10,9 @@ const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as
 const RECENT_MS = 5_000;
 
 export function renderMembers(overview: ClusterOverview): HTMLElement {
-  const highest = Math.max(
+  const highest = maxOf(
+    overview.members.map((each) => each.prepared ?? 0),
     overview.committed,
-    ...overview.members.map((each) => each.prepared ?? 0),
   );
   const titles = COLUMNS.map((title) =>
     htmlElement('th', { scope: 'col', class: title.toLowerCase() }, title),
@@ -20,8 +21,8 @@ export function renderMembers(overview: ClusterOverview): HTMLElement {
   return htmlElement(
     'table',
     { class: 'members' },
-    htmlElement('thead', {}, htmlElement('tr', {}, ...titles)),
-    htmlElement('tbody', {}, ...rows),
+    htmlElement('thead', {}, htmlElement('tr', {}, titles)),
+    htmlElement('tbody', {}, rows),
   );
 }
 
@@ -54,10 +55,10 @@ function renderRow(
     const name = COLUMNS[at] ?? '';
     const attributes = { class: name.toLowerCase(), 'data-title': name };
     return at === 0
-      ? htmlElement('th', { ...attributes, scope: 'row' }, ...content)
-      : htmlElement('td', attributes, ...content);
+      ? htmlElement('th', { ...attributes, scope: 'row' }, content)
+      : htmlElement('td', attributes, content);
   });
-  return htmlElement('tr', { 'data-state': state }, ...items);
+  return htmlElement('tr', { 'data-state': state }, items);
 }
 
 /** Shows the state as a shape, a colour and a word, so that it does not depend on colour alone. */
@@ -83,7 +84,7 @@ export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement
   return htmlElement(
     'div',
     { class: 'voters' },
-    htmlElement('ul', { 'aria-hidden': 'true' }, ...marks),
+    htmlElement('ul', { 'aria-hidden': 'true' }, marks),
     htmlElement('span', {}, text),
   );
 }

@@ -1,4 +1,5 @@
 /** A plot over time: lines that stretch with the page, and a labelled scale. */
+import { maxOf } from '../../base/collections.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { PerformanceSample } from '../health/history.ts';
 import { htmlElement, svgElement } from './elements.ts';
@@ -52,7 +53,7 @@ export function renderPlots(
 
 function renderPlot({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
   const values = lines.flatMap(({ points }) => points.flatMap(({ value }) => value ?? []));
-  const top = roundUp(Math.max(1, ...values));
+  const top = roundUp(maxOf(values, 1));
   const paths = lines.map((line) =>
     svgElement('path', {
       class: line.style,
@@ -63,7 +64,7 @@ function renderPlot({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
   const picture = svgElement(
     'svg',
     { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-    ...paths,
+    paths,
   );
   const legend = lines.map((line) => {
     const newest = line.points.at(-1)?.value ?? null;
@@ -73,7 +74,7 @@ function renderPlot({ title, unit, lines }: Plot, axis: TimeAxis): HTMLElement {
   return htmlElement(
     'figure',
     {},
-    htmlElement('figcaption', {}, htmlElement('span', { class: 'title' }, title), ...legend),
+    htmlElement('figcaption', {}, htmlElement('span', { class: 'title' }, title), legend),
     htmlElement(
       'div',
       { class: 'canvas' },

@@ -3,6 +3,7 @@
  * if f+1 voters agree on it. If fewer than f+1 nodes answered, all of them must agree. Claims about terms and
  * signatures count only within one epoch.
  */
+import { minOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { formatAge, describeNetworkError } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
@@ -209,7 +210,7 @@ function describeSilence(view: ClusterView, id: NodeId): string {
   const reason =
     missing.flatMap((each) => each.reason ?? []).find(isAgreed) ?? whyMissing(view, id);
   // Uses the shortest outage, because the node that lost its link last has the most recent information.
-  const forMs = Math.min(...missing.map((each) => each.forMs));
+  const forMs = minOf(missing.map((each) => each.forMs));
   if (forMs === Infinity) return `does not answer${because(reason)}`;
   // If only one node reports, the text names it, because a single node cannot distinguish a failed peer from a failed
   // link.

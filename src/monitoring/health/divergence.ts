@@ -1,4 +1,5 @@
 /** Finds and describes nodes that report different states after the same entry. */
+import { maxOf } from '../../base/collections.ts';
 import { groupDigits, formatList, STATE_DIVERGENCE_CAUSES } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { blockingSetSize } from '../../consensus/model/quorum.ts';
@@ -70,6 +71,6 @@ export function describeStateDifferences(view: ClusterView): readonly string[] {
 }
 
 export function describeDivergence({ reports }: ClusterView, nodes: readonly NodeId[]): string {
-  const index = Math.max(...nodes.map((id) => reports.get(id)?.applied.index ?? 0));
+  const index = maxOf(nodes.map((id) => reports.get(id)?.applied.index ?? 0));
   return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${STATE_DIVERGENCE_CAUSES}`;
 }

@@ -1,4 +1,5 @@
 /** Explains why requests take long: which nodes spent the time between two views, and on what. */
+import { maxOf, minOf } from '../../base/collections.ts';
 import { histogramDelta, meanMs, sampleCount, type HistogramCounts } from '../../base/durations.ts';
 import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -48,7 +49,7 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Clust
   // The mean time to commit, as the leader measured it. If the leader does not answer, this is the shortest mean that
   // any node reports.
   const led = all.find(({ pace }) => pace.node === leader);
-  const commitMs = (led && meanMs(led.commits)) ?? Math.min(...means);
+  const commitMs = (led && meanMs(led.commits)) ?? minOf(means);
   if (means.length === 0 || commitMs < FAST_MS) return null;
   const loads = all.map(({ pace }) => pace);
   const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): ClusterDiagnosis => ({
@@ -124,7 +125,10 @@ function measureNodes(
 }
 
 export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView): number {
-  return Math.max(0, ...measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)));
+  return maxOf(
+    measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)),
+    0,
+  );
 }
 
 /** The slowest disk that a commit must wait for: that of the q-th fastest running voter, where q is the quorum size. */

@@ -112,7 +112,7 @@ export async function installCertificate(
     );
   const accepted = new Set([root, ...offered.filter(isEndorsed)].map(String));
   const missing = [...accepted].filter((pem) => !text.includes(pem));
-  if (missing.length > 0) await writePem(ca, text, ...missing);
+  if (missing.length > 0) await writePem(ca, text, missing.join(''));
   await writePem(own, String(certificate), key);
   return offered
     .filter((each) => !accepted.has(String(each)) && !text.includes(String(each)))

@@ -25,7 +25,7 @@ const COMMON_NAME = Uint8Array.of(85, 4, 3);
 function der(tag: keyof typeof TAG, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const length = content.length < 128 ? [content.length] : [0x81, content.length];
-  return Buffer.concat([Uint8Array.of(TAG[tag], ...length), content]);
+  return Buffer.concat([Uint8Array.from([TAG[tag], ...length]), content]);
 }
 
 /**

@@ -4,6 +4,7 @@
  * than the average active client waits until the others have caught up, and its data stays in its socket. On a node
  * that is not busy, no client waits.
  */
+import { maxOf, minOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import type { ClientId } from '../../consensus/model/ids.ts';
 
@@ -74,11 +75,15 @@ export class ClientFairScheduler {
     const active = accounts.filter(({ chargedMs }) => nowMs - chargedMs < ACTIVE_MS);
     this.#isShared = nowMs < this.#busyUntilMs && active.length > 1;
     if (this.#isShared) {
-      const least = Math.min(...active.map(({ usedUs }) => usedUs));
+      const least = minOf(active.map(({ usedUs }) => usedUs));
       const freeUs = FREE_SHARE * 1_000 * (nowMs - this.#updatedMs);
       const shareUs = Math.max(TOLERANCE * this.#spentUs, freeUs) / active.length;
       this.#fairUs = Math.max(this.#fairUs + shareUs, least);
-    } else this.#fairUs = Math.max(this.#fairUs, ...accounts.map(({ usedUs }) => usedUs));
+    } else
+      this.#fairUs = maxOf(
+        accounts.map(({ usedUs }) => usedUs),
+        this.#fairUs,
+      );
     this.#spentUs = 0;
     this.#updatedMs = nowMs;
   }

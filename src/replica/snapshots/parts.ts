@@ -4,6 +4,7 @@
  * need not be stored or fetched twice.
  */
 import { compareBytes, concatBytes } from '../../base/bytes.ts';
+import { pushAll } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { ByteWriter } from '../../base/writer.ts';
 import type { HashFunction, Hash } from '../../consensus/model/ids.ts';
@@ -99,7 +100,7 @@ export class SnapshotPartWriter {
     const { parts, bytes } = range;
     if (parts === null || !this.#chunker.isBetweenParts) return false;
     if (!parts.every((part) => this.#store.has(part))) return false;
-    this.parts.push(...parts);
+    pushAll(this.parts, parts);
     this.bytes += bytes;
     // Extend the range back to the end of the previous one, so that no key written later falls between two ranges.
     this.ranges.push({ ...range, gte: this.#nextRangeStart });

@@ -3,6 +3,7 @@
  * The new state is built beside the old one, from the node's snapshot and log.
  */
 import { join } from 'node:path';
+import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { errorText } from '../../base/text.ts';
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
@@ -60,7 +61,7 @@ export async function rebuildState(data: DataDirectory, deps: StateRebuildDeps):
   const path = join(data.path, 'state');
   // The snapshot may be far larger than the state, if many records were deleted since.
   const sizes = await Promise.all([path, join(data.path, 'snapshots')].map(directorySize));
-  const space = spaceToRewrite(Math.max(...sizes));
+  const space = spaceToRewrite(maxOf(sizes));
   const postpone = (obstacle: string): false => {
     const text = `${OUTDATED}. The node keeps using this state, because it cannot rebuild it: ${obstacle}`;
     deps.log('error', 'rebuild-postponed', text);

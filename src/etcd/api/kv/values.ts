@@ -1,4 +1,5 @@
 /** Reads writes by their ids, in as many pages as necessary. */
+import { pushAll } from '../../../base/collections.ts';
 import { QUERY_WRITE_IDS_MAX } from '../../machine/query.ts';
 import type { KeyWrite, WriteId } from '../../machine/write.ts';
 import { etcdError, RevisionViewLostError } from '../errors.ts';
@@ -13,7 +14,7 @@ export async function readWritesById(
   while (found.length < ids.length) {
     const next = ids.slice(found.length, found.length + QUERY_WRITE_IDS_MAX);
     const { writes } = await view.ask({ type: 'writes', ids: next });
-    found.push(...writes);
+    pushAll(found, writes);
   }
   return found;
 }

@@ -29,10 +29,7 @@ function range(access: AccessMode, { key, range_end }: KeyRange): KeyRangeAccess
   return accessToKeys(access, toKeySelector(key, range_end));
 }
 
-function leases(
-  access: AccessMode,
-  ...ids: readonly bigint[]
-): Required<CallKeysAndLeases>['leases'] {
+function leases(access: AccessMode, ids: readonly bigint[]): Required<CallKeysAndLeases>['leases'] {
   return { access, ids: [...new Set(ids)].filter((id) => id !== NO_LEASE) };
 }
 
@@ -50,7 +47,7 @@ function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
   );
   return {
     keys: [...transactionAccesses(command), ...read],
-    leases: leases('write', ...leasesIn(command)),
+    leases: leases('write', leasesIn(command)),
   };
 }
 
@@ -67,7 +64,7 @@ function queue({
 }): CallKeysAndLeases {
   return {
     keys: [accessToKeys('write', lockQueueRange(name))],
-    leases: leases('write', lease.toBigInt()),
+    leases: leases('write', [lease.toBigInt()]),
   };
 }
 
@@ -78,11 +75,11 @@ function leader({
 }): CallKeysAndLeases {
   if (entry === null) return NOTHING;
   const keys = [accessToKeys('write', { isRange: false, key: entry.key })];
-  return { keys, leases: leases('write', entry.lease.toBigInt()) };
+  return { keys, leases: leases('write', [entry.lease.toBigInt()]) };
 }
 
 function onLease(access: AccessMode): (request: { readonly ID: Int64 }) => CallKeysAndLeases {
-  return ({ ID }) => ({ keys: [], leases: leases(access, ID.toBigInt()) });
+  return ({ ID }) => ({ keys: [], leases: leases(access, [ID.toBigInt()]) });
 }
 
 function queueReader({ name }: InboundProto<'LeaderRequest'>): CallKeysAndLeases {
@@ -99,7 +96,7 @@ const CALLS: Readonly<Record<string, (request: never) => CallKeysAndLeases>> = {
   'etcdserverpb.KV.Range': (request: KeyRange) => ({ keys: [range('read', request)] }),
   'etcdserverpb.KV.Put': ({ key, lease: id }: InboundProto<'PutRequest'>) => ({
     keys: [accessToKeys('write', { isRange: false, key })],
-    leases: leases('write', id.toBigInt()),
+    leases: leases('write', [id.toBigInt()]),
   }),
   'etcdserverpb.KV.DeleteRange': (request: KeyRange) => ({ keys: [range('write', request)] }),
   'etcdserverpb.KV.Txn': transaction,

@@ -3,6 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, isIP, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
+import { pushAll } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
 import type { EtcdLogger, Endpoint } from '../ports.ts';
 
@@ -155,7 +156,7 @@ export async function openEtcdListener(
   try {
     for (const endpoint of endpoints) {
       const bound = await bind(endpoint, deps, () => makeServer(endpoint.isSecure));
-      servers.push(...bound.servers);
+      pushAll(servers, bound.servers);
       const { port } = bound;
       addresses.push(formatEndpoint({ ...endpoint, port }));
     }

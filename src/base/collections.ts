@@ -1,0 +1,22 @@
+/**
+ * Replacements for `Math.max(...values)` and `list.push(...items)`. Each argument of a call takes stack space, so those
+ * throw a RangeError from about 120,000 items on.
+ */
+
+/** The greatest of `values` and `floor`. */
+export function maxOf(values: Iterable<number>, floor: number = -Infinity): number {
+  let max = floor;
+  for (const value of values) max = Math.max(max, value);
+  return max;
+}
+
+/** The least of `values`, or Infinity if there are none. */
+export function minOf(values: Iterable<number>): number {
+  let min = Infinity;
+  for (const value of values) min = Math.min(min, value);
+  return min;
+}
+
+export function pushAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
+  for (const item of items) list.push(item);
+}
