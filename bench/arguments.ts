@@ -7,7 +7,7 @@ import { parseFlags, parseIntegerFlag, parsePositiveFlag, UsageError } from './f
 export type BenchOptions = ReturnType<typeof parseBenchArguments>;
 
 const DEFAULT_REPORT = 'workloads';
-const QUICK_REPORT = 'overhead';
+export const QUICK_REPORT = 'overhead';
 /** The longest delay to simulate. No link on Earth takes longer, not even one by satellite. */
 const DELAY_MS_MAX = 1_000;
 
@@ -15,6 +15,7 @@ export const BENCH_FLAGS = {
   seconds: { type: 'string' },
   'warm-up': { type: 'string' },
   rounds: { type: 'string' },
+  windows: { type: 'string' },
   minutes: { type: 'string' },
   kills: { type: 'string' },
   puts: { type: 'string' },
@@ -112,6 +113,7 @@ export function parseBenchArguments(args: readonly string[], reports: readonly s
     seconds: parsePositiveFlag('--seconds', values.seconds, 3_600),
     warmUpSeconds: parsePositiveFlag('--warm-up', values['warm-up'], 600),
     rounds: parseIntegerFlag('--rounds', values.rounds, 1_000),
+    windows: parseIntegerFlag('--windows', values.windows, 10_000),
     minutes: parsePositiveFlag('--minutes', values.minutes, 24 * 60),
     kills: parseIntegerFlag('--kills', values.kills, 10_000),
     puts: parseIntegerFlag('--puts', values.puts, 1_000_000_000),

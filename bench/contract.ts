@@ -21,6 +21,10 @@ export interface RunningCluster {
   processes: () => readonly ClusterProcess[];
   /** Returns the worst event-loop delay in ms since the previous call, for each process that reports one. */
   loopDelays: () => Promise<Readonly<Record<string, number>>>;
+  /** Stops or continues all processes, and their clocks. Only Node's processes have a clock that can be stopped. */
+  setPaused?: (isPaused: boolean) => Promise<void>;
+  /** Called after the cluster's warm-up, before each turn of the subject with this id. */
+  beforeTurn?: (subject: string) => Promise<unknown>;
   /** Rejects when a process ends unexpectedly. */
   failure: Promise<never>;
   /** Announces a SIGKILL, so that it does not count as a failure. */
@@ -42,10 +46,14 @@ export interface SubjectInfo {
   version?: string;
   /** Whether the cluster ran before the benchmark, which then cannot see its processes (`--cluster`). */
   isExternal?: boolean;
+  /** Whether the links between nodes are encrypted. Results of earlier releases lack it. */
+  isEncrypted?: boolean;
 }
 
 /** A subject of a measurement: a system with a number of nodes. */
 export interface BenchSubject extends SubjectInfo {
+  /** Subjects with the same `clusterId` take turns on one cluster. */
+  clusterId?: string;
   /** Starts a cluster in an empty directory, so that every round begins with the same state. */
   start: (
     directory: string,
@@ -54,13 +62,20 @@ export interface BenchSubject extends SubjectInfo {
   ) => Promise<RunningCluster>;
 }
 
-export interface ClusterStartContext {
+export interface BenchRunContext {
   stop: AbortSignal;
   children: ProcessSupervisor;
-  /** Prints a line of progress. */
-  log: (text: string) => void;
+  /** A directory on the disk under test. */
+  directory: string;
+  /** Whether to leave out the next measurement, because the time limit (`--minutes`) has passed, or after Ctrl-C. */
+  isLate: () => boolean;
   /** Adds a warning to the report. */
   note: (text: string) => void;
+  /** Prints a line of progress. */
+  log: (text: string) => void;
+}
+
+export interface ClusterStartContext extends BenchRunContext {
   /** The number of client keys that the load generator needs. */
   clientKeys: number;
   /** Present if links have a delay. Maps the ports that nodes listen on to the relay's ports that others must dial. */
@@ -113,6 +128,8 @@ export interface BenchRow {
 /** The result of `connect(target, count)`, which each driver module exports. */
 export interface LoadDriver {
   clients: readonly DriverClient[];
+  /** The names of all nodes, if the benchmark may not have started them. */
+  nodes?: readonly string[];
   /** Returns the counters of each node that answers in time. */
   counts: (timeoutMs?: number) => Promise<Readonly<Record<string, NodeCounters>>>;
 }
@@ -146,6 +163,9 @@ export interface NodeCounters {
 
 export interface RoundTiming {
   rounds: number;
+  /** The measured time of each row in each round. */
   seconds: number;
+  /** Into how many windows a closed loop splits that time. Results of earlier releases lack it, and had one. */
+  windows?: number;
   warmUpSeconds: number;
 }

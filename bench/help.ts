@@ -46,17 +46,21 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
     'The run': {
       quick: [
         '',
-        'a shorter run. Without a report, it compares Tangaroa with plain Raft within two minutes',
+        'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft within two minutes',
       ],
-      seconds: ['N', 'length of each measurement (default 5)'],
-      rounds: ['N', 'default 5; a confidence interval needs at least 2'],
+      seconds: ['N', 'measured time of each row in each round (default 5)'],
+      rounds: ['N', 'how often each cluster is started (default 5)'],
+      windows: [
+        'N',
+        'splits that time into N windows, in which the subjects take turns (default: about 0.4 s each). With 1, one cluster runs at a time',
+      ],
       'warm-up': [
         'N',
         `each row warms up until its cost has settled, for N to ${ROW_WARM_UP_FACTOR} N seconds (default 1). A new cluster first does so for up to ${CLUSTER_WARM_UP_FACTOR} N`,
       ],
       minutes: [
         'N',
-        'begins no further measurement after N minutes (default 60; with --quick 1.75)',
+        'begins no further measurement after N minutes (default 60; for --quick without a report 1.9)',
       ],
       directory: ['DIR', 'a directory on the disk to measure (default: the temporary directory)'],
     },
@@ -99,7 +103,7 @@ export function benchHelpText(): string {
   });
   return `npm run bench -- [report] [options]
 
-Measures real processes, with synced disks and real links. Each round measures every row once.
+Measures real processes, with synced disks and real links.
 A report refuses the options that it has no use for.
 
 Reports:

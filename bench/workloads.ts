@@ -83,6 +83,10 @@ export function loadName(conditions: WorkloadConditions): string {
   ].join(', ');
 }
 
+/** Like `loadName`, with the share of gets if there are any: `64 in flight, 90 % gets`. */
+export const mixName = (conditions: WorkloadConditions): string =>
+  loadName(conditions) + (hasReads(conditions) ? `, ${readPercentOf(conditions)} % gets` : '');
+
 function baseId(conditions: WorkloadConditions): string {
   const { operation, loop, valueBytes, dataSet } = conditions;
   if (loop.type === 'rest') return 'rest';

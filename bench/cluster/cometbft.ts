@@ -72,6 +72,5 @@ export async function startCometbft(
           { logFile: join(directory, `${name}.log`) },
         ),
     })),
-    loopDelay: () => Promise.resolve(null),
   });
 }

@@ -5,7 +5,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 const BUFFERED_BYTES_MAX = 2 ** 24;
 
 /** Forwards each chunk after the delay and in order, no matter how much data is in transit. */
-function forward(from: Socket, to: Socket, delayMs: number): void {
+function forward(from: Socket, to: Socket, delayMs: () => number): void {
   /** A null marks the end of the stream. */
   const inTransit: (Buffer | null)[] = [];
   // Timers may fire out of order, so each one delivers the oldest chunk.
@@ -18,7 +18,7 @@ function forward(from: Socket, to: Socket, delayMs: number): void {
     return void to.once('drain', () => from.resume());
   };
   const later = (arrive: () => void) =>
-    delayMs === 0 ? arrive() : void setTimeout(arrive, delayMs);
+    delayMs() === 0 ? arrive() : void setTimeout(arrive, delayMs());
   const send = (chunk: Buffer | null) => {
     inTransit.push(chunk);
     later(deliver);
@@ -30,15 +30,11 @@ function forward(from: Socket, to: Socket, delayMs: number): void {
 }
 
 /** The proxy listens only on loopback. The delay applies in each direction. */
-export function openDelayProxy({
-  port,
-  target,
-  delayMs,
-}: {
-  port: number;
-  target: number;
-  delayMs: number;
-}): Promise<Server> {
+export function openDelayProxy(
+  port: number,
+  target: number,
+  delayMs: () => number,
+): Promise<Server> {
   const server = createServer({ allowHalfOpen: true }, (near) => {
     const far = connect({ host: '127.0.0.1', port: target, allowHalfOpen: true });
     forward(near, far, delayMs);

@@ -53,6 +53,5 @@ export async function startEtcd(
           { logFile: join(directory, `${name}.log`) },
         ),
     })),
-    loopDelay: () => Promise.resolve(null),
   });
 }

@@ -3,6 +3,7 @@
  * new prefix, and then deletes the keys below it.
  */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toHex } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -90,7 +91,8 @@ async function attach(target: TangaroaTarget & { prefix: string }): Promise<Runn
   };
 }
 
-async function describeCluster(directory: string): Promise<{ id: string; keyNames: string[] }> {
+async function describeCluster(directory: string) {
+  if (!existsSync(directory)) throw new Error('there is no such directory');
   const names = await listClientKeyNames(directory);
   if (names.length === 0)
     throw new Error('it has no client keys: name a directory that tangaroa init or join has made');
@@ -105,12 +107,13 @@ async function describeCluster(directory: string): Promise<{ id: string; keyName
     throw new Error(
       `none of its client keys may write below ${PREFIX}: add one with tangaroa client add bench --role writer:${PREFIX}`,
     );
-  return { id: `${protocol}:${configuration.voters.length}`, keyNames };
+  const isEncrypted = configuration.encrypted || options.tls !== undefined;
+  return { id: `${protocol}:${configuration.voters.length}`, keyNames, isEncrypted };
 }
 
 /** Asks the cluster for its configuration. Throws a `RangeError` if the benchmark cannot use it. */
 export async function externalSubject(directory: string): Promise<BenchSubject> {
-  const { id, keyNames } = await describeCluster(directory).catch((error: unknown) => {
+  const { id, keyNames, isEncrypted } = await describeCluster(directory).catch((error: unknown) => {
     throw new RangeError(`--cluster ${directory}: ${messageOf(error)}`, { cause: error });
   });
   const { label, nodes } = parseSubject(id);
@@ -119,6 +122,7 @@ export async function externalSubject(directory: string): Promise<BenchSubject> 
     label: `${label} (${directory})`,
     nodes,
     isExternal: true,
+    isEncrypted,
     start: async (_directory, _nodes, { clientKeys, log, note }) => {
       if (clientKeys > keyNames.length * limits.connectionsPerClientMax)
         throw new Error(

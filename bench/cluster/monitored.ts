@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
-import { withCompanionProcess } from './companion.ts';
+import { withCompanionProcess } from './process-cluster.ts';
 import { tangaroaStarter } from './tangaroa.ts';
 
 const SCRAPER = fileURLToPath(compiledModuleUrl('cluster/scraper'));

@@ -5,16 +5,12 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
+import type { ControlRequest } from './preload.ts';
 import { startProcessCluster } from './process-cluster.ts';
 import type { ProcessSupervisor, SupervisedProcess } from './supervisor.ts';
 
 const PRELOAD = compiledModuleUrl('cluster/preload').href;
-const LOOP_DELAY_MS = 2_000;
-
-interface LoopDelay {
-  type: string;
-  worstMs: number;
-}
+const CONTROL_MS = 5_000;
 
 interface NodeProgram {
   name: string;
@@ -22,16 +18,19 @@ interface NodeProgram {
   args: readonly string[];
 }
 
-/** Returns the delay in milliseconds, or null if the process does not answer in time. */
-async function queryLoopDelay({ process: node }: SupervisedProcess): Promise<number | null> {
+/** Sends a request to `preload.ts`. Returns null if the process does not answer in time, or with no number. */
+async function control(
+  { process: node }: SupervisedProcess,
+  type: ControlRequest,
+): Promise<number | null> {
   // `AbortSignal.timeout` would let this process exit while it waits for a node that was killed.
   const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(), LOOP_DELAY_MS);
+  const timer = setTimeout(() => timeout.abort(), CONTROL_MS);
   const answers = on(node, 'message', { signal: timeout.signal });
   try {
-    node.send('loop-delay', () => undefined);
-    for await (const [message] of answers as AsyncIterable<[LoopDelay]>)
-      if (message.type === 'loop-delay') return message.worstMs;
+    node.send(type, () => undefined);
+    for await (const [answer] of answers as AsyncIterable<[{ type: string; value?: number }]>)
+      if (answer.type === type) return answer.value ?? null;
   } catch {
     // The process has ended, or the time is over.
   } finally {
@@ -40,7 +39,15 @@ async function queryLoopDelay({ process: node }: SupervisedProcess): Promise<num
   return null;
 }
 
-/** Starts one process for each program, with the event-loop monitor preloaded. The logs go to `directory`. */
+/** Pauses or continues a process that has loaded `preload.ts`. A paused one sends no heartbeats and compacts nothing. */
+export async function setProcessPaused(child: SupervisedProcess, isPaused: boolean): Promise<void> {
+  if (isPaused) await control(child, 'stop-clock');
+  // Windows lacks these signals. There, the stopped clock alone holds back the heartbeats.
+  if (process.platform !== 'win32') child.process.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
+  if (!isPaused) await control(child, 'start-clock');
+}
+
+/** Starts one process for each program, with `preload.ts`. The logs go to `directory`. */
 export function startNodeCluster(
   directory: string,
   programs: readonly NodeProgram[],
@@ -60,6 +67,7 @@ export function startNodeCluster(
           { logFile: join(directory, `${name}.log`), ipc: true },
         ),
     })),
-    loopDelay: queryLoopDelay,
+    loopDelay: (child) => control(child, 'loop-delay'),
+    setPaused: setProcessPaused,
   });
 }

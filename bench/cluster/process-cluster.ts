@@ -11,15 +11,12 @@ interface ProcessClusterOptions {
   driver: string;
   target: unknown;
   starts: readonly ProcessStarter[];
-  loopDelay: (child: SupervisedProcess) => Promise<number | null>;
+  loopDelay?: (child: SupervisedProcess) => Promise<number | null>;
+  setPaused?: (child: SupervisedProcess, isPaused: boolean) => Promise<void>;
 }
 
-export function startProcessCluster({
-  driver,
-  target,
-  starts,
-  loopDelay,
-}: ProcessClusterOptions): RunningCluster {
+export function startProcessCluster(options: ProcessClusterOptions): RunningCluster {
+  const { driver, target, starts, loopDelay = () => Promise.resolve(null), setPaused } = options;
   const children = new Map<string, SupervisedProcess>();
   let killsExpected = 0;
   let fail: (error: Error) => void = () => undefined;
@@ -51,6 +48,10 @@ export function startProcessCluster({
       );
       return Object.fromEntries(delays.flatMap(([name, ms]) => (ms === null ? [] : [[name, ms]])));
     },
+    ...(setPaused && {
+      setPaused: async (isPaused: boolean) =>
+        void (await Promise.all(live().map((child) => setPaused(child, isPaused)))),
+    }),
     expectKill: () => void killsExpected++,
     async restart(name) {
       const start = starts.find((one) => one.name === name);
@@ -63,6 +64,30 @@ export function startProcessCluster({
       stopping = true;
       for (const { process } of live()) process.kill('SIGKILL');
       await Promise.all([...children.values()].map(({ ended }) => ended));
+    },
+  };
+}
+
+/** Stopping the returned cluster kills the companion. If the companion ends earlier, the cluster fails. */
+export function withCompanionProcess(
+  cluster: RunningCluster,
+  companion: SupervisedProcess,
+): RunningCluster {
+  let isOver = false;
+  const companionFailure = companion.ended.then((how) => {
+    if (!isOver) throw new Error(`the ${companion.name} ${how}`);
+    return new Promise(() => undefined);
+  });
+  const failure = Promise.race([cluster.failure, companionFailure]) as Promise<never>;
+  // Callers that await the promise get the error. This handler only prevents an "unhandled rejection".
+  failure.catch(() => undefined);
+  return {
+    ...cluster,
+    failure,
+    stop: async () => {
+      isOver = true;
+      companion.process.kill('SIGKILL');
+      await cluster.stop();
     },
   };
 }

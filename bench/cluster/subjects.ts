@@ -14,6 +14,7 @@ interface System {
   /** `before` is the directory of `--before`. */
   starter: (before: string | null) => BenchSubject['start'];
   client: ClientKind;
+  isEncrypted?: true;
   /** For a program other than this build; returns null if it is not installed. */
   version?: (before: string | null) => string | null;
 }
@@ -36,6 +37,7 @@ const SYSTEMS: Readonly<Record<string, System>> = {
     label: 'Tangaroa over TLS',
     starter: () => tangaroaStarter({ tls: true }),
     client: 'library',
+    isEncrypted: true,
   },
   'etcd-api': { label: 'Tangaroa’s etcd API', starter: () => startEtcdApi, client: 'grpc' },
   raft: {
@@ -48,6 +50,7 @@ const SYSTEMS: Readonly<Record<string, System>> = {
     label: 'CometBFT',
     starter: () => startCometbft,
     client: 'cometbft',
+    isEncrypted: true,
     version: cometbftVersion,
   },
 };
@@ -63,8 +66,8 @@ export const clientKindOf = (subject: SubjectInfo): ClientKind =>
   SYSTEMS[systemOf(subject)]?.client ?? 'library';
 
 export function subjectInfo(subject: BenchSubject): SubjectInfo {
-  const { start: _, ...info } = subject;
-  return info;
+  const { start: _, clusterId: __, isEncrypted = false, ...info } = subject;
+  return { ...info, isEncrypted };
 }
 
 /** `before` is the directory of `--before`. Throws a `RangeError` if the text names no subject. */
@@ -83,6 +86,7 @@ export function parseSubject(text: string, before: string | null = null): BenchS
     id: `${name}:${nodes}`,
     label: `${system.label}, ${pluralize(nodes, 'node')}`,
     nodes,
+    isEncrypted: system.isEncrypted ?? false,
     ...(version === null ? {} : { version: `${system.label} ${version}` }),
     start: system.starter(before),
   };

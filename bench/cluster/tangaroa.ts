@@ -2,12 +2,12 @@
 import { accessSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import process from 'node:process';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject, ClusterStartContext, RunningCluster } from '../contract.ts';
 import type { TangaroaTarget } from '../load/drivers/tangaroa.ts';
 import { compiledModuleUrl, TANGAROA_PROGRAM } from '../paths.ts';
-import { runTangaroaCommand } from './command.ts';
 import { startNodeCluster } from './node-cluster.ts';
 
 const ETCD_DRIVER = compiledModuleUrl('load/drivers/etcd');
@@ -71,16 +71,10 @@ export function otherBuildStarter(clone: string): BenchSubject['start'] {
   }
 }
 
-export function tangaroaStarter({
-  protocol = 'tangaroa',
-  service = 'key-value',
-  tls = false,
-  command = TANGAROA_PROGRAM,
-  program = command,
-  argsOf = startArgs,
-  driver = TANGAROA_DRIVER,
-  extraTarget = {},
-}: ClusterVariant): BenchSubject['start'] {
+export function tangaroaStarter(variant: ClusterVariant): BenchSubject['start'] {
+  const { protocol = 'tangaroa', service = 'key-value', tls = false, extraTarget = {} } = variant;
+  const { command = TANGAROA_PROGRAM, program = command } = variant;
+  const { argsOf = startArgs, driver = TANGAROA_DRIVER } = variant;
   return async (directory, nodes, { children, clientKeys, relayPorts }) => {
     const cluster = join(directory, 'cluster');
     const names = nodeNames(nodes);
@@ -105,4 +99,25 @@ export function tangaroaStarter({
     }));
     return startNodeCluster(directory, programs, { driver, target }, children);
   };
+}
+
+/** Starts `tangaroa` with the arguments. Its log goes to `directory`. */
+export function runTangaroaCommand(
+  directory: string,
+  args: readonly string[],
+  { children }: Pick<ClusterStartContext, 'children'>,
+  program: URL = TANGAROA_PROGRAM,
+) {
+  const [name = ''] = args;
+  const fromMs = performance.now();
+  const child = children.spawn(name, process.execPath, [fileURLToPath(program), ...args], {
+    logFile: join(directory, `${name}.log`),
+  });
+  const done = child.ended.then((how) => {
+    if (child.process.exitCode !== 0) throw new Error(`tangaroa ${name} ${how}`);
+    return { seconds: (performance.now() - fromMs) / 1000, output: how };
+  });
+  // Callers that await the promise get the error. This handler only prevents an "unhandled rejection".
+  done.catch(() => undefined);
+  return { child, done };
 }

@@ -9,15 +9,15 @@ const NEVER = new Promise(() => undefined);
 
 /** The parent's side. Responses are untyped: the caller knows the type for each request. */
 export class WorkerProcess<Request extends { readonly type: string }> {
-  #child: SupervisedProcess;
+  protected readonly child: SupervisedProcess;
 
   constructor(children: ProcessSupervisor, name: string, program: URL, logFile: string) {
     const args = [fileURLToPath(program)];
-    this.#child = children.spawn(name, process.execPath, args, { logFile, ipc: true });
+    this.child = children.spawn(name, process.execPath, args, { logFile, ipc: true });
   }
 
   get pid(): number {
-    return this.#child.pid;
+    return this.child.pid;
   }
 
   /**
@@ -29,7 +29,7 @@ export class WorkerProcess<Request extends { readonly type: string }> {
     timeoutMs: number,
     failure: Promise<unknown> = NEVER,
   ): Promise<unknown> {
-    const { process: child, ended, name } = this.#child;
+    const { process: child, ended, name } = this.child;
     const undo: (() => void)[] = [];
     const response = new Promise<WorkerResponse>((resolve, reject) => {
       child.once('message', resolve);
@@ -54,8 +54,8 @@ export class WorkerProcess<Request extends { readonly type: string }> {
 
   /** Kills the process, in any state, and waits for its end. */
   async end(): Promise<void> {
-    this.#child.process.kill('SIGKILL');
-    await this.#child.ended;
+    this.child.process.kill('SIGKILL');
+    await this.child.ended;
   }
 }
 
@@ -63,11 +63,14 @@ export class WorkerProcess<Request extends { readonly type: string }> {
 export function serveParent<Request>(perform: (request: Request) => Promise<unknown>): void {
   const respond = (response: WorkerResponse) => process.send?.(response);
   process.on('message', (request: Request) => {
+    // Strings are for `preload.ts`.
+    if (typeof request === 'string') return;
     perform(request).then(
       (value) => respond({ ok: true, value: value ?? null }),
       (error) =>
         respond({ ok: false, message: error instanceof Error ? error.message : String(error) }),
     );
   });
+  process.channel?.ref();
   process.once('disconnect', () => process.exit(0));
 }

@@ -1,5 +1,5 @@
 /** The figures of each row, and how they follow from the measurements. */
-import type { RoundMeasurement } from '../load/window.ts';
+import type { ProcessUse, RoundMeasurement } from '../load/measurement.ts';
 import { hasEnoughSamples, medianAndRange, type MedianAndRange } from './statistics.ts';
 
 interface FigureKind {
@@ -8,12 +8,10 @@ interface FigureKind {
   title: string;
   /** A one-line explanation for the reader. */
   meaning: string;
-  /** Null if neither direction is better. */
-  better: 'higher' | 'lower' | null;
+  /** Without it, lower is better. Null if neither direction is. */
+  better?: 'higher' | null;
   of: FigureExtractor;
 }
-
-type ProcessUse = RoundMeasurement['processes'][number];
 
 /** Returns null if the machine or the measured system does not report the value. */
 type FigureExtractor = (measurement: RoundMeasurement) => number | null;
@@ -80,7 +78,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     title: percent === 100 ? 'max ms' : `p${percent} ms`,
     meaning:
       'latency; in an open loop, since the moment the operation was due. A percentile with too few samples is left out',
-    better: 'lower' as const,
     of: (measurement: RoundMeasurement) =>
       hasEnoughSamples(latencySamples(measurement), percent)
         ? (measurement.latency?.[key] ?? null)
@@ -90,7 +87,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'cpuUs',
     title: 'CPU µs/op',
     meaning: 'user and system time of all nodes and the load generator, per operation',
-    better: 'lower',
     of: eachOperation((measurement) => {
       const [nodes, load] = [nodesCpu(measurement), loadCpu(measurement)];
       return nodes === null || load === null ? null : nodes + load;
@@ -100,14 +96,12 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'nodesCpuUs',
     title: 'nodes µs/op',
     meaning: 'CPU time of all nodes together, per operation',
-    better: 'lower',
     of: eachOperation(nodesCpu),
   },
   {
     key: 'loadCpuUs',
     title: 'client µs/op',
     meaning: 'CPU time of the load generator, with the client library, per operation',
-    better: 'lower',
     of: eachOperation(loadCpu),
   },
   {
@@ -121,7 +115,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'writtenKib',
     title: 'KiB/op',
     meaning: 'KiB that all nodes wrote to sockets and files, per operation (wchar in /proc)',
-    better: 'lower',
     of: eachOperation(
       sum(({ writtenBytes }) => writtenBytes),
       1024,
@@ -131,7 +124,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'diskKib',
     title: 'disk KiB/op',
     meaning: 'KiB that all nodes wrote to disk, per operation (write_bytes in /proc)',
-    better: 'lower',
     of: eachOperation(
       sum(({ diskBytes }) => diskBytes),
       1024,
@@ -141,21 +133,18 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'syncs',
     title: 'syncs/op',
     meaning: 'synced writes of all nodes together, per operation',
-    better: 'lower',
     of: eachOperation(counter('syncs')),
   },
   {
     key: 'framesOut',
     title: 'frames/op',
     meaning: 'frames that all nodes sent, per operation',
-    better: 'lower',
     of: eachOperation(counter('framesOut')),
   },
   {
     key: 'verified',
     title: 'verified/op',
     meaning: 'messages that all nodes checked and accepted, signed or not, per operation',
-    better: 'lower',
     of: eachOperation(counter('verified')),
   },
   ...[
@@ -167,7 +156,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key,
     title,
     meaning: `${what}, per operation`,
-    better: 'lower' as const,
     of: eachOperation(counter(key)),
   })),
   {
@@ -186,7 +174,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: 'nodesCores',
     title: 'cores',
     meaning: 'cores that all nodes together kept busy',
-    better: 'lower',
     of: eachSecond(nodesCpu, 1e6),
   },
   ...[
@@ -197,28 +184,24 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     key: `${name}PerSecond`,
     title,
     meaning: `${what} of all nodes together, per second`,
-    better: 'lower' as const,
     of: eachSecond(counter(name)),
   })),
   {
     key: 'rssMib',
     title: 'RSS MiB',
     meaning: 'memory of the largest node at the end (VmRSS)',
-    better: 'lower',
     of: worst(({ rssBytes }) => rssBytes && rssBytes / MIB),
   },
   {
     key: 'peakMib',
     title: 'peak MiB',
     meaning: 'memory of the largest node at its highest during the row (VmHWM)',
-    better: 'lower',
     of: worst(({ peakBytes }) => peakBytes && peakBytes / MIB),
   },
   {
     key: 'loopDelayMs',
     title: 'loop ms',
-    meaning: "the longest delay of any node's event loop, including the warm-up of the row",
-    better: 'lower',
+    meaning: "the longest delay of any node's event loop",
     of: worst(({ loopDelayMs }) => loopDelayMs),
   },
   {
@@ -240,7 +223,6 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     title: 'unanswered',
     meaning:
       'in an open loop: operations that were due, but not acknowledged when the time was over',
-    better: 'lower',
     of: ({ open }) => open?.unanswered ?? null,
   },
   {

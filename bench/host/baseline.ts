@@ -22,13 +22,6 @@ function syncsPerSecond(directory: string): number {
   }
 }
 
-function hashMibPerSecond(): number {
-  const block = Buffer.alloc(2 ** 20, 7);
-  return ratePerSecond(() => {
-    createHash('sha256').update(block).digest();
-  });
-}
-
 function ratePerSecond(work: () => void): number {
   const started = performance.now();
   let count = 0;
@@ -47,5 +40,7 @@ export interface HostBaseline {
 }
 
 export function measureHostBaseline(directory: string): HostBaseline {
-  return { syncsPerSecond: syncsPerSecond(directory), hashMibPerSecond: hashMibPerSecond() };
+  const mib = Buffer.alloc(2 ** 20, 7);
+  const hashMibPerSecond = ratePerSecond(() => createHash('sha256').update(mib).digest());
+  return { syncsPerSecond: syncsPerSecond(directory), hashMibPerSecond };
 }

@@ -8,22 +8,20 @@ import { constants, setPriority } from 'node:os';
 /** USER_HZ, which is 100 on every architecture that Node supports. */
 const TICK_US = 10_000;
 
-/** Parses /proc/PID/stat: the user and system time of all threads. Its resolution is a hundredth of a second. */
-export function parseProcessCpuUs(text: string): number {
+/** Adds a user time and the system time that follows it. Their resolution is a hundredth of a second. */
+function parseCpuFields(text: string, first: number): number {
   // The second field is the program's name in parentheses, and may hold spaces and parentheses itself.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const [user, system] = [Number(fields[11]), Number(fields[12])];
+  const [user, system] = [Number(fields[first]), Number(fields[first + 1])];
   if (!Number.isInteger(user) || !Number.isInteger(system)) throw new Error('not a stat of /proc');
   return (user + system) * TICK_US;
 }
 
+/** Parses /proc/PID/stat: the CPU time of all threads. */
+export const parseProcessCpuUs = (text: string): number => parseCpuFields(text, 11);
+
 /** Parses /proc/PID/stat: the CPU time of child processes that have ended, and of their children. */
-export function parseEndedChildrenCpuUs(text: string): number {
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const [user, system] = [Number(fields[13]), Number(fields[14])];
-  if (!Number.isInteger(user) || !Number.isInteger(system)) throw new Error('not a stat of /proc');
-  return (user + system) * TICK_US;
-}
+export const parseEndedChildrenCpuUs = (text: string): number => parseCpuFields(text, 13);
 
 /** Parses /proc/PID/io. */
 export function parseProcessIo(text: string): { writtenBytes: number; diskBytes: number } {
@@ -66,13 +64,17 @@ export interface ResidentMemory {
 }
 
 /** Returns null if the process has ended, or if the system is not Linux. */
-export function sampleResidentMemory(pid: number): ResidentMemory | null {
+function sample<T>(file: string, parse: (text: string) => T): T | null {
   try {
-    return parseResidentMemory(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    return parse(readFileSync(`/proc/${file}`, 'utf8'));
   } catch {
     return null;
   }
 }
+
+export const sampleResidentMemory = (pid: number) => sample(`${pid}/status`, parseResidentMemory);
+export const sampleEndedChildrenCpuUs = () => sample('self/stat', parseEndedChildrenCpuUs);
+export const sampleMachineCpu = () => sample('stat', parseMachineCpuUs);
 
 export interface ProcessSample {
   cpuUs: number;
@@ -82,34 +84,11 @@ export interface ProcessSample {
   peakBytes: number;
 }
 
-/** Returns null if the process has ended, or if the system is not Linux. */
 export function sampleProcess(pid: number): ProcessSample | null {
-  try {
-    const read = (name: string) => readFileSync(`/proc/${pid}/${name}`, 'utf8');
-    return {
-      cpuUs: parseProcessCpuUs(read('stat')),
-      ...parseProcessIo(read('io')),
-      ...parseProcessMemory(read('status')),
-    };
-  } catch {
-    return null;
-  }
-}
-
-export function sampleEndedChildrenCpuUs(): number | null {
-  try {
-    return parseEndedChildrenCpuUs(readFileSync('/proc/self/stat', 'utf8'));
-  } catch {
-    return null;
-  }
-}
-
-export function sampleMachineCpu(): { busyUs: number; stealUs: number } | null {
-  try {
-    return parseMachineCpuUs(readFileSync('/proc/stat', 'utf8'));
-  } catch {
-    return null;
-  }
+  const cpuUs = sample(`${pid}/stat`, parseProcessCpuUs);
+  const io = sample(`${pid}/io`, parseProcessIo);
+  const memory = sample(`${pid}/status`, parseProcessMemory);
+  return cpuUs === null || io === null || memory === null ? null : { cpuUs, ...io, ...memory };
 }
 
 /** Resets VmHWM, the highest memory use (proc(5), clear_refs). */

@@ -1,7 +1,7 @@
 /** A closed loop keeps a number of operations in flight, and starts the next one as soon as one is answered. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
-import type { ClientOperation, OperationSource } from './sources.ts';
+import type { OperationSource } from './sources.ts';
 import type { MeasurementWindow } from './window.ts';
 
 /** The pause after a failed operation, so that a cluster that is down is not flooded. */
@@ -21,26 +21,17 @@ export async function runClosedLoop(
       while (!window.isOver) {
         const call = source.next();
         if (call === null) return;
-        await once(client, call, window);
+        const sentMs = performance.now();
+        try {
+          await call(client);
+          // Counts an operation when it ends, so that rate and latency describe the same operations.
+          window.acknowledged();
+          if (window.isOpen) window.record(performance.now() - sentMs);
+        } catch (error) {
+          window.failed(error);
+          await sleep(RETRY_PAUSE_MS);
+        }
       }
     }),
   );
-}
-
-async function once(
-  client: DriverClient,
-  call: ClientOperation,
-  window: MeasurementWindow,
-): Promise<void> {
-  const sentMs = performance.now();
-  try {
-    await call(client);
-  } catch (error) {
-    window.failed(error);
-    await sleep(RETRY_PAUSE_MS);
-    return;
-  }
-  // Counts an operation when it ends, so that rate and latency describe the same operations.
-  window.acknowledged();
-  if (window.isOpen) window.record(performance.now() - sentMs);
 }

@@ -14,17 +14,6 @@ export interface KillLeaderTask {
   afterMs: number;
 }
 
-interface LeaderOutage {
-  node: string;
-  outageMs: number;
-}
-
-/** How long a restarted node took to catch up, and the throughput in that time. */
-interface CatchUpUnderLoad {
-  backMs: number;
-  perSecond: number;
-}
-
 const LEADER_MS = 20_000;
 const OUTAGE_MS = 60_000;
 /** A node that was away may have to fetch a state of some gigabytes. */
@@ -47,7 +36,7 @@ const PROBE_MS = 20;
 export async function killLeader(
   driver: LoadDriver,
   { processes, afterMs, ...load }: KillLeaderTask,
-): Promise<LeaderOutage> {
+): Promise<{ node: string; outageMs: number }> {
   await waitForBackoffReset(driver);
   let killedMs = Infinity;
   let acknowledged: (outageMs: number) => void = () => undefined;
@@ -143,22 +132,22 @@ export async function waitForCatchUp(driver: LoadDriver, node: string): Promise<
   }
 }
 
-/** Continues a load until a node that has just been started has caught up. */
+/** Continues a load until a node that has just been started has caught up, and measures its throughput. */
 export async function measureCatchUpUnderLoad(
   driver: LoadDriver,
   { node, workload }: { node: string; workload: Workload },
-): Promise<CatchUpUnderLoad> {
+): Promise<{ backMs: number; perSecond: number }> {
   const { loop, clients } = workload;
   if (loop.type !== 'closed') throw new Error('a catch-up is measured only under a closed loop');
-  const window = new MeasurementWindow(driver, []);
+  const window = new MeasurementWindow();
   window.begin();
   const source = makeOperationSource(workload);
   const done = runClosedLoop(driver.clients.slice(0, clients), source, loop.inFlight, window);
   try {
     const backMs = await waitForCatchUp(driver, node);
     window.end();
-    const { perSecond } = await window.result();
-    return { backMs, perSecond };
+    const { operations, seconds } = window.result();
+    return { backMs, perSecond: operations / seconds };
   } finally {
     if (!window.isOver) window.end();
     await done;

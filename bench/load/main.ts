@@ -1,15 +1,17 @@
 /**
  * The program of the load generator. It connects through a driver, and then performs its parent's tasks one at a time.
  */
+import '../cluster/preload.ts';
 import { serveParent } from '../cluster/worker.ts';
 import type { LoadDriver } from '../contract.ts';
 import { killLeader, measureCatchUpUnderLoad, waitForCatchUp } from './kill.ts';
-import { measureWorkload, prepareCluster } from './run.ts';
+import { measureWorkload, prepareCluster, warmUpRow } from './run.ts';
 import { throttleLeader } from './throttle.ts';
 
 /** The tasks that the parent may request once the load generator is connected. */
 const TASKS = {
   prepareCluster,
+  warmUpRow,
   measureWorkload,
   killLeader,
   throttleLeader,

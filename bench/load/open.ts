@@ -1,10 +1,13 @@
-/** An open loop: operations become due at a fixed rate, whether or not earlier ones were answered. */
+/**
+ * An open loop: operations become due at a fixed rate, whether or not earlier ones were answered. Latency counts from
+ * then on, so a system that stalls is charged for every operation that had to wait (no coordinated omission).
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
 import { percentile } from '../figures/statistics.ts';
-import { countOperationsDue, operationDueMs } from './schedule.ts';
+import type { WindowMeasurement } from './measurement.ts';
 import type { OperationSource } from './sources.ts';
-import type { MeasurementWindow, RoundMeasurement } from './window.ts';
+import type { MeasurementWindow } from './window.ts';
 
 /** The most operations in memory. Further ones are sent later, but their latency counts from when they were due. */
 const OUTSTANDING_MAX = 16_384;
@@ -19,11 +22,25 @@ interface OpenLoad {
   source: OperationSource;
 }
 
+/** When operation number `at` is due, in ms since the start. The first operation has number 0. */
+export function operationDueMs(perSecond: number, at: number): number {
+  return (at * 1000) / perSecond;
+}
+
+/** The number of operations that are due within `elapsedMs`, including the one at time 0. */
+export function countOperationsDue(perSecond: number, elapsedMs: number): number {
+  if (elapsedMs < 0) return 0;
+  // Rounding errors can put the quotient slightly below an integer.
+  const exact = (elapsedMs * perSecond) / 1000;
+  const near = Math.round(exact);
+  return (operationDueMs(perSecond, near) <= elapsedMs ? near : Math.floor(exact)) + 1;
+}
+
 /** Runs until the window is over and its operations are answered, or `DRAIN_MS` after. */
 export async function runOpenLoop(
   { perSecond, clients, source }: OpenLoad,
   window: MeasurementWindow,
-): Promise<RoundMeasurement['open']> {
+): Promise<WindowMeasurement['open']> {
   const startMs = performance.now();
   /** The due times of the operations that have no response yet. */
   const outstanding = new Set<number>();
@@ -55,16 +72,20 @@ export async function runOpenLoop(
       .finally(() => settle(dueMs));
   };
 
-  while (!window.isOver) {
-    const due = countOperationsDue(perSecond, performance.now() - startMs);
+  /** Returns whether all operations that are due have been sent. */
+  const issueDue = () => {
+    const due = countOperationsDue(perSecond, Math.min(performance.now(), window.toMs) - startMs);
     while (issued < due && outstanding.size < OUTSTANDING_MAX) issue();
+    return issued >= due;
+  };
+
+  while (!window.isOver) {
+    issueDue();
     await sleep(WAKE_MS);
   }
+  const hasSentAll = issueDue();
   await drain(outstanding);
-  const endMs = performance.now();
-  // Operations without an answer, and those that were never sent, have waited at least until now.
-  for (const dueMs of [...outstanding, ...neverIssued(perSecond, startMs, issued, window.toMs)])
-    if (isWithin(dueMs, window)) window.record(endMs - dueMs);
+  if (!hasSentAll || outstanding.size > 0) window.discardLatencies();
 
   latenessMs.sort((a, b) => a - b);
   const due = dueIn(perSecond, startMs, window);
@@ -84,16 +105,6 @@ function dueIn(perSecond: number, startMs: number, window: MeasurementWindow): n
     countOperationsDue(perSecond, window.toMs - startMs) -
     countOperationsDue(perSecond, window.fromMs - startMs)
   );
-}
-
-function neverIssued(
-  perSecond: number,
-  startMs: number,
-  issued: number,
-  untilMs: number,
-): number[] {
-  const count = Math.max(0, countOperationsDue(perSecond, untilMs - startMs) - issued);
-  return Array.from({ length: count }, (_, at) => startMs + operationDueMs(perSecond, issued + at));
 }
 
 async function drain(outstanding: ReadonlySet<number>): Promise<void> {

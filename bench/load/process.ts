@@ -1,13 +1,14 @@
 /** Starts the load generator in its own process, and sends it tasks. */
 import { statSync } from 'node:fs';
+import { setProcessPaused } from '../cluster/node-cluster.ts';
 import type { ProcessSupervisor } from '../cluster/supervisor.ts';
 import { WorkerProcess } from '../cluster/worker.ts';
-import type { RunningCluster } from '../contract.ts';
+import type { RunningCluster, Workload } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import type { LoadRequest, LoadTasks } from './main.ts';
-import type { ClusterPreparation, MeasurementTask } from './run.ts';
+import type { WindowMeasurement } from './measurement.ts';
+import type { ClusterPreparation } from './run.ts';
 import { clusterWarmUp, rowWarmUp } from './warm-up.ts';
-import type { RoundMeasurement } from './window.ts';
 
 const PROGRAM = compiledModuleUrl('load/main');
 /** How long a new cluster may take until it has acknowledged a first write of each of hundreds of clients. */
@@ -23,53 +24,69 @@ const IMPORT_BYTES_PER_MS = 10;
 export class LoadGenerator extends WorkerProcess<LoadRequest> {
   /** False if the warm-up ended before the cost of a put had settled. */
   isClusterWarm = true;
+  isPaused = false;
+  readonly #cluster: RunningCluster;
 
-  constructor(children: ProcessSupervisor, logFile: string) {
+  constructor(cluster: RunningCluster, children: ProcessSupervisor, logFile: string) {
     super(children, 'load', PROGRAM, logFile);
+    this.#cluster = cluster;
   }
 
   /** Connects the clients. Resolves when each has written something. */
-  async connect({ driver, target, failure }: RunningCluster, clients: number): Promise<void> {
+  async connect(clients: number): Promise<void> {
+    const { driver, target, failure } = this.#cluster;
     await this.call({ type: 'connect', driver, target, clients }, CONNECT_MS, failure);
+  }
+
+  /** Pauses or continues the clients together with their cluster, if that can be paused. */
+  async setPaused(isPaused: boolean): Promise<void> {
+    const { setPaused } = this.#cluster;
+    if (setPaused === undefined || isPaused === this.isPaused) return;
+    this.isPaused = isPaused;
+    await Promise.all([setPaused(isPaused), setProcessPaused(this.child, isPaused)]);
   }
 
   /** Runs a task in the load generator. `expectedMs` is the task's expected or longest duration. */
   async do<Type extends keyof LoadTasks>(
-    { failure }: RunningCluster,
     type: Type,
     task: Parameters<LoadTasks[Type]>[1],
     expectedMs = 0,
   ): Promise<Awaited<ReturnType<LoadTasks[Type]>>> {
-    const value = await this.call({ type, task }, expectedMs + SLACK_MS, failure);
+    const value = await this.call({ type, task }, expectedMs + SLACK_MS, this.#cluster.failure);
     return value as Awaited<ReturnType<LoadTasks[Type]>>;
   }
 
-  async prepare(cluster: RunningCluster, preparation: ClusterPreparation): Promise<void> {
+  async prepare(preparation: ClusterPreparation): Promise<void> {
     const { keys, valueBytes, warmUpSeconds } = preparation;
     const expectedMs =
       keys * (KEY_MS + valueBytes / BYTES_PER_MS) + clusterWarmUp(warmUpSeconds).limitMs;
-    const task = { ...preparation, processes: cluster.processes() };
-    this.isClusterWarm = await this.do(cluster, 'prepareCluster', task, expectedMs);
+    const task = { ...preparation, processes: this.#cluster.processes() };
+    this.isClusterWarm = await this.do('prepareCluster', task, expectedMs);
   }
 
+  /** Returns whether the cost of an operation has settled, in this warm-up and in that of the cluster. */
+  async warmUp(workload: Workload, seconds: number): Promise<boolean> {
+    const task = { workload, seconds, processes: this.#cluster.processes() };
+    return (await this.do('warmUpRow', task, rowWarmUp(seconds).limitMs)) && this.isClusterWarm;
+  }
+
+  /** Measures one window. `idle` are the processes of other subjects that keep running. */
   async measure(
-    cluster: RunningCluster,
-    task: Omit<MeasurementTask, 'processes'>,
-  ): Promise<RoundMeasurement> {
-    await cluster.loopDelays();
-    const { warmUpSeconds, seconds, workload } = task;
+    workload: Workload,
+    seconds: number,
+    idle: readonly number[] = [],
+  ): Promise<WindowMeasurement> {
     const { dataFile } = workload;
     const expectedMs =
-      dataFile === undefined
-        ? rowWarmUp(warmUpSeconds).limitMs + seconds * 1000
-        : statSync(dataFile).size / IMPORT_BYTES_PER_MS;
-    const whole = { ...task, processes: cluster.processes() };
-    const measured = await this.do(cluster, 'measureWorkload', whole, expectedMs);
-    const delays = await cluster.loopDelays();
+      dataFile === undefined ? 2_000 * seconds : statSync(dataFile).size / IMPORT_BYTES_PER_MS;
+    const task = { workload, seconds, idle, processes: this.#cluster.processes() };
+    await this.#cluster.loopDelays();
+    const measured = await this.do('measureWorkload', task, expectedMs);
+    const delays = await this.#cluster.loopDelays();
     const processes = measured.processes.map((one) => ({
       ...one,
       loopDelayMs: delays[one.name] ?? null,
     }));
-    return { ...measured, processes, isWarm: this.isClusterWarm && measured.isWarm !== false };
+    return { ...measured, processes };
   }
 }

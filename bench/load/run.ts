@@ -1,9 +1,10 @@
-/** Prepares a cluster and takes one measurement, inside the load generator. */
+/** Prepares a cluster, warms it up and measures a window, inside the load generator. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterProcess, DriverClient, LoadDriver, Workload } from '../contract.ts';
+import type { ClusterProcess, LoadDriver, Workload } from '../contract.ts';
 import { closedLoopWorkload } from '../workloads.ts';
 import { runClosedLoop } from './closed.ts';
 import { readDataFile } from './data-file.ts';
+import type { WindowMeasurement } from './measurement.ts';
 import { runOpenLoop } from './open.ts';
 import {
   makeOperationSource,
@@ -11,12 +12,11 @@ import {
   writeRecords,
   type OperationSource,
 } from './sources.ts';
-import { clusterWarmUp, rowWarmUp, waitUntilSettled } from './warm-up.ts';
-import { MeasurementWindow, type RoundMeasurement } from './window.ts';
+import { clusterWarmUp, rowWarmUp, waitUntilSettled, type WarmUpRule } from './warm-up.ts';
+import { MeasurementWindow } from './window.ts';
 
-export interface MeasurementTask {
+interface RowTask {
   workload: Workload;
-  warmUpSeconds: number;
   seconds: number;
   processes: readonly ClusterProcess[];
 }
@@ -30,15 +30,22 @@ export interface ClusterPreparation {
 }
 
 const PREPARE_IN_FLIGHT = 128;
-/** If no operation was acknowledged in time, the measurement is extended by at most this long. */
+/** How long each end of a window waits for an acknowledgement. */
 const EXTENSION_MS_MAX = 30_000;
+/** The load runs for this share of a window before the window begins, so that it is steady. */
+const LEAD_IN_SHARE = 0.1;
+/** Time for the slower nodes to finish the last operation, before their counters are read. */
+const LAST_OPERATION_MS = 15;
+
+/** Each window of a workload continues with the keys where the previous one ended. */
+const sources = new Map<string, OperationSource>();
 
 async function writeKeys(driver: LoadDriver, valueBytes: number, keys: number): Promise<void> {
-  const window = new MeasurementWindow(driver, []);
+  const window = new MeasurementWindow();
   window.begin();
   await runClosedLoop(driver.clients, writeEveryKey(valueBytes, keys), PREPARE_IN_FLIGHT, window);
   window.end();
-  const { operations, failure } = await window.result();
+  const { operations, failure } = window.result();
   if (operations !== keys)
     throw new Error(`only ${operations} of ${keys} keys were written: ${failure}`);
 }
@@ -49,84 +56,92 @@ async function writeKeys(driver: LoadDriver, valueBytes: number, keys: number): 
  */
 export async function prepareCluster(
   driver: LoadDriver,
-  task: ClusterPreparation & Pick<MeasurementTask, 'processes'>,
+  task: ClusterPreparation & Pick<RowTask, 'processes'>,
 ): Promise<boolean> {
   const { valueBytes, keys, warmUpSeconds, processes } = task;
   if (keys > 0) await writeKeys(driver, valueBytes, keys);
   if (warmUpSeconds === 0) return true;
-  const window = new MeasurementWindow(driver, processes);
-  const puts = closedLoopWorkload('put', 1, valueBytes);
-  const source = makeOperationSource(keys > 0 ? { ...puts, keys } : puts);
-  const loop = runClosedLoop(driver.clients, source, 1, window);
-  const isWarm = await waitUntilSettled(
-    () => window.nextCostSample(),
-    clusterWarmUp(warmUpSeconds),
-  );
-  window.end();
-  await loop;
-  return isWarm;
+  const puts = { ...closedLoopWorkload('put', 1, valueBytes), ...(keys > 0 && { keys }) };
+  return await warmUp(driver, { workload: puts, processes }, clusterWarmUp(warmUpSeconds));
+}
+
+async function warmUp(
+  driver: LoadDriver,
+  { workload, processes }: Omit<RowTask, 'seconds'>,
+  rule: WarmUpRule,
+): Promise<boolean> {
+  const window = new MeasurementWindow(processes);
+  const settling = waitUntilSettled(() => window.nextCostSample(), rule);
+  await Promise.all([settling.then(() => window.end()), runLoop(driver, workload, window)]);
+  return await settling;
 }
 
 /** Returns false if the cost of an operation has not settled. */
-async function warmUpRow(
-  { workload, warmUpSeconds }: MeasurementTask,
-  window: MeasurementWindow,
-): Promise<boolean> {
-  if (workload.loop.type !== 'rest' && warmUpSeconds > 0)
-    return await waitUntilSettled(() => window.nextCostSample(), rowWarmUp(warmUpSeconds));
-  await sleep(warmUpSeconds * 1000);
-  return true;
+export async function warmUpRow(driver: LoadDriver, task: RowTask): Promise<boolean> {
+  const { workload, seconds } = task;
+  if (workload.operation === 'import') return true;
+  if (workload.loop.type === 'rest') return await sleep(seconds * 1000, true);
+  return await warmUp(driver, task, rowWarmUp(seconds));
 }
 
+/**
+ * Begins and ends the window at an acknowledgement. Operations are acknowledged in batches, and a short window with
+ * fixed ends would count one batch more or less by chance.
+ */
+async function timeWindow({ workload, seconds }: RowTask, window: MeasurementWindow) {
+  const wait = async (ms: number) => {
+    await sleep(ms);
+    if (workload.loop.type !== 'rest') await window.nextAcknowledgement(EXTENSION_MS_MAX);
+  };
+  await wait(LEAD_IN_SHARE * seconds * 1000);
+  window.begin();
+  await wait(seconds * 1000);
+  window.end();
+}
+
+/** Reads the nodes' counters while no load runs, because a short window would show the cost of that query. */
 export async function measureWorkload(
   driver: LoadDriver,
-  task: MeasurementTask,
-): Promise<RoundMeasurement> {
-  const { workload, seconds, processes } = task;
-  const clients = driver.clients.slice(0, workload.clients);
-  const window = new MeasurementWindow(driver, processes);
-  if (workload.operation === 'import') return await measureImport(clients, workload, window);
-  const source = makeOperationSource(workload);
-  const timed = async () => {
-    const isWarm = await warmUpRow(task, window);
-    window.begin();
-    await sleep(seconds * 1000);
-    await window.waitForFirstOperation(EXTENSION_MS_MAX);
-    window.end();
-    return isWarm;
-  };
-  const [isWarm, open] = await Promise.all([timed(), runLoop(workload, clients, source, window)]);
-  return { ...(await window.result(open)), isWarm };
+  task: RowTask & { idle: readonly number[] },
+): Promise<WindowMeasurement> {
+  const { workload, processes, idle } = task;
+  const window = new MeasurementWindow(processes, idle);
+  const before = await driver.counts();
+  const [open = null] =
+    workload.operation === 'import'
+      ? [await runImport(driver, workload, window)]
+      : await Promise.all([runLoop(driver, workload, window), timeWindow(task, window)]);
+  await sleep(LAST_OPERATION_MS);
+  const external = processes.length === 0 ? (driver.nodes ?? []) : [];
+  const counts = { before, after: await driver.counts(), external };
+  return { ...window.result(counts, workload.loop.type === 'rest'), open };
 }
 
 async function runLoop(
-  { loop }: Workload,
-  clients: readonly DriverClient[],
-  source: OperationSource,
+  driver: LoadDriver,
+  workload: Workload,
   window: MeasurementWindow,
-): Promise<RoundMeasurement['open']> {
-  switch (loop.type) {
-    case 'open':
-      return await runOpenLoop({ perSecond: loop.perSecond, clients, source }, window);
-    case 'closed':
-      await runClosedLoop(clients, source, loop.inFlight, window);
-      return null;
-    case 'rest':
-      window.expectNothing();
-      return null;
-  }
+): Promise<WindowMeasurement['open']> {
+  const { loop } = workload;
+  const clients = driver.clients.slice(0, workload.clients);
+  const key = JSON.stringify(workload);
+  const source = sources.get(key) ?? makeOperationSource(workload);
+  sources.set(key, source);
+  if (loop.type === 'open')
+    return await runOpenLoop({ perSecond: loop.perSecond, clients, source }, window);
+  if (loop.type === 'closed') await runClosedLoop(clients, source, loop.inFlight, window);
+  return null;
 }
 
-/** Measures from the first record to the acknowledgement of the last. */
-async function measureImport(
-  clients: readonly DriverClient[],
-  { loop, dataFile = '' }: Workload,
+/** The window lasts from the first record to the acknowledgement of the last. */
+async function runImport(
+  driver: LoadDriver,
+  { loop, clients, dataFile = '' }: Workload,
   window: MeasurementWindow,
-): Promise<RoundMeasurement> {
+): Promise<undefined> {
   if (loop.type !== 'closed') throw new Error('an import needs a closed loop');
   const source = writeRecords(await readDataFile(dataFile));
   window.begin();
-  await runClosedLoop(clients, source, loop.inFlight, window);
+  await runClosedLoop(driver.clients.slice(0, clients), source, loop.inFlight, window);
   window.end();
-  return await window.result();
 }

@@ -1,60 +1,30 @@
 /** The measured interval: counts the acknowledged operations, and the resources that all processes used. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterProcess, LoadDriver, NodeCounters } from '../contract.ts';
-import { summarizeLatency, type LatencySummary } from '../figures/statistics.ts';
+import type { ClusterProcess, NodeCounters } from '../contract.ts';
 import {
   resetPeakMemory,
   sampleMachineCpu,
   sampleProcess,
   type ProcessSample,
 } from '../host/proc.ts';
+import type { ProcessUse, WindowMeasurement } from './measurement.ts';
 import type { CostSample } from './warm-up.ts';
 
 type Counts = Readonly<Record<string, NodeCounters>>;
 
-/** The resources that one process used. A value is null if the system does not report it. */
-interface ProcessUse {
-  name: string;
-  role: 'node' | 'load';
-  /** Whether the process was the leader at the end of the window. */
-  leads: boolean;
-  cpuUs: number | null;
-  writtenBytes: number | null;
-  diskBytes: number | null;
-  rssBytes: number | null;
-  peakBytes: number | null;
-  loopDelayMs: number | null;
-  counters: Readonly<Record<string, number>> | null;
-}
-
-/** The result of one row in one round. */
-export interface RoundMeasurement {
-  /** The number of the round, which pairs the measurements of two rows. The first round has number 1. */
-  round?: number;
-  /** False if the cost of an operation was still falling when the warm-up ended. */
-  isWarm?: boolean;
-  seconds: number;
-  /** The operations that were acknowledged within the window. */
-  operations: number;
-  perSecond: number;
-  failed: number;
-  /** The error message of the first failed operation. */
-  failure: string | null;
-  /** Null if no operation was sent. */
-  latency: LatencySummary | null;
-  open: { unanswered: number; due: number; latenessP99Ms: number } | null;
-  processes: readonly ProcessUse[];
-  /** How often the term changed. */
-  terms: number;
-  othersCores: number | null;
-  stealCores: number | null;
+/** The nodes' counters before and after the load, which begins before the window and ends after it. */
+interface CountsAround {
+  before: Counts;
+  after: Counts;
+  /** The nodes that have no process here. */
+  external: readonly string[];
 }
 
 interface WindowBoundary {
   atMs: number;
   machine: ReturnType<typeof sampleMachineCpu>;
-  counts: Promise<Counts>;
+  idleCpuUs: number;
   samples: Map<string, Sample>;
 }
 
@@ -66,13 +36,16 @@ function sampleLoad(): Sample {
   return { ...sampleProcess(process.pid), cpuUs: user + system };
 }
 
+const totalCpuUs = (pids: readonly number[]): number =>
+  pids.reduce((sum, pid) => sum + (sampleProcess(pid)?.cpuUs ?? 0), 0);
+
 /** The name of the load generator in the list of processes. */
 const LOAD = 'load';
 const COST_SAMPLE_MS = 25;
 
 export class MeasurementWindow {
-  #driver: LoadDriver;
   #processes: readonly ClusterProcess[];
+  #idle: readonly number[];
   #from: WindowBoundary | null = null;
   #to: WindowBoundary | null = null;
   #latencies: number[] = [];
@@ -80,11 +53,12 @@ export class MeasurementWindow {
   #allOperations = 0;
   #failed = 0;
   #failure: string | null = null;
-  #isIdle = false;
+  #onAcknowledged: (() => void) | null = null;
 
-  constructor(driver: LoadDriver, processes: readonly ClusterProcess[]) {
-    this.#driver = driver;
+  /** `idle` are the processes of other subjects that keep running. They do not count as other programs. */
+  constructor(processes: readonly ClusterProcess[] = [], idle: readonly number[] = []) {
     this.#processes = processes;
+    this.#idle = idle;
   }
 
   get isOpen(): boolean {
@@ -113,20 +87,21 @@ export class MeasurementWindow {
     this.#to = this.#mark();
   }
 
-  /** Allows the window to end without any operation. */
-  expectNothing(): void {
-    this.#isIdle = true;
-  }
-
-  /** Resolves when at least one operation was acknowledged, or after `ms`. */
-  async waitForFirstOperation(ms: number): Promise<void> {
-    const untilMs = performance.now() + ms;
-    while (this.#operations === 0 && !this.#isIdle && performance.now() < untilMs) await sleep(10);
+  /** Resolves when the next operation is acknowledged, or after `ms`. */
+  async nextAcknowledgement(ms: number): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      this.#onAcknowledged = resolve;
+      timer = setTimeout(resolve, ms);
+    });
+    this.#onAcknowledged = null;
+    clearTimeout(timer);
   }
 
   acknowledged(): void {
     this.#allOperations++;
     if (this.isOpen) this.#operations++;
+    this.#onAcknowledged?.();
   }
 
   /**
@@ -135,14 +110,19 @@ export class MeasurementWindow {
    */
   async nextCostSample(): Promise<CostSample> {
     await sleep(COST_SAMPLE_MS);
-    const nodes = this.#processes.flatMap(({ pid }) => sampleProcess(pid)?.cpuUs ?? []);
-    const cpuUs = nodes.reduce((sum, us) => sum + us, sampleLoad()?.cpuUs ?? 0);
+    const nodesUs = totalCpuUs(this.#processes.map(({ pid }) => pid));
     const atMs = performance.now();
-    return { atMs, operations: this.#allOperations, cost: nodes.length === 0 ? atMs : cpuUs };
+    const cost = nodesUs === 0 ? atMs : nodesUs + (sampleLoad()?.cpuUs ?? 0);
+    return { atMs, operations: this.#allOperations, cost };
   }
 
   record(latencyMs: number): void {
     this.#latencies.push(latencyMs);
+  }
+
+  /** Drops all latencies, because those of the slowest operations are unknown. */
+  discardLatencies(): void {
+    this.#latencies = [];
   }
 
   failed(error: unknown): void {
@@ -155,22 +135,23 @@ export class MeasurementWindow {
       this.#processes.map(({ name, pid }) => [name, sampleProcess(pid)]),
     );
     samples.set(LOAD, sampleLoad());
-    const counts = this.#driver.counts();
-    return { samples, counts, machine: sampleMachineCpu(), atMs: performance.now() };
+    const idleCpuUs = totalCpuUs(this.#idle);
+    return { samples, idleCpuUs, machine: sampleMachineCpu(), atMs: performance.now() };
   }
 
-  /** Throws if no operation was acknowledged, unless `expectNothing` was called. */
-  async result(open: RoundMeasurement['open'] = null): Promise<RoundMeasurement> {
+  /** Throws if no operation was acknowledged, unless the cluster was at rest. */
+  result(
+    { before, after, external }: CountsAround = { before: {}, after: {}, external: [] },
+    isAtRest = false,
+  ): WindowMeasurement {
     const [from, to] = [this.#from, this.#to];
     if (from === null || to === null) throw new Error('the window was not opened and closed');
     const seconds = (to.atMs - from.atMs) / 1000;
-    if (this.#operations === 0 && !this.#isIdle) {
+    if (this.#operations === 0 && !isAtRest) {
       const why = this.#failure === null ? '' : `: ${this.#failure}`;
       throw new Error(`nothing was acknowledged within ${seconds.toFixed(1)} s${why}`);
     }
-    const [before, after] = [await from.counts, await to.counts];
-    // An external cluster has no processes here, but its nodes report their counters.
-    const external = this.#processes.length === 0 ? Object.keys(after) : [];
+    const share = isAtRest ? 1 : this.#operations / this.#allOperations;
     const names = [...external, ...from.samples.keys()];
     const processes: ProcessUse[] = names.map((name) => ({
       name,
@@ -178,20 +159,18 @@ export class MeasurementWindow {
       leads: after[name]?.leader === name,
       ...usageBetween(from.samples.get(name), to.samples.get(name)),
       loopDelayMs: null,
-      counters: countersBetween(before[name], after[name]),
+      counters: countersBetween(before[name], after[name], share),
     }));
-    const cores = machineCores(from, to, processes, seconds);
     return {
       seconds,
       operations: this.#operations,
-      perSecond: this.#operations / seconds,
       failed: this.#failed,
       failure: this.#failure,
-      latency: this.#latencies.length === 0 ? null : summarizeLatency(this.#latencies),
-      open,
+      latenciesMs: this.#latencies,
+      open: null,
       processes,
       terms: termChanges(before, after),
-      ...cores,
+      ...machineCores(from, to, processes, seconds),
     };
   }
 }
@@ -210,14 +189,16 @@ function usageBetween(from: Sample | undefined, to: Sample | undefined) {
   };
 }
 
+/** `share` is the window's part of all operations between the two readings. */
 function countersBetween(
   before: NodeCounters | undefined,
   after: NodeCounters | undefined,
+  share: number,
 ): Record<string, number> | null {
   if (before === undefined || after === undefined) return null;
-  const counters: Record<string, number> = { entries: after.applied - before.applied };
+  const counters: Record<string, number> = { entries: share * (after.applied - before.applied) };
   for (const [name, value] of Object.entries(after.counters))
-    counters[name] = value - (before.counters[name] ?? 0);
+    counters[name] = share * (value - (before.counters[name] ?? 0));
   return counters;
 }
 
@@ -234,7 +215,7 @@ function machineCores(
 ) {
   if (from.machine === null || to.machine === null) return { othersCores: null, stealCores: null };
   const ours = processes.reduce((sum, { cpuUs }) => sum + (cpuUs ?? 0), 0);
-  const busy = to.machine.busyUs - from.machine.busyUs;
+  const busy = to.machine.busyUs - from.machine.busyUs - (to.idleCpuUs - from.idleCpuUs);
   const steal = to.machine.stealUs - from.machine.stealUs;
   // Both figures are multiples of a hundredth of a second, so the difference may be slightly negative.
   return {

@@ -1,5 +1,6 @@
 /** The generated parts of README.md and docs/measurements.md, in Markdown. */
 import type { Workload } from '../contract.ts';
+import { medianAndRange } from '../figures/statistics.ts';
 import { figureMatrix } from '../reports/peers.ts';
 import { closedLoopInFlight, distinctWorkloads } from '../reports/plots.ts';
 import {
@@ -18,7 +19,7 @@ import {
 } from '../run/result.ts';
 import { formatFactor, formatRatio } from '../text/format.ts';
 import { makeTable, type TextTable } from '../text/table.ts';
-import { loadName } from '../workloads.ts';
+import { mixName } from '../workloads.ts';
 
 function markdownTable({ columns, rows }: TextTable): string {
   const lines = [
@@ -28,10 +29,6 @@ function markdownTable({ columns, rows }: TextTable): string {
   ];
   return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
-
-/** Returns, for example, `64 puts in flight, 64 clients`. */
-const putsName = (workload: Workload): string =>
-  loadName(workload).replace(/^[\d,]+/u, (count) => `${count} ${count === '1' ? 'put' : 'puts'}`);
 
 /** A table of ratios with a line for each load. Each column compares one figure of two subjects. */
 function ratioMatrix(
@@ -46,7 +43,7 @@ function ratioMatrix(
     },
   }));
   const table = makeTable(
-    [{ title: 'load', left: true, of: putsName }, ...ratioColumns],
+    [{ title: 'load', left: true, of: mixName }, ...ratioColumns],
     distinctWorkloads(rows),
   );
   return markdownTable(table);
@@ -76,13 +73,14 @@ function countsTable(rows: readonly MeasuredRow[]): string {
   );
 }
 
-/** The README's first figure: the highest load, beside plain Raft. */
+/** The README's first figures: the lowest and the highest throughput of all loads, beside plain Raft. */
 function headline(rows: readonly MeasuredRow[]): string {
-  const match = subjectMatches(rows, { base: PLAIN_RAFT, other: PRODUCT }).at(-1);
-  const ratio = match === undefined ? null : rowRatio(match, 'perSecond');
-  if (match === undefined || ratio === null)
-    throw new Error('the result does not compare Tangaroa with plain Raft');
-  return `Compared with plain Raft, Tangaroa's throughput is ${formatFactor(ratio.value)} (${loadName(match[1].workload)}); [Speed](#speed) has its confidence interval, and other loads.`;
+  const ratios = subjectMatches(rows, { base: PLAIN_RAFT, other: PRODUCT }).flatMap(
+    (match) => rowRatio(match, 'perSecond')?.value ?? [],
+  );
+  if (ratios.length === 0) throw new Error('the result does not compare Tangaroa with plain Raft');
+  const { min, max } = medianAndRange(ratios);
+  return `Compared with plain Raft, Tangaroa's throughput is ${formatFactor(min)} to ${formatFactor(max)}, depending on [the load](#speed).`;
 }
 
 /** The blocks of each page, by their names. */

@@ -5,20 +5,17 @@
 import { ABLATION_SUBJECTS } from '../ablation/index.ts';
 import type { Workload } from '../contract.ts';
 import { isSignificant } from '../figures/ratio.ts';
-import { barChart } from '../html/bar-chart.ts';
 import { costChart } from '../html/cost-chart.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatRatio, RATIO_LEGEND } from '../text/format.ts';
 import { makeTable, type TextTable } from '../text/table.ts';
 import { loadName } from '../workloads.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { distinctWorkloads, hasCpuFigures } from './plots.ts';
@@ -68,52 +65,19 @@ export function ablationChart(rows: readonly MeasuredRow[]): string {
   );
 }
 
-/** A chart of steps: the cost so far, and what each mechanism adds. */
-function pricePlot(rows: readonly MeasuredRow[], workload: Workload): string {
-  return barChart({
-    unit: 'CPU of all processes, µs per put',
-    legend: [
-      { name: 'before', color: 0 },
-      { name: 'added', color: 1 },
-    ],
-    groups: [
-      {
-        name: null,
-        bars: steps(rows, workload).flatMap(({ row, ...step }) => {
-          const before = step.isSignificant ? step.before : undefined;
-          const now = row.figures['cpuUs'];
-          if (now === undefined) return [];
-          const base = Math.min(before?.figures['cpuUs']?.median ?? now.median, now.median);
-          return [
-            {
-              name: row.subject.label,
-              min: now.min,
-              max: now.max,
-              segments: [
-                { name: 'before', color: 0, value: base },
-                { name: 'added', color: 1, value: now.median - base },
-              ],
-            },
-          ];
-        }),
-      },
-    ],
-  });
-}
-
 export const ablationReport: BenchReport = {
   name: 'ablation',
   summary:
     'from plain Raft to the whole protocol, one mechanism after the other, each with its cost',
   title: 'What each mechanism costs',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'chart'],
+  flags: [...COMPARISON_FLAGS, 'chart'],
   plan: (options) => {
     const subjects = selectSubjects(
       options,
       ABLATION_SUBJECTS.map(({ id }) => id),
       ABLATION_SUBJECTS,
     );
-    return planRows(makeRows(subjects, selectWorkloads(options, IN_FLIGHT)), selectTiming(options));
+    return planRows(options, makeRows(subjects, selectWorkloads(options, IN_FLIGHT)));
   },
   lead: ({ rows }) => {
     const total = summarizeComparison(
@@ -132,7 +96,9 @@ export const ablationReport: BenchReport = {
       ...(at === 0 && {
         text: `Each step includes all earlier ones, also those that were not measured. ${RATIO_LEGEND} ${describeClients(rows)}`,
       }),
-      ...(hasCpuFigures(rows) && { plot: () => pricePlot(rows, workload) }),
+      ...(hasCpuFigures(rows) && {
+        plot: () => ablationChart(rows.filter((row) => row.workload.id === workload.id)),
+      }),
       table: priceTable(rows, workload),
     })),
     ...detailSections(rows),

@@ -1,19 +1,16 @@
 /** Compares this build with another one, in alternating rounds. Each runs its own nodes and its own client library. */
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloadsWithManyClients,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import {
   groupedBarChart,
-  matchSections,
   pairWithFirstSubject,
-  subjectMatches,
+  ratioSections,
   summarizeComparison,
 } from './ratios.ts';
 import { figureSections } from './sections.ts';
@@ -24,20 +21,16 @@ export const buildsReport: BenchReport = {
   name: 'builds',
   summary: 'this build beside the one in --before DIR: whether a change made it faster',
   title: 'This build beside another',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'reads'],
+  flags: [...COMPARISON_FLAGS, 'reads'],
   plan: (options) => {
     const subjects = selectSubjects(options, ['before:4', 'tangaroa:4']);
     const loads = selectWorkloadsWithManyClients(options, [1, 64, 256]);
-    return planRows(makeRows(subjects, loads), selectTiming(options));
+    return planRows(options, makeRows(subjects, loads));
   },
   lead: ({ rows }) =>
     summarizeComparison(rows, pairWithFirstSubject(rows), 'cpuUs', 'CPU time per operation'),
   sections: ({ rows }) => [
-    ...matchSections(
-      pairWithFirstSubject(rows).flatMap((pair) => subjectMatches(rows, pair)),
-      '',
-      KEYS,
-    ),
+    ...ratioSections(rows, pairWithFirstSubject(rows), '', KEYS),
     {
       title: 'CPU time of one operation',
       plot: () => groupedBarChart(rows, 'cpuUs', 'CPU, µs per operation'),

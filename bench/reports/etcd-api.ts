@@ -1,13 +1,11 @@
 /** The same gRPC client on etcd and on Tangaroa's etcd API. */
 import { requireEtcd } from './peers.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { throughputBarChart } from './plots.ts';
@@ -18,12 +16,12 @@ export const etcdApiReport: BenchReport = {
   name: 'etcd-api',
   summary: 'the same gRPC client on etcd, 3 nodes, and on Tangaroa’s etcd API, 4 nodes',
   title: 'The etcd API',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS],
+  flags: COMPARISON_FLAGS,
   plan: (options) => {
     const subjects = selectSubjects(options, ['etcd:3', 'etcd-api:4']);
     const rows = makeRows(subjects, selectWorkloads(options, [1, 64, 256], ['put', 'get']));
     requireEtcd(subjects);
-    return planRows(rows, selectTiming(options));
+    return planRows(options, rows);
   },
   lead: ({ rows }) => summarizeComparison(rows, pairWithFirstSubject(rows)),
   sections: ({ rows }) => [

@@ -163,7 +163,7 @@ export const failoverReport: BenchReport = {
       throw new RangeError(
         `--rounds ${options.rounds} needs at least as many --kills, not ${kills}`,
       );
-    const timing = selectTiming(options);
+    const timing = selectTiming(options, {}, { rounds: 3, seconds: 1.5, warmUpSeconds: 0.15 });
     const pace = { ...timing, rounds: Math.min(timing.rounds, kills) };
     const settings = { ...pace, kills, valueBytes: options.valueBytes ?? DEFAULT_VALUE_BYTES };
     return {

@@ -2,16 +2,9 @@
 import { monitoredSubject } from '../cluster/monitored.ts';
 import { parseSubject } from '../cluster/subjects.ts';
 import { IDLE_WORKLOAD } from '../workloads.ts';
-import {
-  makeRows,
-  planRows,
-  ROW_FLAGS,
-  selectTiming,
-  selectWorkloads,
-  type BenchReport,
-} from './plan.ts';
+import { makeRows, planRows, ROW_FLAGS, selectWorkloads, type BenchReport } from './plan.ts';
 import { throughputPlot } from './plots.ts';
-import { matchSections, subjectMatches, summarizeComparison } from './ratios.ts';
+import { ratioSections, summarizeComparison } from './ratios.ts';
 import { figureSections } from './sections.ts';
 
 const BASE = 'tangaroa:4';
@@ -23,10 +16,12 @@ export const monitoringReport: BenchReport = {
   summary:
     'a cluster that Prometheus scrapes every second and ten dashboards show, beside one alone',
   title: 'What monitoring costs',
-  flags: ROW_FLAGS,
+  flags: ROW_FLAGS.filter((flag) => flag !== 'windows'),
   plan: (options) => {
     const loads = [IDLE_WORKLOAD, ...selectWorkloads(options, IN_FLIGHT)];
-    return planRows(makeRows([parseSubject(BASE), monitoredSubject], loads), selectTiming(options));
+    // The scraper cannot wait for paused nodes, so the clusters do not take turns.
+    const timing = { windowSeconds: Infinity };
+    return planRows(options, makeRows([parseSubject(BASE), monitoredSubject], loads), timing);
   },
   lead: ({ rows }) => summarizeComparison(rows, [PAIR]),
   sections: ({ rows }) => [
@@ -34,8 +29,9 @@ export const monitoringReport: BenchReport = {
       title: 'Puts per second, by how many are in flight',
       plot: () => throughputPlot(rows.filter(({ workload }) => workload.id !== IDLE_WORKLOAD.id)),
     },
-    ...matchSections(
-      subjectMatches(rows, PAIR),
+    ...ratioSections(
+      rows,
+      [PAIR],
       'Prometheus scrapes every node each second, and ten dashboards are open. Both run on the same machine.',
     ),
     ...figureSections(rows),

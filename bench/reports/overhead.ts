@@ -1,13 +1,11 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
 import type { MeasuredRow } from '../run/result.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjectsOrClusters,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { distinctSubjects, hasCpuFigures, latencyPlot, throughputPlot } from './plots.ts';
@@ -88,16 +86,13 @@ export const overheadReport: BenchReport = {
   summary:
     'plain Raft (3, 4, 5, 7 nodes) beside Tangaroa (4, 7 nodes): what tolerating traitors costs',
   title: 'What tolerating traitors costs',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'cluster', 'reads'],
+  flags: [...COMPARISON_FLAGS, 'cluster', 'reads'],
   plan: async (options) => {
     const subjects = await selectSubjectsOrClusters(
       options,
       options.quick ? QUICK_SUBJECTS : SUBJECTS,
     );
-    return planRows(
-      makeRows(subjects, selectWorkloads(options, [1, 64, 256])),
-      selectTiming(options),
-    );
+    return planRows(options, makeRows(subjects, selectWorkloads(options, [1, 64, 256])));
   },
   lead: ({ rows }) => summarizeComparison(rows, overheadPairs(rows)),
   sections: ({ rows }) => [

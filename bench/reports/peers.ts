@@ -6,30 +6,28 @@ import type { BenchSubject, SubjectInfo, Workload } from '../contract.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatFigure } from '../text/format.ts';
 import { makeTable, type TextTable } from '../text/table.ts';
-import { loadName } from '../workloads.ts';
+import { mixName } from '../workloads.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloadsWithManyClients,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import {
   closedLoopInFlight,
   distinctSubjects,
   distinctWorkloads,
+  findRow,
   latencyPlot,
   throughputPlot,
 } from './plots.ts';
 import {
   describeClients,
   groupedBarChart,
-  matchSections,
   pairWithLastSubject,
-  subjectMatches,
+  ratioSections,
   summarizeComparison,
 } from './ratios.ts';
 import { detailSections, omitAbsentSections } from './sections.ts';
@@ -69,20 +67,17 @@ interface Guarantee {
 const crashed = (nodes: number) => `${Math.floor((nodes - 1) / 2)} crashed`;
 const ofAnyKind = (nodes: number) => `${Math.floor((nodes - 1) / 3)} of any kind`;
 
+const RAFT_GUARANTEE: Guarantee = {
+  faults: crashed,
+  trusts: 'the node that it asks',
+  checks: 'none',
+  syncs: 'the log entry, on a majority',
+};
+
 /** The guarantee behind an acknowledged put, by the name of the subject. */
 const GUARANTEES: Readonly<Record<string, Guarantee>> = {
-  etcd: {
-    faults: crashed,
-    trusts: 'the node that it asks',
-    checks: 'none',
-    syncs: 'the log entry, on a majority',
-  },
-  raft: {
-    faults: crashed,
-    trusts: 'the node that it asks',
-    checks: 'none',
-    syncs: 'the log entry, on a majority',
-  },
+  etcd: RAFT_GUARANTEE,
+  raft: RAFT_GUARANTEE,
   cometbft: {
     faults: ofAnyKind,
     trusts: 'f+1 nodes that announce the same block',
@@ -101,21 +96,11 @@ const guaranteeOf = (subject: SubjectInfo) => GUARANTEES[systemOf(subject)];
 
 /** A table of one figure, with a line for each load and a column for each subject. */
 export function figureMatrix(rows: readonly MeasuredRow[], key: string): TextTable {
-  return makeTable<Workload>(
-    [
-      { title: '', left: true, of: loadName },
-      ...distinctSubjects(rows).map(({ id, label }) => ({
-        title: label,
-        of: (workload: Workload) =>
-          formatFigure(
-            rows.find((row) => row.subject.id === id && row.workload.id === workload.id)?.figures[
-              key
-            ],
-          ),
-      })),
-    ],
-    distinctWorkloads(rows),
-  );
+  const columns = distinctSubjects(rows).map(({ id, label }) => ({
+    title: label,
+    of: (workload: Workload) => formatFigure(findRow(rows, id, workload.id)?.figures[key]),
+  }));
+  return makeTable([{ title: '', left: true, of: mixName }, ...columns], distinctWorkloads(rows));
 }
 
 function guaranteeTable(rows: readonly MeasuredRow[]): TextTable {
@@ -139,7 +124,7 @@ export const peersReport: BenchReport = {
   name: 'peers',
   summary: 'Tangaroa beside plain Raft, and beside etcd and CometBFT if they are installed',
   title: 'Beside plain Raft, etcd and CometBFT',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS],
+  flags: COMPARISON_FLAGS,
   plan: (options) => {
     const missing = options.subjects === null ? missingPeers() : new Map<string, string>();
     const notes = [...missing.values()];
@@ -152,23 +137,15 @@ export const peersReport: BenchReport = {
     );
     if (missing.size === PEERS.length)
       throw new Error(`nothing to compare with. ${notes.join('. ')}`);
-    const plan = planRows(rows, selectTiming(options));
+    const plan = planRows(options, rows);
     return { ...plan, notes: [...plan.notes, ...notes] };
   },
   lead: ({ rows }) =>
     `${summarizeComparison(rows, pairWithLastSubject(rows))} ${describeClients(rows)}`,
   sections: ({ rows }) => {
     // A line has one point for each number in flight, so it leaves out the second load with 64.
-    const plotted = rows.filter(
-      (row, at) =>
-        !rows
-          .slice(0, at)
-          .some(
-            (one) =>
-              one.subject.id === row.subject.id &&
-              closedLoopInFlight(one) === closedLoopInFlight(row),
-          ),
-    );
+    const pointOf = (row: MeasuredRow) => `${row.subject.id} ${closedLoopInFlight(row)}`;
+    const plotted = rows.filter((row) => rows.find((one) => pointOf(one) === pointOf(row)) === row);
     return omitAbsentSections([
       {
         title: 'Puts per second',
@@ -189,7 +166,7 @@ export const peersReport: BenchReport = {
         text: 'Without the load generator, which is a different program for each system. Each group has its own scale.',
         plot: () => groupedBarChart(plotted, 'nodesCpuUs', 'CPU of all nodes, µs per put'),
       },
-      ...matchSections(pairWithLastSubject(rows).flatMap((pair) => subjectMatches(rows, pair))),
+      ...ratioSections(rows, pairWithLastSubject(rows), ''),
       ...detailSections(rows),
     ]);
   },

@@ -5,13 +5,14 @@ import { externalSubject } from '../cluster/external.ts';
 import { clientKindOf, parseSubject, refuseSystems, systemOf } from '../cluster/subjects.ts';
 import type {
   BenchRow,
+  BenchRunContext,
   BenchSubject,
   RoundTiming,
   Workload,
   WorkloadOperation,
 } from '../contract.ts';
 import { summarizeRounds, type BenchResult, type ReportData } from '../run/result.ts';
-import { runRounds, type BenchRunContext } from '../run/rounds.ts';
+import { runRounds } from '../run/rounds.ts';
 import {
   closedLoopWorkload,
   DEFAULT_VALUE_BYTES,
@@ -61,23 +62,30 @@ export const ROW_OUTPUT_FLAGS: readonly BenchFlag[] = ['csv', 'compare', 'verbos
 export const ROW_FLAGS: readonly BenchFlag[] = [
   ...TIMING_FLAGS,
   ...ROW_OUTPUT_FLAGS,
-  ...(['in-flight', 'value-bytes', 'clients', 'keys', 'distribution'] as const),
+  ...(['windows', 'in-flight', 'value-bytes', 'clients', 'keys', 'distribution'] as const),
 ];
 /** The flags of every report that uses `selectSubjects`. */
 export const SUBJECT_FLAGS: readonly BenchFlag[] = ['subjects', 'before'];
+/** The flags of every report that measures rows on subjects of the user's choice. */
+export const COMPARISON_FLAGS: readonly BenchFlag[] = [...ROW_FLAGS, ...SUBJECT_FLAGS];
 
-const PACE: RoundTiming = { rounds: 5, seconds: 5, warmUpSeconds: 1 };
-const QUICK: RoundTiming = { rounds: 3, seconds: 1.5, warmUpSeconds: 0.15 };
+const PACE = { rounds: 5, seconds: 5, windowSeconds: 0.4, warmUpSeconds: 1 };
+/** A cluster needs longer to warm up than to be measured, so a quick run starts each one once. */
+const QUICK = { rounds: 1, seconds: 5, warmUpSeconds: 0.45 };
 
-/** `defaults` are the report's own, which `--quick` overrides. */
+/** `defaults` are the report's own, which `--quick` overrides with `quick`. */
 export function selectTiming(
   options: BenchOptions,
-  defaults: Partial<RoundTiming> = {},
+  defaults: Partial<typeof PACE> = {},
+  quick = QUICK,
 ): RoundTiming {
-  const base = options.quick ? QUICK : { ...PACE, ...defaults };
+  const base = { ...PACE, ...defaults, ...(options.quick && quick) };
+  const seconds = options.seconds ?? base.seconds;
   return {
     rounds: options.rounds ?? base.rounds,
-    seconds: options.seconds ?? base.seconds,
+    seconds,
+    // With an even number, each row goes first as often as last.
+    windows: options.windows ?? Math.max(1, 2 * Math.round(seconds / base.windowSeconds / 2)),
     warmUpSeconds: options.warmUpSeconds ?? base.warmUpSeconds,
   };
 }
@@ -185,11 +193,13 @@ export function makeRows(
   );
 }
 
+/** `timing` has the report's own defaults. */
 export function planRows(
+  options: BenchOptions,
   rows: readonly BenchRow[],
-  pace: RoundTiming,
-  run: typeof runRounds = runRounds,
+  timing: Partial<typeof PACE> = {},
 ): MeasurementPlan {
+  const pace = selectTiming(options, timing);
   const exceedsWindow = ({ subject, workload: { loop, clients } }: BenchRow) =>
     clientKindOf(subject) === 'library' &&
     loop.type === 'closed' &&
@@ -199,6 +209,6 @@ export function planRows(
     pace,
     rows,
     notes: rows.some(exceedsWindow) ? [queued] : [],
-    measure: async (context) => summarizeRounds(rows, await run(rows, pace, context)),
+    measure: async (context) => summarizeRounds(rows, await runRounds(rows, pace, context)),
   };
 }

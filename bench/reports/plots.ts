@@ -18,6 +18,9 @@ export function distinctWorkloads(rows: readonly MeasuredRow[]): Workload[] {
   return [...new Map(rows.map(({ workload }) => [workload.id, workload])).values()];
 }
 
+export const findRow = (rows: readonly MeasuredRow[], subject: string, workload: string) =>
+  rows.find((row) => row.subject.id === subject && row.workload.id === workload);
+
 export const closedLoopInFlight = ({ workload: { loop } }: MeasuredRow) =>
   loop.type === 'closed' ? loop.inFlight : null;
 
@@ -39,15 +42,10 @@ export function chartPoints(
 }
 
 function seriesBySubject(rows: readonly MeasuredRow[], key: string): ChartSeries[] {
-  return distinctSubjects(rows).map(({ id, label, color }) => ({
-    name: label,
-    color,
-    points: chartPoints(
-      rows.filter(({ subject }) => subject.id === id),
-      closedLoopInFlight,
-      key,
-    ),
-  }));
+  return distinctSubjects(rows).map(({ id, label, color }) => {
+    const own = rows.filter(({ subject }) => subject.id === id);
+    return { name: label, color, points: chartPoints(own, closedLoopInFlight, key) };
+  });
 }
 
 export function distinctXValues(
@@ -124,13 +122,8 @@ export function throughputBarChart(rows: readonly MeasuredRow[], nameOf = fullNa
 }
 
 export function makeChartBar(name: string, row: MeasuredRow, key: string, color: number) {
-  const figure = row.figures[key] ?? { median: 0, min: 0, max: 0 };
-  return {
-    name,
-    min: figure.min,
-    max: figure.max,
-    segments: [{ name, color, value: figure.median }],
-  };
+  const { median: value, min, max } = row.figures[key] ?? { median: 0, min: 0, max: 0 };
+  return { name, min, max, segments: [{ name, color, value }] };
 }
 
 /** The parts of the CPU time that the bars distinguish. */

@@ -1,14 +1,14 @@
 /** The run whose figures the manual quotes. `publish/pages.ts` writes them. */
 import { ABLATION_SUBJECTS } from '../ablation/index.ts';
-import { subjectInfo } from '../cluster/subjects.ts';
+import { subjectInfo, systemOf } from '../cluster/subjects.ts';
 import type { MeasuredRow } from '../run/result.ts';
+import { makeWorkload } from '../workloads.ts';
 import { figureMatrix, missingPeers } from './peers.ts';
 import {
   makeRows,
   planRows,
   ROW_OUTPUT_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloads,
   selectWorkloadsWithManyClients,
   type BenchReport,
@@ -22,6 +22,8 @@ export const PRODUCT = 'tangaroa:4';
 export const PLAIN_RAFT = 'raft:3';
 const COMPARED = [PLAIN_RAFT, 'etcd:3', 'cometbft:4', PRODUCT];
 const ABLATION_IN_FLIGHT = [1, 256];
+const SECONDS = 3.2;
+const READ_PERCENT = 90;
 
 export const PUBLISHED_PAIRS: readonly SubjectPair[] = [
   { base: PLAIN_RAFT, other: PRODUCT },
@@ -49,28 +51,32 @@ export const publishReport: BenchReport = {
   summary:
     'plain Raft, etcd, CometBFT, Tangaroa and the ablation; rewrites the figures of README and manual',
   title: 'The published figures',
-  flags: ['seconds', 'warm-up', 'rounds', 'minutes', ...ROW_OUTPUT_FLAGS],
+  flags: ['seconds', 'warm-up', 'rounds', 'windows', 'minutes', ...ROW_OUTPUT_FLAGS],
   plan: (options) => {
-    const pace = selectTiming(options, { seconds: 3 });
-    if (pace.rounds < PUBLISHED_ROUNDS_MIN)
+    if (options.rounds !== null && options.rounds < PUBLISHED_ROUNDS_MIN)
       throw new RangeError(`published figures need at least ${PUBLISHED_ROUNDS_MIN} --rounds`);
     const steps = ABLATION_SUBJECTS.filter(({ id }) => id !== PRODUCT).toReversed();
+    const subjects = selectSubjects(options, COMPARED);
+    const puts = selectWorkloadsWithManyClients(options, [1, 64, 256]);
+    // With a client for each operation, no system batches, and etcd is compared on equal terms.
+    const reads = puts
+      .filter(({ clients }) => clients > 1)
+      .map((load) => makeWorkload({ ...load, operation: 'mixed', readPercent: READ_PERCENT }));
+    const readers = subjects.filter((subject) => systemOf(subject) !== 'cometbft');
     const rows = [
-      ...makeRows(
-        selectSubjects(options, COMPARED),
-        selectWorkloadsWithManyClients(options, [1, 64, 256]),
-      ),
+      ...makeRows(subjects, puts),
+      ...makeRows(readers, reads),
       ...makeRows(steps, selectWorkloads(options, ABLATION_IN_FLIGHT)),
     ];
     const missing = [...missingPeers().values()];
     if (missing.length > 0) throw new Error(missing.join('. '));
-    return planRows(rows, pace);
+    return planRows(options, rows, { seconds: SECONDS });
   },
   lead: ({ rows }) => summarizeComparison(rows, PUBLISHED_PAIRS),
   sections: ({ rows }) => [
     {
-      title: 'Puts per second',
-      plot: () => groupedBarChart(comparedRows(rows), 'perSecond', 'puts per second'),
+      title: 'Operations per second',
+      plot: () => groupedBarChart(comparedRows(rows), 'perSecond', 'operations per second'),
       table: figureMatrix(comparedRows(rows), 'perSecond'),
     },
     ...ratioSections(rows, PUBLISHED_PAIRS),

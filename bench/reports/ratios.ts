@@ -4,6 +4,7 @@ import type { WorkloadOperation } from '../contract.ts';
 import { figureOfRound } from '../figures/figures.ts';
 import { isSignificant, pairedRatio, type Ratio } from '../figures/ratio.ts';
 import { barChart } from '../html/bar-chart.ts';
+import type { RoundMeasurement } from '../load/measurement.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import {
   describeRatio,
@@ -13,8 +14,8 @@ import {
   RATIO_LEGEND,
 } from '../text/format.ts';
 import type { TextTable } from '../text/table.ts';
-import { loadName, makeWorkload } from '../workloads.ts';
-import { distinctSubjects, distinctWorkloads, makeChartBar } from './plots.ts';
+import { loadName, makeWorkload, mixName } from '../workloads.ts';
+import { distinctSubjects, distinctWorkloads, findRow, makeChartBar } from './plots.ts';
 import { figureColumn, type ReportSection } from './sections.ts';
 
 /** The ids of two subjects. Ratios divide the figures of `other` by those of `base`. */
@@ -29,17 +30,25 @@ export type RowPair = readonly [base: MeasuredRow, other: MeasuredRow];
 const MAIN_KEYS = ['perSecond', 'p50Ms', 'cpuUs'];
 const DETAIL_KEYS = ['p99Ms', 'writtenKib', 'syncs'];
 
-/** Divides a figure of `other` by that of `base` in each round that both have. */
+/**
+ * Divides a figure of `other` by that of `base` in each round that both have. The windows of one cluster share its
+ * peculiarities, so they count as samples only if there is a single round.
+ */
 export function rowRatio([base, other]: RowPair, key: string): Ratio | null {
   if (!(key in base.figures && key in other.figures)) return null;
-  const byRound = ({ rounds }: MeasuredRow) =>
-    new Map(rounds.map((one, at) => [one.round ?? at + 1, figureOfRound(one, key) ?? NaN]));
-  const divisors = byRound(base);
-  const ratios = [...byRound(other)].flatMap(([round, value]) => {
-    const divisor = divisors.get(round);
-    return divisor === undefined ? [] : [value / divisor];
-  });
-  return pairedRatio(ratios);
+  const ratioOf = (divisors: readonly RoundMeasurement[], others: readonly RoundMeasurement[]) => {
+    const valueOf = (one: RoundMeasurement) => figureOfRound(one, key) ?? NaN;
+    const ratios = others.flatMap((one, at) => {
+      const divisor = divisors.find(
+        ({ round }, its) => (round ?? its + 1) === (one.round ?? at + 1),
+      );
+      return divisor === undefined ? [] : [valueOf(one) / valueOf(divisor)];
+    });
+    return pairedRatio(ratios);
+  };
+  const ofRounds = ratioOf(base.rounds, other.rounds);
+  if (ofRounds?.interval !== null) return ofRounds;
+  return ratioOf(base.rounds[0]?.blocks ?? [], other.rounds[0]?.blocks ?? []) ?? ofRounds;
 }
 
 /** The rows of two subjects at each load that both have. */
@@ -49,9 +58,7 @@ export function subjectMatches(
 ): RowPair[] {
   return rows.flatMap((row) => {
     if (row.subject.id !== other || row.workload.loop.type === 'rest') return [];
-    const match = rows.find(
-      (one) => one.subject.id === base && one.workload.id === row.workload.id,
-    );
+    const match = findRow(rows, base, row.workload.id);
     return match === undefined ? [] : [[match, row] as const];
   });
 }
@@ -65,7 +72,7 @@ export function operationMatches(
   return rows.flatMap((row) => {
     if (row.workload.operation !== other) return [];
     const { id } = makeWorkload({ ...row.workload, operation: base });
-    const match = rows.find((one) => one.subject.id === row.subject.id && one.workload.id === id);
+    const match = findRow(rows, row.subject.id, id);
     return match === undefined ? [] : [[match, row] as const];
   });
 }
@@ -133,9 +140,11 @@ export function summarizeRates(rows: readonly MeasuredRow[]): string {
       .sort((a, b) => rateOf(b) - rateOf(a));
     if (best === undefined) return [];
     const rate = `${formatNumber(rateOf(best))} operations a second`;
-    const figures = isOpenLoop(best)
-      ? `${rate}, with a median latency of ${formatFigure(best.figures['p50Ms'])} ms`
-      : `up to ${rate}`;
+    const { p50Ms } = best.figures;
+    const figures =
+      isOpenLoop(best) && p50Ms !== undefined
+        ? `${rate}, with a median latency of ${formatFigure(p50Ms)} ms`
+        : `up to ${rate}`;
     return [`${label}: ${figures} (${best.workload.label}).`];
   });
   return sentences.length === 0 ? 'No row under load was measured.' : sentences.join(' ');
@@ -219,11 +228,11 @@ export function matchSections(
 export function ratioSections(
   rows: readonly MeasuredRow[],
   pairs: readonly SubjectPair[],
+  more = describeClients(rows),
+  keys = MAIN_KEYS,
 ): ReportSection[] {
-  return matchSections(
-    pairs.flatMap((pair) => subjectMatches(rows, pair)),
-    describeClients(rows),
-  );
+  const matches = pairs.flatMap((pair) => subjectMatches(rows, pair));
+  return matchSections(matches, more, keys);
 }
 
 /** Draws a group of bars for each load, with its own scale and one bar for each subject. */
@@ -233,9 +242,9 @@ export function groupedBarChart(rows: readonly MeasuredRow[], key: string, unit:
     unit,
     ownScales: true,
     groups: distinctWorkloads(rows).map((workload) => ({
-      name: loadName(workload),
+      name: mixName(workload),
       bars: subjects.flatMap(({ id, label, color }) => {
-        const row = rows.find((one) => one.subject.id === id && one.workload.id === workload.id);
+        const row = findRow(rows, id, workload.id);
         return row?.figures[key] === undefined ? [] : [makeChartBar(label, row, key, color)];
       }),
     })),

@@ -3,13 +3,11 @@ import { etcdVersion } from '../cluster/etcd.ts';
 import { clientKindOf } from '../cluster/subjects.ts';
 import type { BenchRow } from '../contract.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjectsOrClusters,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { throughputBarChart } from './plots.ts';
@@ -30,7 +28,7 @@ export const readsReport: BenchReport = {
   name: 'reads',
   summary: 'linearizable reads by a quorum and through the log, beside etcd’s if it is installed',
   title: 'Linearizable reads',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'cluster'],
+  flags: [...COMPARISON_FLAGS, 'cluster'],
   plan: async (options) => {
     const names = [...(etcdVersion() === null ? [] : ['etcd:3']), 'tangaroa:4'];
     const subjects = await selectSubjectsOrClusters(options, names);
@@ -38,7 +36,7 @@ export const readsReport: BenchReport = {
     // etcd's API has only one kind of linearizable read.
     const isDistinct = ({ subject, workload }: BenchRow) =>
       clientKindOf(subject) === 'library' || workload.operation === 'get';
-    return planRows(rows.filter(isDistinct), selectTiming(options));
+    return planRows(options, rows.filter(isDistinct));
   },
   lead: ({ rows }) => {
     const [matches, pairs] = [

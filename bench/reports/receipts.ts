@@ -3,13 +3,11 @@ import { refuseSystems } from '../cluster/subjects.ts';
 import { rowName, type MeasuredRow } from '../run/result.ts';
 import { makeTable } from '../text/table.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjectsOrClusters,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { closedLoopInFlight, throughputBarChart } from './plots.ts';
@@ -43,12 +41,12 @@ export const receiptsReport: BenchReport = {
   name: 'receipts',
   summary: 'what a receipt costs: puts with one beside puts without',
   title: 'Receipts',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'cluster'],
+  flags: [...COMPARISON_FLAGS, 'cluster'],
   plan: async (options) => {
     const subjects = await selectSubjectsOrClusters(options, ['tangaroa:4']);
     refuseSystems(subjects, ['raft', 'etcd', 'etcd-api', 'cometbft'], 'gives no receipts');
     const loads = selectWorkloads(options, [1, 64], ['put', 'put-receipt']);
-    return planRows(makeRows(subjects, loads), selectTiming(options));
+    return planRows(options, makeRows(subjects, loads));
   },
   lead: ({ rows }) =>
     summarizeOperations(rows, matchesOf(rows), 'Puts with a receipt, compared with puts without'),

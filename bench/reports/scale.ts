@@ -4,13 +4,11 @@ import { lineChart } from '../html/line-chart.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { IDLE_WORKLOAD } from '../workloads.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjectsOrClusters,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { chartPoints, distinctWorkloads, distinctXValues, throughputBarChart } from './plots.ts';
@@ -58,14 +56,14 @@ export const scaleReport: BenchReport = {
   name: 'scale',
   summary: 'Tangaroa with 4, 7, 10 and 13 nodes',
   title: 'Clusters of different sizes',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'cluster', 'reads'],
+  flags: [...COMPARISON_FLAGS, 'cluster', 'reads'],
   plan: async (options) => {
     const subjects = await selectSubjectsOrClusters(
       options,
       options.quick ? QUICK_SUBJECTS : SUBJECTS,
     );
     const loads = [IDLE_WORKLOAD, ...selectWorkloads(options, IN_FLIGHT)];
-    return planRows(makeRows(subjects, loads), selectTiming(options));
+    return planRows(options, makeRows(subjects, loads));
   },
   lead: ({ rows }) => summarizeComparison(rows, pairWithFirstSubject(rows)),
   sections: ({ rows }) => {

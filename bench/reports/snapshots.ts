@@ -1,21 +1,23 @@
 /** The cost and the benefits of snapshots: logs stay small, and nodes can return after a long absence. */
-import { noSnapshotsSubject } from '../cluster/no-snapshots.ts';
 import { parseSubject } from '../cluster/subjects.ts';
-import type { Workload } from '../contract.ts';
+import { tangaroaStarter } from '../cluster/tangaroa.ts';
+import type { BenchSubject, Workload } from '../contract.ts';
 import { lineChart } from '../html/line-chart.ts';
+import { compiledModuleUrl } from '../paths.ts';
 import { runNodeDowntime, type NodeDowntimeResult } from '../run/downtime.ts';
 import { formatFactor, formatNumber } from '../text/format.ts';
 import type { TextTable } from '../text/table.ts';
-import {
-  makeRows,
-  planRows,
-  ROW_FLAGS,
-  selectTiming,
-  selectWorkloads,
-  type BenchReport,
-} from './plan.ts';
-import { groupedBarChart, matchSections, subjectMatches, summarizeComparison } from './ratios.ts';
+import { makeRows, planRows, ROW_FLAGS, selectWorkloads, type BenchReport } from './plan.ts';
+import { groupedBarChart, ratioSections, summarizeComparison } from './ratios.ts';
 import { figureSections, omitAbsentSections } from './sections.ts';
+
+/** Nodes that take no snapshots, and so keep their whole log. */
+const noSnapshotsSubject: BenchSubject = {
+  id: 'uncut:4',
+  label: 'Tangaroa without snapshots, 4 nodes',
+  nodes: 4,
+  start: tangaroaStarter({ program: compiledModuleUrl('cluster/no-snapshots-node') }),
+};
 
 const BASE = 'tangaroa:4';
 const PAIR = { base: noSnapshotsSubject.id, other: BASE };
@@ -24,7 +26,7 @@ const KEYS = 100_000;
 const PUTS = 1_000_000;
 const QUICK_PUTS = 50_000;
 /** Long enough for several snapshots in a row. */
-const SECONDS = 30;
+const TIMING = { seconds: 30, windowSeconds: 2.5 };
 
 const shareOf = ({ perSecondBack, perSecondAfter }: NodeDowntimeResult) =>
   perSecondBack / perSecondAfter;
@@ -98,10 +100,7 @@ export const snapshotsReport: BenchReport = {
   plan: (options) => {
     const base = parseSubject(BASE);
     const loads = selectWorkloads({ ...options, keys: options.keys ?? KEYS }, [IN_FLIGHT]);
-    const plan = planRows(
-      makeRows([noSnapshotsSubject, base], loads),
-      selectTiming(options, { seconds: SECONDS }),
-    );
+    const plan = planRows(options, makeRows([noSnapshotsSubject, base], loads), TIMING);
     const settings = {
       puts: options.puts ?? (options.quick ? QUICK_PUTS : PUTS),
       workload: loads[0] as Workload,
@@ -136,7 +135,7 @@ export const snapshotsReport: BenchReport = {
         title: 'What snapshots cost',
         plot: () => groupedBarChart(rows, 'perSecond', 'puts per second'),
       },
-      ...matchSections(subjectMatches(rows, PAIR)),
+      ...ratioSections(rows, [PAIR], ''),
       ...figureSections(rows),
     ]),
 };

@@ -42,17 +42,29 @@ export function describeWarnings({ notes, failures }: BenchResult): string[] {
   ];
 }
 
+/** Returns nothing for a result of an earlier release, which did not record it. */
+function describeEncryption({ rows, outages }: BenchResult): string {
+  const subjects = [...rows, ...outages].map(({ subject }) => subject);
+  const labels = new Set(subjects.flatMap(({ isEncrypted, label }) => (isEncrypted ? label : [])));
+  if (labels.size > 0) return ` Links between nodes were encrypted on: ${[...labels].join('; ')}.`;
+  return subjects[0]?.isEncrypted === false ? ' Links were not encrypted.' : '';
+}
+
 /** The conditions that all rows share. */
 export function describeConditions(result: BenchResult): string[] {
   const { rows, pace, machine, loadAtEnd, directory } = result;
   const host = [formatHostInfo(machine, loadAtEnd), ...programVersions(result)].join(', ');
   const data = directory === undefined ? '' : `, data in ${directory}`;
   const where = rows.some(({ subject }) => subject.isExternal === true)
-    ? `The clients ran on: ${host}.`
-    : `All nodes and clients shared one machine: ${host}${data}.`;
+    ? `The clients ran on: ${host}.${describeEncryption(result)}`
+    : `All nodes and clients shared one machine: ${host}${data}.${describeEncryption(result)}`;
   if (rows.length === 0) return [where];
   const imports = rows.some(({ workload }) => workload.operation === 'import')
     ? '; an import runs once through its file'
     : '';
-  return [`Figures are ${describeRounds(rows, pace)}${imports}. ${DEFAULT_CONDITIONS_TEXT}`, where];
+  const figures = `Figures are ${describeRounds(rows, pace)}${imports}.`;
+  const start = rows.some(({ rounds }) => (rounds[0]?.blocks?.length ?? 0) > 1)
+    ? ' Intervals hold for this one start of each cluster; to quote a figure, use --rounds 5.'
+    : '';
+  return [`${figures}${start} ${DEFAULT_CONDITIONS_TEXT}`, where];
 }

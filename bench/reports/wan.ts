@@ -9,13 +9,11 @@ import type { TextTable } from '../text/table.ts';
 import { makeWorkload } from '../workloads.ts';
 import { ETCD_INSTALL_HINT } from './peers.ts';
 import {
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjects,
-  selectTiming,
   selectWorkloads,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import { closedLoopInFlight, throughputBarChart } from './plots.ts';
@@ -32,7 +30,7 @@ const SUBJECTS = [ETCD, 'raft:3', 'tangaroa:4'];
 const DELAY_MS = 40;
 const IN_FLIGHT = [1, 1_000];
 /** Long enough for fifty puts in a row. */
-const SECONDS = 10;
+const TIMING = { seconds: 10, windowSeconds: 2.5 };
 
 /** The path of a put, with one link delay for each hop. */
 const RAFT_PATH = ['client', 'leader', 'followers', 'leader', 'client'];
@@ -113,7 +111,7 @@ export const wanReport: BenchReport = {
   name: 'wan',
   summary: 'puts over links with a delay: Tangaroa beside plain Raft, and etcd if it is installed',
   title: 'Nodes and clients in several places',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'delay'],
+  flags: [...COMPARISON_FLAGS, 'delay'],
   plan: (options) => {
     const delayMs = options.delayMs ?? DELAY_MS;
     const lacksEtcd = options.subjects === null && etcdVersion() === null;
@@ -129,7 +127,7 @@ export const wanReport: BenchReport = {
       subjects.map((subject) => withLinkDelay(subject, delayMs)),
       loads.map((load) => makeWorkload({ ...load, delayMs })),
     );
-    const plan = planRows(rows, selectTiming(options, { seconds: SECONDS }));
+    const plan = planRows(options, rows, TIMING);
     return {
       ...plan,
       notes: [...plan.notes, ...(lacksEtcd ? [`etcd is not installed. ${ETCD_INSTALL_HINT}`] : [])],
@@ -140,6 +138,6 @@ export const wanReport: BenchReport = {
     };
   },
   lead: ({ rows }) =>
-    `${summarizeComparison(rows, pairWithLastSubject(rows))} The delay applies in each direction, between nodes and between clients and nodes. It leaves time for fewer puts in the warm-up, so nodes may need more CPU time than in other reports.`,
+    `${summarizeComparison(rows, pairWithLastSubject(rows))} The delay applies in each direction, between nodes and between clients and nodes.`,
   sections: ({ rows, links }) => (links === undefined ? [] : sections(rows, links)),
 };

@@ -14,12 +14,10 @@ import {
 } from '../workloads.ts';
 import {
   adjustWorkloads,
+  COMPARISON_FLAGS,
   makeRows,
   planRows,
-  ROW_FLAGS,
   selectSubjectsOrClusters,
-  selectTiming,
-  SUBJECT_FLAGS,
   type BenchReport,
 } from './plan.ts';
 import {
@@ -149,11 +147,11 @@ export const workloadsReport: BenchReport = {
   summary:
     'an idle cluster, puts, gets, open loops and large values on Tangaroa, 4 nodes (the default)',
   title: 'Workloads',
-  flags: [...ROW_FLAGS, ...SUBJECT_FLAGS, 'cluster', 'reads', 'rates', 'data'],
+  flags: [...COMPARISON_FLAGS, 'cluster', 'reads', 'rates', 'data'],
   plan: async (options) => {
     const loads = await workloadsFor(options);
     const subjects = await selectSubjectsOrClusters(options, SUBJECTS);
-    return planRows(makeRows(subjects, loads), selectTiming(options));
+    return planRows(options, makeRows(subjects, loads));
   },
   lead: ({ rows }) => summarizeComparison(rows, pairWithFirstSubject(rows)),
   sections: ({ rows }) => sections(rows),

@@ -1,17 +1,19 @@
 /** Measures a backup of a cluster under load, and a new cluster restored from it. */
 import { dirname, join } from 'node:path';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { runTangaroaCommand } from '../cluster/command.ts';
 import { subjectInfo } from '../cluster/subjects.ts';
-import { clusterDirectoryOf } from '../cluster/tangaroa.ts';
-import type { BenchSubject, RunningCluster, SubjectInfo, Workload } from '../contract.ts';
+import { clusterDirectoryOf, runTangaroaCommand } from '../cluster/tangaroa.ts';
+import type {
+  BenchRunContext,
+  BenchSubject,
+  RunningCluster,
+  SubjectInfo,
+  Workload,
+} from '../contract.ts';
+import { mergeWindows } from '../load/measurement.ts';
 import type { LoadGenerator } from '../load/process.ts';
-import {
-  runRecordingFailure,
-  withLoadedCluster,
-  type BenchRunContext,
-  type MeasurementFailure,
-} from './rounds.ts';
+import { withLoadedCluster } from './loaded-cluster.ts';
+import { runRecordingFailure, type MeasurementFailure } from './rounds.ts';
 
 interface Backup {
   seconds: number;
@@ -99,11 +101,10 @@ async function measureBackups(
   const home = clusterDirectoryOf(cluster);
   const directory = dirname(home);
   const command = backupCommand(home);
-  const interval = { workload, warmUpSeconds: 0, seconds: INTERVAL_SECONDS };
   const measure = async (shouldContinue: (done: number) => boolean) => {
     const rates: number[] = [];
     while (shouldContinue(rates.length))
-      rates.push((await load.measure(cluster, interval)).perSecond);
+      rates.push(mergeWindows([await load.measure(workload, INTERVAL_SECONDS)]).perSecond);
     return rates;
   };
   const backUp = async () => {
@@ -113,7 +114,7 @@ async function measureBackups(
     context.log(`copied ${backup.newBytes} bytes in ${Math.round(backup.seconds)} s`);
     return { ...backup, puts };
   };
-  await load.measure(cluster, { ...interval, seconds: WARM_UP_SECONDS });
+  await load.measure(workload, WARM_UP_SECONDS);
   const before = await measure((count) => count < INTERVALS);
   const first = await backUp();
   const between = await measure((count) => count < INTERVALS);
@@ -131,47 +132,29 @@ interface BackupPlan {
 }
 
 export async function runBackupAndRestore(
-  { id, label, nodes, start }: BenchSubject,
+  subject: BenchSubject,
   { workload, state }: BackupPlan,
   context: BenchRunContext,
 ): Promise<{ copies: readonly BackupRestoreResult[]; failures: readonly MeasurementFailure[] }> {
-  const subject = { id, label, nodes, start };
+  const { label, nodes } = subject;
   const setup = { clients: workload.clients, ...state, warmUpSeconds: 0 };
   const copies: BackupRestoreResult[] = [];
   const failures: MeasurementFailure[] = [];
-  await runRecordingFailure(
-    failures,
-    { round: 1, where: () => `${label}, a backup` },
-    context,
-    async () => {
-      const atRest = await withLoadedCluster(
-        subject,
-        { ...setup, name: 'at-rest' },
-        context,
-        (cluster) => {
-          const home = clusterDirectoryOf(cluster);
-          return runTangaroaCommand(dirname(home), backupCommand(home), context).done.then(
-            parseBackupOutput,
-          );
-        },
-      );
-      context.log(`copied ${atRest.newBytes} bytes at rest in ${Math.round(atRest.seconds)} s`);
-      await withLoadedCluster(
-        subject,
-        { ...setup, name: 'copies' },
-        context,
-        async (cluster, load) => {
-          const backups = await measureBackups(cluster, load, workload, context);
-          const measured = { subject: subjectInfo(subject), state, atRest, ...backups };
-          copies[0] = measured;
-          await cluster.stop();
-          copies[0] = {
-            ...measured,
-            ...(await restore(clusterDirectoryOf(cluster), nodes, context)),
-          };
-        },
-      );
-    },
-  );
+  const location = { round: 1, where: `${label}, a backup` };
+  await runRecordingFailure(failures, location, context, async () => {
+    const atRest = await withLoadedCluster(subject, setup, context, async (cluster) => {
+      const home = clusterDirectoryOf(cluster);
+      const { done } = runTangaroaCommand(dirname(home), backupCommand(home), context);
+      return parseBackupOutput(await done);
+    });
+    context.log(`copied ${atRest.newBytes} bytes at rest in ${Math.round(atRest.seconds)} s`);
+    await withLoadedCluster(subject, setup, context, async (cluster, load) => {
+      const backups = await measureBackups(cluster, load, workload, context);
+      const measured = { subject: subjectInfo(subject), state, atRest, ...backups };
+      copies[0] = measured;
+      await cluster.stop();
+      copies[0] = { ...measured, ...(await restore(clusterDirectoryOf(cluster), nodes, context)) };
+    });
+  });
   return { copies, failures };
 }

@@ -2,26 +2,25 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { measureDiskUsage } from '../../src/storage/disk-use.ts';
+import { subjectInfo } from '../cluster/subjects.ts';
 import { clusterDirectoryOf } from '../cluster/tangaroa.ts';
-import type { BenchSubject, RunningCluster, SubjectInfo, Workload } from '../contract.ts';
+import type {
+  BenchRunContext,
+  BenchSubject,
+  RunningCluster,
+  SubjectInfo,
+  Workload,
+} from '../contract.ts';
 import { median } from '../figures/statistics.ts';
 import { sampleResidentMemory, type ResidentMemory } from '../host/proc.ts';
 import { CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
+import { mergeWindows, type WindowMeasurement } from '../load/measurement.ts';
 import type { LoadGenerator } from '../load/process.ts';
-import type { RoundMeasurement } from '../load/window.ts';
-import {
-  runRecordingFailure,
-  withLoadedCluster,
-  type BenchRunContext,
-  type MeasurementFailure,
-} from './rounds.ts';
+import { withLoadedCluster } from './loaded-cluster.ts';
+import { runRecordingFailure, type MeasurementFailure } from './rounds.ts';
 
 /** All sizes are bytes. */
-interface DiskUsage {
-  log: number;
-  state: number;
-  snapshots: number;
-}
+type DiskUsage = Record<'log' | 'state' | 'snapshots', number>;
 
 export interface NodeDowntimeResult {
   subject: SubjectInfo;
@@ -56,7 +55,7 @@ async function largestDiskUsage(cluster: string, nodes: readonly string[]): Prom
 }
 
 /** Kills a node that does not lead. */
-function killFollower(cluster: RunningCluster, last: RoundMeasurement): string {
+function killFollower(cluster: RunningCluster, last: WindowMeasurement): string {
   const follower = last.processes.find(({ role, leads }) => role === 'node' && !leads);
   const found = cluster.processes().find(({ name }) => name === follower?.name);
   if (found === undefined) throw new Error('there is no follower');
@@ -92,15 +91,14 @@ async function measureDowntime(
   { puts, workload }: { puts: number; workload: Workload },
   { log }: BenchRunContext,
 ) {
-  const interval = { workload, warmUpSeconds: 0, seconds: INTERVAL_SECONDS };
-  const away = killFollower(cluster, await load.measure(cluster, interval));
+  const away = killFollower(cluster, await load.measure(workload, INTERVAL_SECONDS));
   const others = cluster.processes().flatMap(({ name }) => (name === away ? [] : [name]));
   const fromMs = performance.now();
   const disk: DiskUsage[] = [];
   let written = 0;
   let longestMs = 0;
   const measure = async () => {
-    const measured = await load.measure(cluster, interval);
+    const measured = mergeWindows([await load.measure(workload, INTERVAL_SECONDS)]);
     longestMs = Math.max(longestMs, measured.latency?.max ?? 0);
     return measured;
   };
@@ -112,12 +110,7 @@ async function measureDowntime(
   const awaySeconds = (performance.now() - fromMs) / 1000;
   await cluster.restart(away);
   const back = { node: away, workload };
-  const { backMs, perSecond } = await load.do(
-    cluster,
-    'measureCatchUpUnderLoad',
-    back,
-    CATCH_UP_TIMEOUT_MS,
-  );
+  const { backMs, perSecond } = await load.do('measureCatchUpUnderLoad', back, CATCH_UP_TIMEOUT_MS);
   log(`${away} has caught up after ${Math.round(backMs)} ms`);
   const after: number[] = [];
   while (after.length < INTERVALS_AFTER) after.push((await measure()).perSecond);
@@ -138,25 +131,17 @@ export async function runNodeDowntime(
   plan: { puts: number; workload: Workload },
   context: BenchRunContext,
 ): Promise<{ absences: readonly NodeDowntimeResult[]; failures: readonly MeasurementFailure[] }> {
-  const { id, label, nodes } = subject;
   const { clients, valueBytes, keys = 0 } = plan.workload;
-  const setup = { name: 'absence', clients, valueBytes, keys, warmUpSeconds: 0 };
+  const setup = { clients, valueBytes, keys, warmUpSeconds: 0 };
   const absences: NodeDowntimeResult[] = [];
   const failures: MeasurementFailure[] = [];
-  await runRecordingFailure(
-    failures,
-    { round: 1, where: () => `${label}, a node away` },
-    context,
-    () =>
-      withLoadedCluster(subject, setup, context, async (cluster, load) => {
-        const memory = watchMemory(cluster);
-        try {
-          const measured = await measureDowntime(cluster, load, plan, context);
-          absences.push({ subject: { id, label, nodes }, ...measured, memory: memory.end() });
-        } finally {
-          memory.end();
-        }
-      }),
+  const location = { round: 1, where: `${subject.label}, a node away` };
+  await runRecordingFailure(failures, location, context, () =>
+    withLoadedCluster(subject, setup, context, async (cluster, load) => {
+      const memory = watchMemory(cluster);
+      const measured = await measureDowntime(cluster, load, plan, context).finally(memory.end);
+      absences.push({ subject: subjectInfo(subject), ...measured, memory: memory.end() });
+    }),
   );
   return { absences, failures };
 }

@@ -1,18 +1,13 @@
 /** Throttles and kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
 import { subjectInfo } from '../cluster/subjects.ts';
-import type { BenchSubject, RoundTiming, RunningCluster } from '../contract.ts';
+import type { BenchRunContext, BenchSubject, RoundTiming, RunningCluster } from '../contract.ts';
 import { BACKOFF_RESET_TIMEOUT_MS, CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
 import type { LoadGenerator } from '../load/process.ts';
 import { LEADER_CHANGE_TIMEOUT_MS, type ThrottleResult } from '../load/throttle.ts';
 import { closedLoopWorkload } from '../workloads.ts';
 import { EMPTY_REPORT_DATA, type LeaderKillResult, type ReportData } from './result.ts';
-import {
-  orderForRound,
-  runRecordingFailure,
-  withLoadedCluster,
-  type BenchRunContext,
-  type MeasurementFailure,
-} from './rounds.ts';
+import { withLoadedCluster } from './loaded-cluster.ts';
+import { orderForRound, runRecordingFailure, type MeasurementFailure } from './rounds.ts';
 
 type KillPlan = RoundTiming & { kills: number; valueBytes: number };
 
@@ -35,6 +30,10 @@ export function killsPerRound(kills: number, rounds: number): number[] {
   );
 }
 
+function steadyLoad(cluster: RunningCluster, valueBytes: number) {
+  return { inFlight: FAILOVER_IN_FLIGHT, valueBytes, processes: cluster.processes() };
+}
+
 async function killOnce(
   cluster: RunningCluster,
   load: LoadGenerator,
@@ -42,24 +41,10 @@ async function killOnce(
 ): Promise<LeaderKillResult> {
   cluster.expectKill();
   const afterMs = delayBeforeKillMs(at);
-  const task = {
-    inFlight: FAILOVER_IN_FLIGHT,
-    valueBytes,
-    afterMs,
-    processes: cluster.processes(),
-  };
-  const { node, outageMs } = await load.do(
-    cluster,
-    'killLeader',
-    task,
-    afterMs + BACKOFF_RESET_TIMEOUT_MS,
-  );
+  const task = { ...steadyLoad(cluster, valueBytes), afterMs };
+  const { node, outageMs } = await load.do('killLeader', task, afterMs + BACKOFF_RESET_TIMEOUT_MS);
   await cluster.restart(node);
-  return {
-    node,
-    outageMs,
-    catchUpMs: await load.do(cluster, 'waitForCatchUp', node, CATCH_UP_TIMEOUT_MS),
-  };
+  return { node, outageMs, catchUpMs: await load.do('waitForCatchUp', node, CATCH_UP_TIMEOUT_MS) };
 }
 
 function throttleOnce(
@@ -68,18 +53,8 @@ function throttleOnce(
   { valueBytes, seconds, warmUpSeconds }: KillPlan,
 ): Promise<ThrottleResult> {
   const times = { warmUpMs: 1_000 * warmUpSeconds, windowMs: 1_000 * seconds };
-  const task = {
-    inFlight: FAILOVER_IN_FLIGHT,
-    valueBytes,
-    processes: cluster.processes(),
-    ...times,
-  };
-  return load.do(
-    cluster,
-    'throttleLeader',
-    task,
-    times.warmUpMs + 2 * times.windowMs + LEADER_CHANGE_TIMEOUT_MS,
-  );
+  const expectedMs = times.warmUpMs + 2 * times.windowMs + LEADER_CHANGE_TIMEOUT_MS;
+  return load.do('throttleLeader', { ...steadyLoad(cluster, valueBytes), ...times }, expectedMs);
 }
 
 export async function runFailovers(
@@ -95,8 +70,8 @@ export async function runFailovers(
     for (const subject of orderForRound(subjects, index + 1)) {
       const mine = measured.get(subject.id) ?? [];
       if (share === 0 || context.isLate()) continue;
-      const setup = { name: 'kills', clients: 1, keys: 0, valueBytes, warmUpSeconds };
-      const location = { round: index + 1, where: () => subject.label };
+      const setup = { clients: 1, keys: 0, valueBytes, warmUpSeconds };
+      const location = { round: index + 1, where: subject.label };
       await runRecordingFailure(failures, location, context, () =>
         withLoadedCluster(subject, setup, context, async (cluster, load) => {
           if (!load.isClusterWarm)

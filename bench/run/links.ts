@@ -2,25 +2,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { startRelay } from '../cluster/link-delay.ts';
+import type { BenchRunContext } from '../contract.ts';
 import { median } from '../figures/statistics.ts';
 import type { LinkLatency } from './result.ts';
-import type { BenchRunContext } from './rounds.ts';
 
 const ROUND_TRIPS = 25;
-
-/** Opens a port that sends everything back. */
-async function openEcho(): Promise<{ port: number; close: () => void }> {
-  const server = createServer((socket) =>
-    socket
-      .setNoDelay(true)
-      .pipe(socket)
-      .on('error', () => undefined),
-  );
-  server.listen({ host: '127.0.0.1', port: 0 });
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  return { port, close: () => void server.close() };
-}
 
 /** Returns the median round-trip time to an echo server. */
 async function roundTripMs(port: number, signal: AbortSignal): Promise<number> {
@@ -42,10 +28,14 @@ export async function measureLinkLatency(
   delayMs: number,
   { directory, children, stop }: BenchRunContext,
 ): Promise<LinkLatency> {
-  const echo = await openEcho();
+  const echo = createServer({ noDelay: true }, (socket) =>
+    socket.pipe(socket).on('error', () => undefined),
+  );
+  await once(echo.listen({ host: '127.0.0.1', port: 0 }), 'listening');
+  const { port } = echo.address() as AddressInfo;
   const throughRelay = async (ms: number) => {
-    const options = { delayMs: ms, directory, children };
-    const { relay, ports } = await startRelay([echo.port], options);
+    const { relay, ports } = await startRelay([port], { directory, children });
+    relay.process.send(ms);
     const tripMs = await roundTripMs(ports[0] ?? 0, stop);
     relay.process.kill('SIGKILL');
     await relay.ended;
@@ -54,7 +44,7 @@ export async function measureLinkLatency(
   try {
     return {
       delayMs,
-      directMs: await roundTripMs(echo.port, stop),
+      directMs: await roundTripMs(port, stop),
       relayMs: await throughRelay(0),
       distantMs: await throughRelay(delayMs),
     };

@@ -6,8 +6,8 @@ import { computeFigures } from '../figures/figures.ts';
 import { medianAndRange, type MedianAndRange } from '../figures/statistics.ts';
 import { readResultJson } from '../flags.ts';
 import { busyHostWarning, type HostInfo } from '../host/info.ts';
+import type { RoundMeasurement } from '../load/measurement.ts';
 import type { ThrottleResult } from '../load/throttle.ts';
-import type { RoundMeasurement } from '../load/window.ts';
 import { withClients } from '../workloads.ts';
 import type { BackupRestoreResult } from './backups.ts';
 import type { NodeDowntimeResult } from './downtime.ts';
@@ -102,15 +102,9 @@ function measuredRows(rows: readonly BenchRow[], { measured }: RoundResults): Me
     const of = measured.get(id);
     if (of === undefined) return [];
     const { dataFile: _, ...shown } = workload;
-    return [
-      {
-        id,
-        subject: subjectInfo(subject),
-        workload: shown,
-        figures: computeFigures(of),
-        rounds: of,
-      },
-    ];
+    const rounds = of.length === 1 ? of : of.map(({ blocks: __, ...round }) => round);
+    const figures = computeFigures(rounds);
+    return [{ id, subject: subjectInfo(subject), workload: shown, figures, rounds }];
   });
 }
 
@@ -131,7 +125,19 @@ function rowNotes(rows: readonly MeasuredRow[]): string[] {
     return names.length === 0 ? [] : [`${text}: ${shown.join('; ')}`];
   };
   const cold = rows.filter(({ rounds }) => rounds.some(({ isWarm }) => isWarm === false));
+  const saturated = rows.filter(({ rounds }) => rounds.some((one) => one.open && !one.latency));
+  const silent = rows.flatMap(({ subject, rounds }) =>
+    rounds
+      .flatMap(({ processes }) => processes)
+      .filter(({ role, counters }) => role === 'node' && counters === null)
+      .map(({ name }) => `${name} of ${subject.label}`),
+  );
   return [
+    ...note('these nodes did not answer, so sums of all nodes are left out', [...new Set(silent)]),
+    ...note(
+      'these rows could not finish all operations that were due, so their latency is left out',
+      saturated.map(rowName),
+    ),
     ...note(
       'these rows began before the cost of an operation had settled; raise --warm-up',
       cold.map(rowName),
@@ -177,12 +183,8 @@ export function summarizeRounds(rows: readonly BenchRow[], rounds: RoundResults)
   };
 }
 
-export function hasMeasurements({
-  rows,
-  outages,
-  absences = [],
-  copies = [],
-}: ReportData): boolean {
+export function hasMeasurements(data: ReportData): boolean {
+  const { rows, outages, absences = [], copies = [] } = data;
   return [rows, outages, absences, copies].some((found) => found.length > 0);
 }
 
@@ -197,12 +199,14 @@ const roundCounts = ({ rows, outages }: ReportData): number[] => [
   ...outages.map(({ throttles = [] }) => throttles.length),
 ];
 
-/** Returns, for example, `medians of 3 rounds of 5 s`. `rows` must not be empty. */
-export function describeRounds(rows: readonly MeasuredRow[], { seconds }: RoundTiming): string {
+/** Returns, for example, `medians of 3 rounds of 5 s in 12 windows`. `rows` must not be empty. */
+export function describeRounds(rows: readonly MeasuredRow[], pace: RoundTiming): string {
+  const { seconds, windows = 1 } = pace;
   const counts = rows.map(({ rounds }) => rounds.length);
   const [fewest, most] = [Math.min(...counts), Math.max(...counts)];
-  if (most === 1) return `one round of ${seconds} s`;
-  return `medians of ${fewest === most ? most : `${fewest} to ${most}`} rounds of ${seconds} s`;
+  const length = `${seconds} s${windows === 1 ? '' : ` in ${windows} windows`}`;
+  if (most === 1) return `one round of ${length}`;
+  return `medians of ${fewest === most ? most : `${fewest} to ${most}`} rounds of ${length}`;
 }
 
 export function makeBenchResult(
@@ -230,13 +234,8 @@ function renewRow({ subject, workload, rounds }: MeasuredRow, { links }: BenchRe
     { ...workload, ...(links && { delayMs: links.delayMs }) },
     workload.clients,
   );
-  return {
-    id: `${subject.id} ${renewed.id}`,
-    subject,
-    workload: renewed,
-    rounds,
-    figures: computeFigures(rounds),
-  };
+  const id = `${subject.id} ${renewed.id}`;
+  return { id, subject, workload: renewed, rounds, figures: computeFigures(rounds) };
 }
 
 /** Throws a `RangeError` if the file holds no result of the benchmark. */

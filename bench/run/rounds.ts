@@ -1,35 +1,19 @@
 /**
- * Each round measures every row once, subject after subject, so a change of the machine's speed affects every row
- * alike. Every other round goes backwards, so that a drift within a round cancels out. In each round, every subject has
- * a new cluster in a new directory.
+ * The order of the measurements. Each round starts a new cluster for every subject, and keeps all of them warm. The
+ * rows with the same load then take turns in short windows (A B B A …), so a change of the machine's speed affects them
+ * alike. A cluster is paused during the turns of the others.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { CleanupError } from '../cluster/external.ts';
-import { systemOf } from '../cluster/subjects.ts';
-import type { ProcessSupervisor } from '../cluster/supervisor.ts';
-import type { BenchRow, BenchSubject, RoundTiming, RunningCluster, Workload } from '../contract.ts';
+import type { BenchRow, BenchRunContext, RoundTiming } from '../contract.ts';
 import { messageOf } from '../flags.ts';
 import { measureHostBaseline, type HostBaseline } from '../host/baseline.ts';
-import { LoadGenerator } from '../load/process.ts';
-import type { ClusterPreparation } from '../load/run.ts';
-import type { RoundMeasurement } from '../load/window.ts';
-import { DEFAULT_KEY_COUNT, DEFAULT_VALUE_BYTES, hasReads } from '../workloads.ts';
-
-export interface BenchRunContext {
-  stop: AbortSignal;
-  children: ProcessSupervisor;
-  /** A directory on the disk under test. */
-  directory: string;
-  /** Whether to leave out the next measurement, because the time limit (`--minutes`) has passed, or after Ctrl-C. */
-  isLate: () => boolean;
-  /** Adds a warning to the report. */
-  note: (text: string) => void;
-  /** Prints a line of progress. */
-  log: (text: string) => void;
-}
-
-type ClusterSetup = { clients: number; name: string } & ClusterPreparation;
+import {
+  mergeWindows,
+  type RoundMeasurement,
+  type WindowMeasurement,
+} from '../load/measurement.ts';
+import { loadName } from '../workloads.ts';
+import { clusterSetupFor, startLoadedCluster, type LoadedCluster } from './loaded-cluster.ts';
 
 export interface MeasurementFailure {
   where: string;
@@ -45,49 +29,27 @@ export interface RoundResults {
   failures: MeasurementFailure[];
 }
 
-/** Groups the rows by subject, in the order in which the subjects first appear. */
-export function groupBySubject(
-  rows: readonly BenchRow[],
-): { subject: BenchSubject; rows: BenchRow[] }[] {
-  const groups: Map<string, { subject: BenchSubject; rows: BenchRow[] }> = new Map();
-  for (const row of rows) {
-    const group = groups.get(row.subject.id) ?? { subject: row.subject, rows: [] };
-    group.rows.push(row);
-    groups.set(row.subject.id, group);
-  }
-  return [...groups.values()];
+type RoundContext = BenchRunContext & { results: RoundResults; start: typeof startLoadedCluster };
+
+/** The single puts of one warm-up leave the cores idle during syncs, so two run at once. */
+const CONCURRENT_STARTS = 2;
+/** A block has a window of each row in both orders, so a steady drift cancels out within it. */
+const BLOCK_WINDOWS = 2;
+
+/** The groups are in the order of their first rows. */
+function groupRows(rows: readonly BenchRow[], keyOf: (row: BenchRow) => string): BenchRow[][] {
+  return [...new Set(rows.map(keyOf))].map((key) => rows.filter((row) => keyOf(row) === key));
 }
 
-/** Runs a cluster with a connected load generator, prepares it, and stops both when `use` has finished. */
-export async function withLoadedCluster<T>(
-  subject: BenchSubject,
-  { clients, name, ...preparation }: ClusterSetup,
-  context: BenchRunContext,
-  use: (cluster: RunningCluster, load: LoadGenerator) => Promise<T>,
-): Promise<T> {
-  const { children, stop, log, note } = context;
-  const directory = mkdtempSync(join(context.directory, `${name}-`));
-  let cluster: RunningCluster | null = null;
-  let load: LoadGenerator | null = null;
-  try {
-    cluster = await subject.start(directory, subject.nodes, {
-      stop,
-      children,
-      log,
-      note,
-      clientKeys: clients,
-    });
-    load = new LoadGenerator(children, join(directory, 'load.log'));
-    await load.connect(cluster, clients);
-    // CometBFT is compiled beforehand, and would need minutes for the single puts of a warm-up.
-    const warmUpSeconds = systemOf(subject) === 'cometbft' ? 0 : preparation.warmUpSeconds;
-    await load.prepare(cluster, { ...preparation, warmUpSeconds });
-    return await use(cluster, load);
-  } finally {
-    await load?.end();
-    await cluster?.stop();
-    rmSync(directory, { recursive: true, force: true });
-  }
+const clusterOf = ({ subject }: BenchRow): string => subject.clusterId ?? subject.id;
+
+/** Leaves out the operation, because reports also compare two operations at the same load. */
+const loadOf = ({ workload: { loop, clients, valueBytes } }: BenchRow): string =>
+  JSON.stringify([loop, clients, valueBytes]);
+
+/** Reverses the items in every other round. The first round has number 1. */
+export function orderForRound<T>(items: readonly T[], round: number): readonly T[] {
+  return round % 2 === 1 ? items : items.toReversed();
 }
 
 /**
@@ -96,7 +58,7 @@ export async function withLoadedCluster<T>(
  */
 export async function runRecordingFailure(
   failures: MeasurementFailure[],
-  { round, where }: { round: number; where: () => string },
+  { round, where }: Omit<MeasurementFailure, 'message'>,
   context: BenchRunContext,
   act: () => Promise<unknown>,
 ): Promise<void> {
@@ -105,79 +67,126 @@ export async function runRecordingFailure(
   } catch (error) {
     if (context.stop.aborted && !(error instanceof CleanupError)) return;
     const message = messageOf(error);
-    context.log(`${where()}: ${message}`);
-    failures.push({ where: where(), round, message });
+    context.log(`${where}: ${message}`);
+    failures.push({ where, round, message });
   }
 }
 
-/** Reverses the items in every other round. The first round has number 1. */
-export function orderForRound<T>(items: readonly T[], round: number): readonly T[] {
-  return round % 2 === 1 ? items : items.toReversed();
+/** The clusters that run together in a round. One that fails leaves the round, and the others go on. */
+class Round {
+  readonly #pace: RoundTiming & { round: number };
+  readonly #context: RoundContext;
+  readonly #clusters = new Map<string, LoadedCluster & { label: string }>();
+
+  constructor(pace: RoundTiming & { round: number }, context: RoundContext) {
+    this.#pace = pace;
+    this.#context = context;
+  }
+
+  async run(rows: readonly BenchRow[]): Promise<void> {
+    const waiting = groupRows(rows, clusterOf);
+    const isShared = waiting.length > 1;
+    const startWaiting = async () => {
+      for (let own = waiting.shift(); own && !this.#context.isLate(); own = waiting.shift())
+        await this.#start(own, isShared);
+    };
+    await Promise.all(Array.from({ length: CONCURRENT_STARTS }, startWaiting));
+    for (const same of orderForRound(groupRows(rows, loadOf), this.#pace.round))
+      if (this.#clusters.size > 0 && !this.#context.isLate()) await this.#alternate(same);
+    for (const id of this.#clusters.keys()) await this.#stop(id);
+  }
+
+  #log(text: string): void {
+    this.#context.log(`round ${this.#pace.round} of ${this.#pace.rounds}: ${text} …`);
+  }
+
+  #attempt(where: string, act: () => Promise<unknown>): Promise<void> {
+    const location = { round: this.#pace.round, where };
+    return runRecordingFailure(this.#context.results.failures, location, this.#context, act);
+  }
+
+  #start(rows: readonly BenchRow[], isShared: boolean): Promise<void> {
+    const [first] = rows as [BenchRow];
+    const { label } = first.subject;
+    const workloads = rows.map(({ workload }) => workload);
+    const setup = clusterSetupFor(workloads, this.#pace.warmUpSeconds);
+    this.#log(`warming up ${label}`);
+    return this.#attempt(label, async () => {
+      const started = await this.#context.start(first.subject, setup, this.#context);
+      this.#clusters.set(clusterOf(first), { ...started, label });
+      if (isShared) await started.load.setPaused(true);
+    });
+  }
+
+  async #stop(id: string): Promise<void> {
+    const own = this.#clusters.get(id);
+    this.#clusters.delete(id);
+    if (own !== undefined) await this.#attempt(own.label, own.stop);
+  }
+
+  /** Runs `act` while the row's cluster has the machine to itself. */
+  async #turn(row: BenchRow, act: (own: LoadedCluster, idle: number[]) => Promise<unknown>) {
+    const own = this.#clusters.get(clusterOf(row));
+    if (own === undefined) return;
+    const others = [...this.#clusters.values()].filter((other) => other !== own);
+    const unpaused = others.filter(({ load }) => !load.isPaused);
+    const idle = unpaused.flatMap(({ cluster }) => cluster.processes().map(({ pid }) => pid));
+    let hasFailed = true;
+    await this.#attempt(`${row.subject.label}: ${row.workload.label}`, async () => {
+      await own.load.setPaused(false);
+      await own.cluster.beforeTurn?.(row.subject.id);
+      await act(own, idle);
+      if (others.length > 0) await own.load.setPaused(true);
+      hasFailed = false;
+    });
+    if (hasFailed) await this.#stop(clusterOf(row));
+  }
+
+  /** Measures rows that have the same load. */
+  async #alternate(rows: readonly BenchRow[]): Promise<void> {
+    const { round, seconds, warmUpSeconds, windows = 1 } = this.#pace;
+    const [{ workload: first }] = rows as [BenchRow];
+    // The queue of an open loop needs time to build up, and an import runs once through its file.
+    const count = first.loop.type === 'closed' && first.operation !== 'import' ? windows : 1;
+    const parts = rows.map((row) => ({ row, isWarm: true, windows: [] as WindowMeasurement[] }));
+    this.#log(loadName(first) || first.label);
+    for (const part of parts)
+      await this.#turn(part.row, async ({ load }) => {
+        part.isWarm = await load.warmUp(part.row.workload, warmUpSeconds);
+      });
+    for (let at = 0; at < count; at++) {
+      if (at % BLOCK_WINDOWS === 0 && this.#context.isLate()) break;
+      for (const { row, windows: own } of orderForRound(parts, round + at))
+        await this.#turn(row, async ({ load }, idle) =>
+          own.push(await load.measure(row.workload, seconds / count, idle)),
+        );
+    }
+    const { measured } = this.#context.results;
+    for (const { row, isWarm, windows: own } of parts) {
+      if (own.length === 0 || !this.#clusters.has(clusterOf(row))) continue;
+      const blocks = Array.from({ length: Math.floor(own.length / BLOCK_WINDOWS) }, (_, at) =>
+        mergeWindows(own.slice(BLOCK_WINDOWS * at, BLOCK_WINDOWS * (at + 1))),
+      );
+      const whole = { ...mergeWindows(own), round, isWarm, blocks };
+      measured.set(row.id, [...(measured.get(row.id) ?? []), whole]);
+    }
+  }
 }
 
+/** Tests replace the machine with a simulated one. */
 export async function runRounds(
   rows: readonly BenchRow[],
   pace: RoundTiming,
   context: BenchRunContext,
+  { start, baseline } = { start: startLoadedCluster, baseline: measureHostBaseline },
 ): Promise<RoundResults> {
-  const result: RoundResults = { measured: new Map(), yardsticks: [], failures: [] };
-  const groups = groupBySubject(rows);
+  const results: RoundResults = { measured: new Map(), yardsticks: [], failures: [] };
+  // With one window there are no turns to take, so one cluster runs at a time, and none is paused.
+  const sets = (pace.windows ?? 1) === 1 ? groupRows(rows, clusterOf) : [rows];
   for (let round = 1; round <= pace.rounds && !context.isLate(); round++) {
-    result.yardsticks.push(measureHostBaseline(context.directory));
-    for (const group of orderForRound(groups, round)) {
-      if (context.isLate()) break;
-      await runSubject(group, { ...pace, round }, context, result);
-    }
+    results.yardsticks.push(baseline(context.directory));
+    for (const set of orderForRound(sets, round))
+      await new Round({ ...pace, round }, { ...context, results, start }).run(set);
   }
-  return result;
-}
-
-export function addMeasurement(
-  { measured }: RoundResults,
-  id: string,
-  measurement: RoundMeasurement & { round: number },
-): void {
-  measured.set(id, [...(measured.get(id) ?? []), measurement]);
-}
-
-/** All workloads that read, or that set their number of keys, must have the same keys. */
-export function clusterSetupFor(
-  workloads: readonly Workload[],
-  name: string,
-  { warmUpSeconds }: RoundTiming,
-): ClusterSetup {
-  const needsKeys = workloads.find((workload) => hasReads(workload) || workload.keys !== undefined);
-  const { valueBytes = DEFAULT_VALUE_BYTES } =
-    needsKeys ?? workloads.find((workload) => workload.valueBytes > 0) ?? {};
-  return {
-    name,
-    clients: Math.max(...workloads.map(({ clients }) => clients)),
-    valueBytes,
-    keys: needsKeys === undefined ? 0 : (needsKeys.keys ?? DEFAULT_KEY_COUNT),
-    warmUpSeconds,
-  };
-}
-
-/** Measures the rows of one subject in one round. */
-async function runSubject(
-  { subject, rows }: ReturnType<typeof groupBySubject>[number],
-  pace: RoundTiming & { round: number },
-  context: BenchRunContext,
-  result: RoundResults,
-): Promise<void> {
-  const { round, seconds, warmUpSeconds } = pace;
-  const workloads = rows.map(({ workload }) => workload);
-  const setup = clusterSetupFor(workloads, `round${round}`, pace);
-  let where = subject.label;
-  await runRecordingFailure(result.failures, { round, where: () => where }, context, () =>
-    withLoadedCluster(subject, setup, context, async (cluster, load) => {
-      for (const { id, workload } of orderForRound(rows, round)) {
-        if (context.isLate()) return;
-        where = `${subject.label}: ${workload.label}`;
-        context.log(`round ${round} of ${pace.rounds}: ${where} …`);
-        const measurement = await load.measure(cluster, { workload, warmUpSeconds, seconds });
-        addMeasurement(result, id, { ...measurement, round });
-      }
-    }),
-  );
+  return results;
 }

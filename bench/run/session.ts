@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import type { BenchOptions } from '../arguments.ts';
+import { QUICK_REPORT, type BenchOptions } from '../arguments.ts';
 import { ProcessSupervisor } from '../cluster/supervisor.ts';
 import { messageOf, UsageError } from '../flags.ts';
 import { readHostInfo, readLoadAverage } from '../host/info.ts';
@@ -12,7 +12,7 @@ import { EMPTY_REPORT_DATA, makeBenchResult, type BenchResult } from './result.t
 
 const MINUTES = 60;
 /** `--quick` must end within two minutes on a slow machine, too. */
-const QUICK_MINUTES = 1.75;
+const QUICK_MINUTES = 1.9;
 
 /** The returned signal aborts when the process is first asked to end. */
 function stopOnSignals(): AbortSignal {
@@ -42,7 +42,8 @@ export async function runBenchmark(
   const machine = readHostInfo();
   const children = new ProcessSupervisor(stop);
   const own = makeRunDirectory(directory ?? tmpdir());
-  const endMs = performance.now() + (minutes ?? (quick ? QUICK_MINUTES : MINUTES)) * 60_000;
+  const limit = minutes ?? (quick && report === QUICK_REPORT ? QUICK_MINUTES : MINUTES);
+  const endMs = performance.now() + limit * 60_000;
   const notes = new Set(planNotes);
   let wasLate = false;
   try {

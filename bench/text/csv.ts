@@ -37,6 +37,7 @@ function roundRecords({ subject, workload, rounds }: MeasuredRow): Record<string
     operations: measurement.operations,
     failed: measurement.failed,
     ...Object.fromEntries(FIGURE_KINDS.map(({ key }) => [key, figureOfRound(measurement, key)])),
+    isEncrypted: subject.isEncrypted,
   }));
 }
 

@@ -8,13 +8,13 @@ const DIGITS = [
   { from: 0.1, decimals: 2 },
 ];
 
+const groupDigits = (text: string): string => text.replace(/(?<!\.\d*)\B(?=(\d{3})+\b)/gu, ',');
+
 /** Returns, for example, `12,345`, `123`, `12.3`, `1.23` or `0.012`. */
 export function formatNumber(value: number): string {
   if (value === 0) return '0';
   const decimals = DIGITS.find(({ from }) => Math.abs(value) >= from)?.decimals ?? 3;
-  const [whole = '', fraction] = value.toFixed(decimals).split('.');
-  const grouped = whole.replace(/\B(?=(\d{3})+$)/gu, ',');
-  return fraction === undefined ? grouped : `${grouped}.${fraction}`;
+  return groupDigits(value.toFixed(decimals));
 }
 
 /** Formats the median, or returns a dash for a missing figure. */
@@ -36,26 +36,24 @@ export function formatFactor(value: number): string {
 /** Returns, for example, `0.85 (0.80–0.91)`. A ratio without a significant difference ends with `~`. */
 export function formatRatio(ratio: Ratio | null): string {
   if (ratio === null) return '–';
-  const interval =
-    ratio.interval === null ? '' : ` (${ratio.interval.map(formatNumber).join('–')})`;
-  return `${formatNumber(ratio.value)}${interval}${isSignificant(ratio) ? '' : ' ~'}`;
+  if (ratio.interval === null) return `${formatNumber(ratio.value)} (no interval)`;
+  const interval = ratio.interval.map(formatNumber).join('–');
+  return `${formatNumber(ratio.value)} (${interval})${isSignificant(ratio) ? '' : ' ~'}`;
 }
 
 /** Like `formatRatio`, for a sentence. */
 export function describeRatio(ratio: Ratio): string {
   const factor = formatFactor(ratio.value);
-  if (ratio.interval === null) return `${factor} (one round, so no confidence interval)`;
+  if (ratio.interval === null) return `${factor} (no confidence interval)`;
   const interval = ratio.interval.map(formatNumber).join('–');
   return `${factor} (${interval}${isSignificant(ratio) ? '' : ', not significant'})`;
 }
 
 /** Explains the cells that `formatRatio` writes. */
 export const RATIO_LEGEND =
-  'Each ratio has its 95 % confidence interval, which needs two rounds; ~ marks those that show no significant difference.';
+  'Parentheses hold the 95 % confidence interval; ~ marks a ratio that shows no significant difference.';
 
 /** Formats a number on an axis, without needless digits. */
 export function formatTick(value: number): string {
-  const [whole = '', fraction] = String(Number(value.toPrecision(6))).split('.');
-  const grouped = whole.replace(/\B(?=(\d{3})+$)/gu, ',');
-  return fraction === undefined ? grouped : `${grouped}.${fraction}`;
+  return groupDigits(String(Number(value.toPrecision(6))));
 }

@@ -31,7 +31,6 @@ function start(...args: string[]) {
     driver: '',
     target: null,
     starts: [{ name: 'one', start: spawn }],
-    loopDelay: () => Promise.resolve(null),
   });
 }
 

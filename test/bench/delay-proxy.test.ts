@@ -23,7 +23,7 @@ async function connected(delayMs: number): Promise<{ near: Socket; far: Socket }
   const target = createServer({ allowHalfOpen: true });
   target.listen({ host: '127.0.0.1', port: 0 });
   await once(target, 'listening');
-  const line = await openDelayProxy({ port: 0, target: portOf(target), delayMs });
+  const line = await openDelayProxy(0, portOf(target), () => delayMs);
   const near = connect({ host: '127.0.0.1', port: portOf(line), allowHalfOpen: true });
   const [far] = (await once(target, 'connection')) as [Socket];
   open.push(target, line, near, far);

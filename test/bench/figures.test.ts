@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { computeFigures } from '../../bench/figures/figures.ts';
 import { summarizeLatency } from '../../bench/figures/statistics.ts';
-import type { RoundMeasurement } from '../../bench/load/window.ts';
+import type { RoundMeasurement } from '../../bench/load/measurement.ts';
 
 const node = {
   name: 'node1',

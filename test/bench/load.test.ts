@@ -2,15 +2,12 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { runClosedLoop } from '../../bench/load/closed.ts';
+import { mergeWindows } from '../../bench/load/measurement.ts';
+import { measureWorkload } from '../../bench/load/run.ts';
 import { runOpenLoop } from '../../bench/load/open.ts';
 import { makeOperationSource, writeEveryKey } from '../../bench/load/sources.ts';
 import { MeasurementWindow } from '../../bench/load/window.ts';
 import { closedLoopWorkload, DEFAULT_KEY_COUNT } from '../../bench/workloads.ts';
-
-const driver = {
-  clients: [],
-  counts: () => Promise.resolve({}),
-};
 
 function clientOf(put: () => Promise<unknown>) {
   const none = () => Promise.resolve(null);
@@ -25,8 +22,11 @@ async function openFor(ms: number, window: MeasurementWindow): Promise<void> {
 
 test('an open loop goes on without answers, and counts the latency of all operations that were due', async () => {
   const held: (() => void)[] = [];
-  const client = clientOf(() => new Promise<void>((resolve) => held.push(resolve)));
-  const window = new MeasurementWindow(driver, []);
+  let isAnswering = false;
+  const client = clientOf(
+    () => new Promise<void>((resolve) => (isAnswering ? resolve() : held.push(resolve))),
+  );
+  const window = new MeasurementWindow();
   window.begin();
   const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
   const looping = runOpenLoop({ perSecond: 2_000, clients: [client], source }, window);
@@ -35,11 +35,12 @@ test('an open loop goes on without answers, and counts the latency of all operat
   await nextTurn();
   window.end();
   // The system answers only after the end.
+  isAnswering = true;
   held.forEach((answer) => answer());
   const open = await looping;
   expect(open?.due).toBeGreaterThanOrEqual(100);
   expect(open?.unanswered).toBe((open?.due ?? 0) - 1);
-  const { operations, latency } = await window.result(open);
+  const { operations, latency } = mergeWindows([window.result()]);
   expect(operations).toBe(1);
   // The latencies of all due operations count from when they were due, so early ones have waited longer than late ones.
   const { p50 = 0, max = 0, curve = [] } = latency ?? {};
@@ -47,9 +48,40 @@ test('an open loop goes on without answers, and counts the latency of all operat
   expect(max).toBeGreaterThan(p50);
 });
 
+test('an open loop that never sends some operations gives no latency', async () => {
+  const window = new MeasurementWindow();
+  const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
+  const load = { perSecond: 1e9, clients: [clientOf(() => Promise.resolve())], source };
+  await Promise.all([openFor(20, window), runOpenLoop(load, window)]);
+  expect(mergeWindows([window.result()]).latency).toBeNull();
+});
+
+test('a window gets its share of the counters, and lists a node that does not answer', async () => {
+  let puts = 0;
+  const client = clientOf(() => sleep(1).then(() => puts++));
+  const node = () => ({
+    leader: 'a',
+    term: 1,
+    backoff: 0,
+    applied: puts,
+    counters: { syncs: 2 * puts },
+  });
+  const driver = { clients: [client], nodes: ['a', 'b'], counts: async () => ({ a: node() }) };
+  const task = {
+    workload: closedLoopWorkload('put', 1, 8),
+    seconds: 0.05,
+    processes: [],
+    idle: [],
+  };
+  const { operations, processes } = await measureWorkload(driver, task);
+  expect(operations).toBeLessThan(puts);
+  expect(processes[0]?.counters?.['syncs']).toBeCloseTo(2 * operations);
+  expect(processes[1]).toMatchObject({ name: 'b', counters: null });
+});
+
 test('the latency of failed operations counts, too', async () => {
   const client = clientOf(() => Promise.reject(new Error('no answer in time')));
-  const window = new MeasurementWindow(driver, []);
+  const window = new MeasurementWindow();
   const record = vi.spyOn(window, 'record');
   const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
   const load = { perSecond: 2_000, clients: [client], source };
@@ -65,7 +97,7 @@ test('a closed loop never has more operations in flight than configured', async 
     await sleep(1);
     under--;
   });
-  const window = new MeasurementWindow(driver, []);
+  const window = new MeasurementWindow();
   await Promise.all([
     openFor(50, window),
     runClosedLoop(
@@ -81,12 +113,12 @@ test('a closed loop never has more operations in flight than configured', async 
 
 test('a window in which every operation failed is no measurement', async () => {
   const client = clientOf(() => Promise.reject(new Error('no quorum')));
-  const window = new MeasurementWindow(driver, []);
+  const window = new MeasurementWindow();
   await Promise.all([
     openFor(20, window),
     runClosedLoop([client], makeOperationSource(closedLoopWorkload('put', 1, 8)), 1, window),
   ]);
-  await expect(window.result()).rejects.toThrow(/nothing was acknowledged.*no quorum/u);
+  expect(() => window.result()).toThrow(/nothing was acknowledged.*no quorum/u);
 });
 
 test('a read fails if its answer differs from the written value', async () => {

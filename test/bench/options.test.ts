@@ -16,7 +16,7 @@ import {
   REPORTS,
   reportsAccepting,
 } from '../../bench/reports/index.ts';
-import { clusterSetupFor } from '../../bench/run/rounds.ts';
+import { clusterSetupFor } from '../../bench/run/loaded-cluster.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tangaroa-bench-test-'));
 // Plans ask these programs only for their versions.
@@ -36,6 +36,7 @@ const MEASURING = {
   seconds: ['7.5', '"seconds":7.5'],
   'warm-up': ['2.5', '"warmUpSeconds":2.5'],
   rounds: ['6', '"rounds":6'],
+  windows: ['17', '"windows":17'],
   kills: ['17', '"kills":17'],
   puts: ['1717', '"puts":1717'],
   keys: ['17', '"keys":17'],
@@ -50,7 +51,7 @@ const MEASURING = {
   cluster: [directory, 'it has no client keys'],
   before: [CLONE, '"id":"before:4"'],
   data: [DATA, 'import of data.jsonl (1 record)'],
-  quick: [null, '"seconds":1.5'],
+  quick: [null, '"warmUpSeconds":0.'],
 } as const satisfies Partial<Record<BenchFlag, readonly [string | null, string]>>;
 /** `runBenchmark` applies these to every plan. */
 const OF_THE_RUN: readonly BenchFlag[] = ['minutes', 'directory'];
@@ -102,6 +103,7 @@ test.for([
   ['builds --before nowhere', /nowhere is not a built clone/u],
   ['overhead --before .', /--before needs its subject/u],
   ['--cluster a --cluster ./a', /one directory twice/u],
+  ['--cluster nowhere', /nowhere: there is no such directory/u],
   ['--cluster a --directory b', /no use for --directory/u],
   ['overhead --subjects cometbft:4 --reads 50', /cometbft:4 is measured only with/u],
   ['receipts --subjects raft:3', /raft:3 gives no receipts/u],
@@ -131,8 +133,7 @@ test('a row that reads gets its keys and the whole warm-up', async () => {
   const { rows, pace } = await planOf('reads', '--warm-up=4', '--keys=17');
   const setup = clusterSetupFor(
     rows.map(({ workload }) => workload),
-    '',
-    pace,
+    pace.warmUpSeconds,
   );
   expect(setup).toMatchObject({ keys: 17, valueBytes: 200, warmUpSeconds: 4 });
 });

@@ -11,7 +11,7 @@ import {
   whyUnpublishable,
 } from '../../bench/publish/pages.ts';
 import { computeFigures } from '../../bench/figures/figures.ts';
-import type { RoundMeasurement } from '../../bench/load/window.ts';
+import type { RoundMeasurement } from '../../bench/load/measurement.ts';
 import { PRODUCT } from '../../bench/reports/publish.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
 

@@ -25,7 +25,10 @@ describe.each(REPORTS.map(({ name }) => name))('%s', (name) => {
   test('the page has every plot', () => {
     const page = renderReportPage(viewOf(result), result);
     expect(page).not.toContain('<img');
-    expect(page).not.toMatch(/<script|https?:|url\(|@import/u);
+    // The name of SVG's namespace loads nothing.
+    expect(page.replaceAll('xmlns="http://www.w3.org/2000/svg"', '')).not.toMatch(
+      /<script|https?:|url\(|@import/u,
+    );
     expect(page).not.toMatch(/NaN|undefined|Infinity/u);
     const plots = viewOf(result).sections.filter(({ plot }) => plot !== undefined);
     expect(plots.length).toBeGreaterThan(0);
@@ -125,14 +128,14 @@ test('rounds are paired by their numbers, also if one of them failed', () => {
 });
 
 test.for([
-  [[0.9, 1.7, 1.9], 'not significant'],
-  [[0.5], 'one round, so no confidence interval'],
-] as const)('with the rounds %j, the conclusion claims no difference', ([factors, text]) => {
+  [[0.9, 1.7, 1.9], 'not significant', ') ~'],
+  [[0.5], 'no confidence interval', '0.50 (no interval)  '],
+] as const)('with the rounds %j, the conclusion claims no difference', ([factors, text, cell]) => {
   const load = closedLoopWorkload('put', 1, 200);
   const rows = [rowOf('raft:3', 'a', load), rowOf('tangaroa:4', 'b', load, factors)];
   const result = { ...resultOf('overhead'), rows };
   expect(viewOf(result).lead).toContain(text);
-  expect(textOf(result, false)).toMatch(/^put 200 B, 1 in flight +0\.[^~]* ~/mu);
+  expect(/^put 200 B, 1 in flight +0\..{20}/mu.exec(textOf(result, false))?.[0]).toContain(cell);
 });
 
 test.for([
@@ -169,7 +172,7 @@ test('the conclusion of failover names each subject, also in results without a t
   ] as BenchResult['outages'];
   expect(viewOf({ ...result, outages }).lead).toBe(
     'Median outage after the leader is killed: 900 ms (Tangaroa, 4 nodes), 1,500 ms (etcd, 3 nodes). ' +
-      'Throughput with a throttled leader: × 0.90 (one round, so no confidence interval) on Tangaroa, 4 nodes.',
+      'Throughput with a throttled leader: × 0.90 (no confidence interval) on Tangaroa, 4 nodes.',
   );
 });
 

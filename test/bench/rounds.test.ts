@@ -2,35 +2,10 @@ import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
 import { delayBeforeKillMs, killsPerRound, runFailovers } from '../../bench/run/failovers.ts';
-import { groupBySubject, orderForRound } from '../../bench/run/rounds.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { closedLoopWorkload } from '../../bench/workloads.ts';
 
 const [a, b] = [parseSubject('raft:3'), parseSubject('tangaroa:4')];
-const row = (subject: typeof a, inFlight: number) => {
-  const workload = closedLoopWorkload('put', inFlight, 200);
-  return { id: `${subject.id} ${workload.id}`, subject, workload };
-};
-
-test('groupBySubject groups the rows by subject, in the order of the first rows', () => {
-  const groups = groupBySubject([row(a, 1), row(b, 1), row(a, 64)]);
-  expect(groups.map(({ subject, rows }) => [subject.id, rows.length])).toEqual([
-    ['raft:3', 2],
-    ['tangaroa:4', 1],
-  ]);
-});
-
-test('every other round reverses the order of subjects and their rows', () => {
-  const groups = groupBySubject([row(a, 1), row(a, 64), row(b, 1)]);
-  const order = (round: number) =>
-    groups
-      .flatMap((_, at) => orderForRound(orderForRound(groups, round)[at]?.rows ?? [], round))
-      .map(({ id }) => id);
-  const forwards = ['raft:3 put-200-1', 'raft:3 put-200-64', 'tangaroa:4 put-200-1'];
-  expect(order(1)).toEqual(forwards);
-  expect(order(2)).toEqual(forwards.toReversed());
-  expect(order(3)).toEqual(forwards);
-});
 
 test('more operations in flight than the session window of a key need more keys', () => {
   expect(

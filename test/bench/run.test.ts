@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { startNodeCluster } from '../../bench/cluster/node-cluster.ts';
+import { setProcessPaused, startNodeCluster } from '../../bench/cluster/node-cluster.ts';
 import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../../bench/paths.ts';
 import { rowRatio } from '../../bench/reports/ratios.ts';
@@ -34,7 +34,7 @@ test('the benchmark finds that Tangaroa syncs more often than plain Raft', async
     string,
     string,
   ];
-  const timing = ['--seconds=0.3', '--warm-up=0.002', '--rounds=1', '--in-flight=1'];
+  const timing = ['--seconds=0.3', '--windows=2', '--warm-up=0.002', '--rounds=1', '--in-flight=1'];
   const { stdout } = await bench([
     'overhead',
     '--subjects=raft:1,tangaroa:4',
@@ -48,6 +48,7 @@ test('the benchmark finds that Tangaroa syncs more often than plain Raft', async
     /^What tolerating traitors costs\. Tangaroa, 4 nodes, compared with plain Raft, 1 node/u,
   );
   expect(stdout).toContain('these rows began before the cost');
+  expect(stdout).toMatch(/Links\swere\snot\sencrypted/u);
   const [raft, tangaroa] = readBenchResult(json).rows;
   // A put is synced once by the one node, and twice by at least three of the four.
   expect(rowRatio([raft!, tangaroa!], 'syncs')?.value).toBeGreaterThan(3);
@@ -76,7 +77,7 @@ test('an interrupted run reports its finished rounds', LONG, async () => {
     json,
   ];
   const { code, stdout } = await interruptAt('round 2 of', args);
-  expect([code, stdout]).toEqual([130, expect.stringContaining('one round of 1 s')]);
+  expect([code, stdout]).toEqual([130, expect.stringContaining('one round of 1 s in 2 windows')]);
   expect(readBenchResult(json)).toMatchObject({
     incomplete: 'interrupted',
     failures: [],
@@ -127,7 +128,7 @@ test(
       stderr: expect.stringContaining('but --cluster names tangaroa:4') as string,
     });
 
-    expect((await interruptAt('round 1 of', [...args, '--seconds=60'])).code).toBe(130);
+    expect((await interruptAt('in flight', [...args, '--seconds=60'])).code).toBe(130);
     expect(await contents()).toEqual(['mine']);
   },
 );
@@ -274,6 +275,24 @@ describe('the module that each node preloads', LONG, () => {
     await expect
       .poll(async () => (await cluster.loopDelays())['one'], { timeout: 60_000 })
       .toBeGreaterThanOrEqual(0);
+  });
+
+  test('stops the process and its clock during a pause', async () => {
+    const program = 'setInterval(() => process.send({ nowMs: performance.now() }), 5)';
+    const args = ['--import', compiledModuleUrl('cluster/preload').href, '--eval', program];
+    const logFile = join(directory, 'log');
+    const child = children.spawn('one', process.execPath, args, { logFile, ipc: true });
+    const readings: number[] = [];
+    child.process.on('message', ({ nowMs }: { nowMs?: number }) => nowMs && readings.push(nowMs));
+    await once(child.process, 'message');
+    await setProcessPaused(child, true);
+    await sleep(500);
+    const count = readings.length;
+    await sleep(2_000);
+    expect(readings).toHaveLength(count);
+    await setProcessPaused(child, false);
+    await expect.poll(() => readings.at(-1)).toBeGreaterThan(readings[count - 1]!);
+    expect(readings.at(-1)! - readings[count - 1]!).toBeLessThan(2_000);
   });
 
   test('ends the process when the benchmark has ended', async () => {

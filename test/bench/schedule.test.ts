@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { countOperationsDue, operationDueMs } from '../../bench/load/schedule.ts';
+import { countOperationsDue, operationDueMs } from '../../bench/load/open.ts';
 
 test('the first operation is due at once, then one every 1/rate seconds', () => {
   expect(countOperationsDue(1_000, -0.1)).toBe(0);

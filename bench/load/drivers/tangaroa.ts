@@ -74,6 +74,7 @@ export async function connectWith(
   if (first === undefined) throw new Error('no client key');
   return {
     clients: clients.map((client) => driverClient(client, prefix)),
+    nodes: first.nodes,
     counts: async (timeoutMs = COUNTS_MS) => {
       const reports = await first.statusAll({ timeoutMs, waitForAll: false });
       return Object.fromEntries(
