@@ -51,12 +51,15 @@ export interface NumberedFile {
   readonly number: number;
 }
 
-export interface DatabaseFiles {
-  /** All that a replacement replaces. It leaves LevelDB's lock and diagnostics, and foreign files such as `lost+found`. */
-  readonly names: readonly string[];
+export interface DataFiles {
   readonly tables: readonly NumberedFile[];
   /** The oldest first. */
   readonly journals: readonly NumberedFile[];
+}
+
+export interface DatabaseFiles extends DataFiles {
+  /** All that a replacement replaces. It leaves LevelDB's lock and diagnostics, and foreign files such as `lost+found`. */
+  readonly names: readonly string[];
 }
 
 export async function listDatabaseFiles(path: string): Promise<DatabaseFiles> {

@@ -1,16 +1,18 @@
 /**
- * D6: copies what is left of a damaged log into an empty database. It needs no manifest, and changes no file. Records
- * from damaged blocks are copied too if they have their own digest, because most of them are intact.
+ * D6: copies what is left of a damaged log into an empty database. It can do without a manifest, and changes no file.
+ * Records from damaged blocks are copied too if they have their own digest, because most of them are intact.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readJournal, recordsOfWrite } from './journal.ts';
 import type { LevelRecord } from './level-encoding.ts';
-import { listDatabaseFiles } from './level-files.ts';
+import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type DataFiles } from './level-files.ts';
+import { omitDroppedFiles } from './manifest.ts';
 import type { SafeLevelDb } from './safe-level.ts';
 import { LevelDbTable } from './tables.ts';
 
 const BATCH_BYTES = 1_048_576;
+const MANIFEST_PREFIX = 'MANIFEST-';
 
 /** One version of each key. The keys are Latin-1 strings, which sort like their bytes. */
 type Versions = Map<string, LevelRecord>;
@@ -31,7 +33,7 @@ export async function salvageRecords(
     const oldestFirst = new LevelDbTable(table).records().filter(counts).reverse();
     return new Map(oldestFirst.map((record) => [record.key.toString('latin1'), record]));
   };
-  const { tables, journals } = await listDatabaseFiles(path);
+  const { tables, journals } = await listCurrentFiles(path);
   const read = (name: string): Promise<Buffer> => readFile(join(path, name));
   const pending: Versions = new Map();
   // The journals are newer than all tables. Their order decides, because a sequence number may be damaged.
@@ -51,6 +53,17 @@ export async function salvageRecords(
       if (record.sequence > (pending.get(key)?.sequence ?? -1)) pending.set(key, record);
   }
   await moveRecords(pending, () => true, target);
+}
+
+async function listCurrentFiles(path: string): Promise<DataFiles> {
+  const files = await listDatabaseFiles(path);
+  const current = await readFile(join(path, LEVELDB_CURRENT_FILE), 'latin1').catch(() => '');
+  const manifests = files.names.filter((name) => name.startsWith(MANIFEST_PREFIX));
+  // There are several only after a crash while LevelDB was opening, and then only `CURRENT` says which one counts.
+  const name = manifests.find((each) => manifests.length === 1 || current === `${each}\n`);
+  if (name === undefined) return files;
+  const number = Number(name.slice(MANIFEST_PREFIX.length));
+  return omitDroppedFiles(files, await readFile(join(path, name)), number);
 }
 
 async function moveRecords(

@@ -13,8 +13,9 @@ import { crc32c } from '../../src/storage/level-encoding.ts';
 import { copyDatabaseFiles } from '../../src/storage/level-files.ts';
 import { checkDirectoryUnlocked } from '../../src/storage/level-lock.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
+import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { useTempDirectory } from './fixtures.ts';
-import { ALL_KEYS, databaseFiles } from './records.ts';
+import { ALL_KEYS, databaseFiles, put } from './records.ts';
 
 let directory = '';
 useTempDirectory((fresh) => (directory = fresh));
@@ -81,6 +82,63 @@ test('a repair keeps the newest version of each key, from tables and journals, a
   // The second opening finds the repaired log, which still has to be checked.
   for (let starts = 0; starts < 2; starts++)
     expect(await live()).toEqual({ records, damage: 'a reason' });
+});
+
+describe('a file that the manifest has dropped', () => {
+  /** Deletes `b` without a trace, and puts the files back that held it, as an open iterator or a crash leaves them. */
+  async function leaveDroppedFiles(): Promise<void> {
+    await live([['b', '1']]);
+    const dropped = new Map([[newest(JOURNAL), fs.readFileSync(newest(JOURNAL))]]);
+    await live([
+      ['a', '1'],
+      ['b', null],
+    ]);
+    dropped.set(newest(TABLE), fs.readFileSync(newest(TABLE)));
+    {
+      await using database = (await openNodeDatabase(directory, 'log')).database;
+      await database.compactRange(ALL_KEYS.gte, ALL_KEYS.lt);
+      for (const key of ['y', 'z']) {
+        await put(database, utf8(key), utf8('1'));
+        await flushMemtable(database);
+      }
+    }
+    for (const [file, bytes] of dropped) fs.writeFileSync(file, bytes, { flag: 'wx' });
+  }
+  const flipInManifest = (fromEnd: number) => (): void =>
+    change(newest(MANIFEST), (bytes) => (bytes[bytes.length - fromEnd]! ^= 1));
+
+  test.each<[string, () => unknown, readonly string[]]>([
+    ['a read has failed', () => writeDamageMarker(inLog(), 'a reason'), ['a', 'y', 'z']],
+    ['a table is missing', () => fs.rmSync(newest(TABLE)), ['a', 'y']],
+    ['CURRENT is missing', () => fs.rmSync(inLog('CURRENT')), ['a', 'y', 'z']],
+    ['the last edit of the manifest is damaged', flipInManifest(5), ['a', 'y', 'z']],
+    ['an earlier edit is damaged', flipInManifest(60), ['a', 'y', 'z']],
+  ])('brings no deleted key back if %s', async (_, damage, keys) => {
+    await leaveDroppedFiles();
+    await damage();
+    const repaired = await live();
+    expect(repaired.damage).not.toBeNull();
+    expect(Object.keys(repaired.records)).toEqual(keys);
+  });
+
+  test('is not read even if only an earlier manifest has listed it', async () => {
+    await leaveDroppedFiles();
+    const before = fs.readdirSync(inLog()).filter((name) => TABLE.test(name));
+    const tables = before.map((name) => [inLog(name), fs.readFileSync(inLog(name))] as const);
+    await live();
+    for (const [file, bytes] of tables) fs.writeFileSync(file, bytes);
+    fs.rmSync(newest(TABLE));
+    expect((await live()).records).toEqual({ a: '1', y: '1' });
+  });
+});
+
+test('a repair reads no unlisted table if all listed files exist', async () => {
+  await live([['unlisted', '1']], join(directory, 'other'));
+  await live([], join(directory, 'other'));
+  await live([['a', '1']]);
+  fs.copyFileSync(join(directory, 'other/log/000005.ldb'), inLog('000099.ldb'));
+  await writeDamageMarker(inLog(), 'a reason');
+  expect((await live()).records).toEqual({ a: '1' });
 });
 
 test.each([
