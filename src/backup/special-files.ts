@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import {
   GENESIS_FILE_NAME,
   STATE_MACHINE_NAME_FILE,
-  WRITE_COUNTER_FILE,
   REMOVAL_REASON_FILE,
   SNAPSHOTS_DIRECTORY,
 } from '../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../storage/write-counter.ts';
 import { toDiskError } from '../storage/disk-error.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { COMMITTED_REPLACEMENTS } from '../storage/level-files.ts';

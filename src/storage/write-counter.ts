@@ -20,6 +20,8 @@ import { promisify } from 'node:util';
 import { utf8 } from '../base/bytes.ts';
 import { crc32c } from './level-encoding.ts';
 
+export const WRITE_COUNTER_FILE = 'promised';
+
 export interface LogWriteCounter {
   /** The number of writes known to be durable; 0 if unknown. */
   readonly writes: number;
@@ -35,8 +37,11 @@ function checksumOf(digits: string): string {
 
 /** A missing or damaged file counts as zero writes, so the node relies on the log alone. */
 export function readWriteCounter(path: string): number {
-  const text = existsSync(path) ? readFileSync(path).toString('latin1', 0, 64) : '';
-  const { digits = '', check } = LINE.exec(text)?.groups ?? {};
+  return existsSync(path) ? decodeCounter(readFileSync(path)) : 0;
+}
+
+function decodeCounter(file: Buffer): number {
+  const { digits = '', check } = LINE.exec(file.toString('latin1', 0, 64))?.groups ?? {};
   return check === checksumOf(digits) ? Number(digits) : 0;
 }
 
@@ -47,8 +52,9 @@ export class FileWriteCounter implements LogWriteCounter {
 
   /** @throws errors of the file system */
   constructor(path: string) {
-    this.writes = readWriteCounter(path);
     this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
+    // Closing a second descriptor would release the lock on the file (`lockWriteCounter`).
+    this.writes = decodeCounter(readFileSync(this.#file));
     if (this.writes > 0) return;
     // Give the file its final size now, so that later writes only overwrite it.
     ftruncateSync(this.#file, 0);

@@ -1,7 +1,7 @@
-/** A refused second user in this process must leave the lock of a data directory as it is. */
+/** A second user of a data directory is refused, and must leave the directory and its lock as they are. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { symlinkSync } from 'node:fs';
+import { rmSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
 import { Worker } from 'node:worker_threads';
@@ -10,6 +10,7 @@ import { createDataDirectory, openDataDirectory } from '../../src/storage/data-d
 import { checkDirectoryUnlocked } from '../../src/storage/level-lock.ts';
 import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
 import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
+import { databaseFiles } from './records.ts';
 
 const BUILT = new URL('../../dist/storage/', import.meta.url).href;
 const REFUSED = { code: 'data-locked', message: expect.stringContaining('this process') as string };
@@ -18,8 +19,8 @@ let path: string;
 useTempDirectory((parent) => (path = join(parent, 'node')));
 beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
-function codeInAnotherProcess(): string {
-  const program = `import('${BUILT}level-lock.js').then(({ checkDirectoryUnlocked }) => checkDirectoryUnlocked(process.argv[1]))
+function codeInAnotherProcess(file = 'level-lock', name = 'checkDirectoryUnlocked'): string {
+  const program = `import('${BUILT}${file}.js').then(({ ${name} }) => ${name}(process.argv[1]))
     .then(() => 'free', ({ code }) => code).then((code) => process.stdout.write(code))`;
   return execFileSync(process.execPath, ['-e', program, path], { encoding: 'utf8' });
 }
@@ -55,6 +56,24 @@ test('one of two threads gets the directory, and releases it when it is terminat
   await Promise.all(both.map(({ thread }) => thread.terminate()));
   await (await openDataDirectory(path)).close();
 });
+
+test.each(['first', 'second'])(
+  'another process changes nothing, although the lock files were deleted in the %s run',
+  async (run) => {
+    if (run === 'second') await (await openDataDirectory(path)).close();
+    const files = () => ['log', 'state'].map((part) => databaseFiles(join(path, part)));
+    {
+      await using _ = await openDataDirectory(path);
+      for (const name of ['log/LOCK', 'state/LOCK', 'claim']) rmSync(join(path, name));
+      // `restore`, `audit` and `doctor` make this check.
+      expect(codeInAnotherProcess()).toBe('data-locked');
+      const before = files();
+      expect(codeInAnotherProcess('data-directory', 'openDataDirectory')).toBe('data-locked');
+      expect(files()).toEqual(before);
+    }
+    await checkDirectoryUnlocked(path);
+  },
+);
 
 test('closing a claim again does not release the next one', async () => {
   const first = await lockDirectoryInProcess(path, true);

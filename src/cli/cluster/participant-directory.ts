@@ -15,7 +15,8 @@ import { clusterFingerprint } from '../../network/public-files.ts';
 import { makeDirectories } from '../../platform/make-directory.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
-import { WRITE_COUNTER_FILE, REMOVAL_REASON_FILE } from '../../storage/data-directory.ts';
+import { REMOVAL_REASON_FILE } from '../../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../../storage/write-counter.ts';
 import {
   EPOCHS_FILE,
   readEpochsFileLeniently,

@@ -19,7 +19,7 @@ import { isTlsTrustFailure } from '../../network/certificate-preflight.ts';
 import { findClaimedCertOwner } from '../../network/tls/owner.ts';
 import { secureRandomBytes, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { compareClocks, describeClockSkew, type ClockOffsetBounds } from '../../replica/clocks.ts';
-import { WRITE_COUNTER_FILE } from '../../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../../storage/write-counter.ts';
 import { checkLogClockSkew, type NodeUnderDiagnosis } from './files.ts';
 import { describeFingerprint } from '../cluster/files.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';

@@ -15,12 +15,12 @@ import { checkDirectoryUnlocked } from '../../storage/level-lock.ts';
 import {
   readStateMachineName,
   STATE_MACHINE_NAME_FILE,
-  WRITE_COUNTER_FILE,
   openDataDirectory,
   customStateMachineName,
   SNAPSHOTS_DIRECTORY,
   type NodeKeysAndGenesis,
 } from '../../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../../storage/write-counter.ts';
 import { DamagedDatabaseError, toDiskError, DiskError } from '../../storage/disk-error.ts';
 import { LogError, LostEntriesError } from '../../storage/log-errors.ts';
 import { recoverLogAtStart } from '../catch-up/catch-up.ts';
@@ -109,7 +109,7 @@ async function openCopy(copy: string, identity: NodeKeysAndGenesis): Promise<Sta
     // In plain Raft, lost entries prevent the start, because a follower has no message with which to request them.
     const isRaft = identity.genesis.document.protocol === 'raft';
     if (!(error instanceof LostEntriesError) || isRaft) throw error;
-    damage = `${error.record} is lost; the node requests it from its peers`;
+    damage = `${error.record} is lost; the node requests it from its peers, unless its snapshot replaces it`;
   }
   if (damage !== null) return { type: 'repairs', reason: damage };
   return own === undefined

@@ -14,8 +14,8 @@ import {
   readKeysAndGenesis,
   REMOVAL_REASON_FILE,
   STATE_MACHINE_NAME_FILE,
-  WRITE_COUNTER_FILE,
 } from '../../storage/data-directory.ts';
+import { WRITE_COUNTER_FILE } from '../../storage/write-counter.ts';
 import { scanLogRange } from '../../storage/log-database.ts';
 import {
   entryKey,
