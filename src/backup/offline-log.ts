@@ -11,7 +11,7 @@ import {
   type EpochProof,
 } from '../consensus/model/certificate.ts';
 import { positionOf, parentPosition, type Entry } from '../consensus/model/entry.ts';
-import { hashHeader } from '../consensus/model/header.ts';
+import { hashHeader, type EntryHeader } from '../consensus/model/header.ts';
 import {
   ZERO_HASH,
   type Epoch,
@@ -24,6 +24,7 @@ import type { CompactionRecord, RecoveredState } from '../consensus/model/record
 import { checkCertificate } from '../crypto/certificates.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
+import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { readLogValue, scanLogRange, type LogDatabase } from '../storage/log-database.ts';
 import { readEntryChain } from '../storage/log-entries.ts';
 import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
@@ -53,6 +54,7 @@ import {
   decodeTermRecord,
   encodeEntryRecord,
 } from '../wire/record.ts';
+import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
 import {
   invalidProofError,
@@ -72,6 +74,7 @@ export interface StoppedNodeLogCopy {
   readonly damage: string | null;
   /** The proofs of epochs from the node's `epochs.json`. */
   readonly proofs: readonly EpochProof[];
+  readonly parts?: Pick<SnapshotPartStore, 'read'>;
 }
 
 export interface StoppedNodeLog extends StoppedNodeLogCopy {
@@ -134,7 +137,7 @@ export async function readStoppedNodeLog(
   const halt = await readRecord(HALT_RECORD, decodeHaltRecord);
   if (halt !== null)
     warnings.push(sanitizeRemoteText(`the node halted (${halt.code}): ${halt.text}`));
-  const base = await readRecord(LOG_START_RECORD, decodeCompactionRecord);
+  let base = await readRecord(LOG_START_RECORD, decodeCompactionRecord);
   const stored = await readEpochsFromLog(database, verifier);
   const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), verifier);
   const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;
@@ -174,6 +177,13 @@ export async function readStoppedNodeLog(
       } catch (error) {
         if (others === null || !(error instanceof LostEntriesError)) throw error;
         if (await copyLostEntries(error, copy, others, verifier)) continue;
+        const isReplaced = snapshot !== null && error.to.index <= snapshot.index;
+        const header = isReplaced ? await readSnapshotHeader(snapshot, others) : null;
+        if (base !== null && header !== null) {
+          warnings.push(`its entry ${error.to.index} is lost, but its snapshot replaces it`);
+          base = { ...base, header };
+          continue;
+        }
         if (promised === NO_PROMISES)
           throw new BackupError(
             'unreadable',
@@ -236,6 +246,19 @@ async function verifyCommitCertificates(
     certified.set(index, hash);
   }
   return certified;
+}
+
+/** The header of the snapshot's last entry; null if no directory has the snapshot's manifest. */
+async function readSnapshotHeader(
+  { snapshot }: CertifiedSnapshot,
+  copies: readonly StoppedNodeLogCopy[],
+): Promise<EntryHeader | null> {
+  for (const { parts } of copies) {
+    const bytes = await parts?.read(snapshot);
+    const manifest = bytes && decodeManifest(bytes);
+    if (manifest?.ok === true) return manifest.value.header;
+  }
+  return null;
 }
 
 type Promises = Pick<RecoveredState, 'term' | 'accepted' | 'prepared'>;

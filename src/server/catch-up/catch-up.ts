@@ -153,6 +153,7 @@ export class NodeCatchUp {
         await loaded.store.write([{ type: 'entry', entry: genesis }]);
         return this.#recover();
       }
+      if (await this.#truncateToSnapshot(error)) return this.#recover();
       const text = `${reason}; the node requests it from its peers, and resumes once it has it`;
       log('warn', 'repairing', text, { from: error.from, to: error.to.index });
       this.#lostEntries = error;
@@ -161,6 +162,18 @@ export class NodeCatchUp {
       states?.snapshots.entered();
       return null;
     }
+  }
+
+  /** D6: gives up the entries that the node's own snapshot replaces, if they include the lost ones. */
+  async #truncateToSnapshot(lost: LostEntriesError): Promise<boolean> {
+    const { loaded, log, states } = this.#deps;
+    const own = await states?.kept.newestStored(loaded.store);
+    if (!own || own.manifest.header.index < lost.to.index) return false;
+    const { manifest, checkpoints, commit } = own;
+    const text = `${lost.record} ${lost.reason}; nothing is lost, because the snapshot at entry ${manifest.header.index} replaces it`;
+    log('warn', 'repairing', text, { from: lost.from, to: lost.to.index });
+    await loaded.store.compact({ header: manifest.header, checkpoints, commit });
+    return true;
   }
 
   /**

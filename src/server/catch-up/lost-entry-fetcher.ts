@@ -81,7 +81,7 @@ export class LostEntryFetcher {
   /** Repeats the request if its answer is late. Must be called regularly. */
   step(): void {
     this.#server.serveWaiting();
-    const { clock, links, log, signer } = this.#deps;
+    const { clock, links, signer } = this.#deps;
     const { monotonicMs: now } = clock.now();
     const gap = this.#gaps.at(-1);
     if (gap === undefined || now < this.#nextAtMs) return;
@@ -91,10 +91,7 @@ export class LostEntryFetcher {
     const peers = [...links.peers()].filter(([, { connected }]) => connected);
     const { to: head } = gap;
     if (++this.#attempts >= WARN_AFTER && Number.isInteger(Math.log2(this.#attempts)))
-      log('warn', 'entries-missing', `no peer has returned the lost entry ${head.index} yet`, {
-        linked: peers.length,
-        hash: head.hash,
-      });
+      this.#warnOfMissing(head, peers.length);
     const [peer] = peers[this.#failedRequests % peers.length] ?? [];
     if (peer === undefined) return;
     // Each failure halves the number of requested entries, because a valid answer must cover the whole range, at least
@@ -105,6 +102,15 @@ export class LostEntryFetcher {
     const rounds = Math.floor(this.#failedRequests / peers.length);
     this.#nextAtMs = now + backoffMs(ANSWER_TIMEOUT, rounds);
     links.sendToPeer(peer, encodePeerMessage(signer.signBody({ kind: 'fetch-entries', body })));
+  }
+
+  #warnOfMissing({ index, hash }: Gap['to'], linked: number): void {
+    const { knownEpochs, log } = this.#deps;
+    const text =
+      knownEpochs.configuration.members.length > 1
+        ? `no peer has returned the lost entry ${index} yet`
+        : `entry ${index} is lost, and this node has no peers that could return it: stop the node, and restore a backup`;
+    log('warn', 'entries-missing', text, { linked, hash });
   }
 
   /**
