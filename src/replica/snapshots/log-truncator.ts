@@ -1,6 +1,8 @@
-/** K4: truncates the log once the checkpoint entry of one of this node's snapshots is committed. */
+/** K4: truncates the log once a checkpoint entry is committed, as far as this node's snapshots replace the entries. */
 import { checkpointOf } from '../../consensus/model/entry.ts';
+import type { EntryHeader } from '../../consensus/model/header.ts';
 import type { Epoch, Hash } from '../../consensus/model/ids.ts';
+import type { Position } from '../../consensus/model/position.ts';
 import type { CheckpointedSnapshot } from './checkpoint-entries.ts';
 import type { CertifiedSnapshot } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
@@ -10,6 +12,7 @@ import type { LocalSnapshot } from './snapshot-builder.ts';
 interface TruncationOwner {
   readonly own: RetainedSnapshots;
   readonly isStopped: () => boolean;
+  readonly previousOrigin: () => Position | null;
   /** Called when the log's base record durably names this snapshot. */
   readonly onTruncated: (own: LocalSnapshot) => void;
   readonly onFailure: (error: unknown) => void;
@@ -31,17 +34,44 @@ export class LogTruncator {
     return snapshotFileDigests(this.#truncating);
   }
 
-  /** Starts a truncation for the first of these snapshots that this node has, unless one is under way. */
+  /**
+   * Starts a truncation for the first of these snapshots that this node has, unless one is under way. If it has none,
+   * it still deletes what the other nodes delete, as far as its named snapshot reaches.
+   */
   review(committed: readonly CheckpointedSnapshot[]): void {
     const { own, onFailure } = this.#owner;
     const next = committed.find(
       (each) => own.at(each.index)?.snapshot === each.snapshot && this.isNewer(each),
     );
-    if (next === undefined || this.#truncating !== null) return;
-    this.#truncating = own.at(next.index) as LocalSnapshot;
-    void this.#truncate(next, this.#truncating)
+    const snapshot = next === undefined ? this.#namedIfOverdue() : own.at(next.index);
+    if (snapshot === undefined || this.#truncating !== null) return;
+    this.#truncating = snapshot;
+    void (next === undefined ? this.#truncateToNamed(snapshot) : this.#truncate(next, snapshot))
       .catch(onFailure)
       .finally(() => (this.#truncating = null));
+  }
+
+  /** The named snapshot, if a later one has a checkpoint entry, and the log still holds entries that it replaces. */
+  #namedIfOverdue(): LocalSnapshot | undefined {
+    const { own, previousOrigin } = this.#owner;
+    const { base } = this.#deps.store;
+    if (base === null || own.named?.snapshot !== checkpointOf(base.checkpoints).snapshot) return;
+    const { index } = own.named.position;
+    return base.header.index < index && index <= (previousOrigin()?.index ?? 0)
+      ? own.named
+      : undefined;
+  }
+
+  async #truncateToNamed(named: LocalSnapshot): Promise<void> {
+    const { store } = this.#deps;
+    const { own, isStopped, onTruncated } = this.#owner;
+    await store.idle();
+    if (isStopped() || store.base === null || this.#namedIfOverdue() !== named) return;
+    const base = { ...store.base, header: named.manifest.header };
+    await store.compact(base);
+    if (store.base !== base) return;
+    own.dropPrevious();
+    onTruncated(named);
   }
 
   /**
@@ -65,15 +95,25 @@ export class LogTruncator {
     const certificate = await store.readCertificate(index);
     const hasEnded = checkpointOf(checkpoints).epoch < epoch();
     if (certificate === null && !hasEnded) return;
+    const before = await this.#headerBefore(snapshot);
     await store.idle();
     // K6: check again, because the node may have installed another snapshot during the waits above.
     if (isStopped() || own.at(next.index) !== snapshot || !this.isNewer(next)) return;
     const deleted = store.base?.header ?? epochs.beginningOf(0 as Epoch).header;
-    const before = own.named?.manifest.header ?? deleted;
-    const header = before.index > deleted.index && before.index < next.index ? before : deleted;
+    const header = before !== undefined && before.index > deleted.index ? before : deleted;
     const commit = { index, certificate: hasEnded ? null : certificate };
     const base = { header, checkpoints, commit };
     await store.compact(base);
     if (store.base === base) onTruncated(snapshot);
+  }
+
+  /** The last entry of the snapshot before this one: the named one, or a later one that this node has missed. */
+  async #headerBefore({ position, manifest }: LocalSnapshot): Promise<EntryHeader | undefined> {
+    const named = this.#owner.own.named?.manifest.header;
+    const origin = this.#owner.previousOrigin();
+    if (origin === null || origin.index <= (named?.index ?? 0))
+      return named !== undefined && named.index < position.index ? named : undefined;
+    if (origin.index >= position.index) return manifest.header;
+    return (await this.#deps.store.readAncestors(origin.index, origin, 0)).headers[0];
   }
 }

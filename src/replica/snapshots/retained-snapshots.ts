@@ -8,7 +8,7 @@ import { limits } from '../../base/limits.ts';
 
 export class RetainedSnapshots {
   #named: LocalSnapshot | null = null;
-  /** The previous value of `#named`. It is kept because peers may still be downloading it. */
+  /** The previous value of `#named`. It is kept until the next truncation, because peers may still be downloading it. */
   #previous: LocalSnapshot | null = null;
   #newest: readonly LocalSnapshot[] = [];
 
@@ -52,6 +52,10 @@ export class RetainedSnapshots {
     if (own.snapshot !== this.#named?.snapshot) this.#previous = this.#named;
     this.#named = own;
     this.#newest = this.#newest.filter(({ position }) => position.index > own.position.index);
+  }
+
+  dropPrevious(): void {
+    this.#previous = null;
   }
 
   /** Records that the node's state was replaced by this snapshot. */

@@ -14,6 +14,7 @@ import {
   type SnapshotManagerDeps,
   type SnapshotSizeSettings,
 } from './ports.ts';
+import type { LocalSnapshot } from './snapshot-builder.ts';
 
 export interface DueSnapshot {
   /** An `aligned` snapshot is the fallback for nodes whose origins differ. */
@@ -26,8 +27,8 @@ interface SnapshotScheduleDeps extends Pick<
   SnapshotManagerDeps,
   'store' | 'epochs' | 'sizes' | 'onLogUnreadable'
 > {
-  /** The size of this node's snapshot at an index; 0 if it has none, so that it skips no mark. */
-  readonly bytesAt: (index: LogIndex) => number;
+  /** The oldest snapshot that this node has at or above an index. */
+  readonly ownFrom: (index: LogIndex) => LocalSnapshot | undefined;
   /** The size of this node's newest snapshot. */
   readonly stateBytes: () => number;
 }
@@ -42,7 +43,8 @@ const READ_BYTES = 262_144;
 export class SnapshotSchedule {
   readonly #deps: SnapshotScheduleDeps;
   readonly #sizes: SnapshotSizeSettings;
-  #origin = 0 as LogIndex;
+  #origin!: Position;
+  #previousOrigin: Position | null = null;
   /** `#bytes` is the size of the entries above the origin, up to the index `#counted`. */
   #counted = 0;
   #bytes = 0;
@@ -61,13 +63,21 @@ export class SnapshotSchedule {
     this.reset();
   }
 
+  /** K4: the origin before the present one; null if the origin has not moved since the last `reset`. */
+  get previousOrigin(): Position | null {
+    return this.#previousOrigin;
+  }
+
   /** Counts again from the snapshot that the log names, or from the genesis. Called when the state was replaced. */
   reset(): void {
     const { store, epochs } = this.#deps;
     const { base } = store;
-    const named = base ? checkpointOf(base.checkpoints) : epochs.beginningOf(0 as Epoch).header;
+    const named = base
+      ? checkpointOf(base.checkpoints)
+      : positionOf(epochs.beginningOf(0 as Epoch));
     this.#offsets.clear();
-    this.#moveOrigin(named.index);
+    this.#previousOrigin = null;
+    this.#moveOrigin(named);
   }
 
   /** Returns the snapshot that is due after this entry, if any. */
@@ -78,7 +88,7 @@ export class SnapshotSchedule {
     const isNext = this.#reading === null && index === this.#counted + 1;
     if (!isNext) this.#readUpTo(positionOf(entry));
     const mark = isNext ? this.#count(entry) : 0;
-    const due = (isBackupOrder ? this.#dueAtOrder(entry) : null) ?? this.#dueAtMark(mark);
+    const due = (isBackupOrder ? this.#dueAtOrder(entry) : null) ?? this.#dueAtMark(mark, index);
     if (!isNext) return due;
     const any = due ?? this.#dueAtAlignedIndex(index);
     if (any !== null) this.#offsets.set(index, this.#bytes);
@@ -94,11 +104,21 @@ export class SnapshotSchedule {
   }
 
   /** A snapshot should cost less than the log that it replaces. All nodes that have the origin agree on its size. */
-  #dueAtMark(mark: number): DueSnapshot | null {
-    const origin = this.#origin;
+  #dueAtMark(mark: number, index: LogIndex): DueSnapshot | null {
+    const origin = this.#origin.index;
     const isWorthwhile = (): boolean =>
-      mark >= snapshotSpacingBytes(this.#deps.bytesAt(origin), this.#sizes);
+      mark >= snapshotSpacingBytes(this.#originBytes(origin, index), this.#sizes);
     return mark > 0 && isWorthwhile() ? { cause: 'mark', isWorthwhile } : null;
+  }
+
+  /**
+   * The origin's size, or else a low estimate, so that this node takes the snapshot at `due` if the others do. Half of
+   * a snapshot between the two is low enough, unless the state grows faster than the log.
+   */
+  #originBytes(origin: LogIndex, due: LogIndex): number {
+    const own = this.#deps.ownFrom(origin);
+    if (own === undefined || own.position.index >= due) return 0;
+    return own.position.index === origin ? own.manifest.bytes : own.manifest.bytes / 2;
   }
 
   /**
@@ -109,7 +129,7 @@ export class SnapshotSchedule {
   #dueAtAlignedIndex(index: LogIndex): DueSnapshot | null {
     const spacingBytes = snapshotSpacingBytes(this.#deps.stateBytes(), this.#sizes);
     if (this.#bytes < OVERDUE_SPACINGS * spacingBytes) return null;
-    const power = 2 ** Math.floor(Math.log2(index - this.#origin));
+    const power = 2 ** Math.floor(Math.log2(index - this.#origin.index));
     return index % power === 0 ? { cause: 'aligned', isWorthwhile: () => true } : null;
   }
 
@@ -126,16 +146,18 @@ export class SnapshotSchedule {
   }
 
   #followCheckpointEntry({ content }: Entry): void {
-    const index = content.kind === 'checkpoint' ? checkpointOf(content.checkpoints).index : null;
-    if (index !== null && index > this.#origin) this.#moveOrigin(index);
+    const next = content.kind === 'checkpoint' ? checkpointOf(content.checkpoints) : null;
+    if (next === null || next.index <= this.#origin.index) return;
+    this.#previousOrigin = this.#origin;
+    this.#moveOrigin(next);
   }
 
   /** If this node did not find the new origin due, it must read the entries above it again. */
-  #moveOrigin(index: LogIndex): void {
+  #moveOrigin({ index, hash }: Position): void {
     const offset = this.#offsets.get(index);
     const later = offset === undefined ? [] : [...this.#offsets].filter(([at]) => at > index);
     this.#offsets = new Map(later.map(([at, bytes]) => [at, bytes - (offset ?? 0)]));
-    this.#origin = index;
+    this.#origin = { index, hash };
     this.#orders = 0;
     if (offset !== undefined) return void (this.#bytes -= offset);
     this.#counted = index;

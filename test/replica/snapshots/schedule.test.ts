@@ -30,7 +30,7 @@ class Log {
   }
 
   /** The schedule of a node that starts now, and whose log names the snapshot at `named`. */
-  start(named: number | null = null, stateBytes = 0): SnapshotSchedule {
+  start(named: number | null = null, stateBytes = 0, ownAt?: number): SnapshotSchedule {
     return new SnapshotSchedule({
       sizes: SIZES,
       epochs: { beginningOf: () => this.entries[0] } as never,
@@ -40,7 +40,8 @@ class Log {
           this.entries.slice(from - 1, Math.min(to.index, from + 2)),
       } as never,
       onLogUnreadable: (error) => expect.unreachable(String(error)),
-      bytesAt: () => stateBytes,
+      ownFrom: (index) =>
+        ({ position: { index: ownAt ?? index }, manifest: { bytes: stateBytes } }) as never,
       stateBytes: () => stateBytes,
     });
   }
@@ -66,6 +67,14 @@ test('K1: snapshots are due at doubling marks, from twice the size of the state 
   expect(await log.grow(90, [log.start(), log.start(null, 150)])).toEqual([
     [11, 21, 41, 81],
     [41, 81],
+  ]);
+});
+
+test('K1: a node that lacks the origin skips only the later marks below the size of its next snapshot', async () => {
+  const log = new Log();
+  expect(await log.grow(170, [log.start(null, 500), log.start(null, 500, 21)])).toEqual([
+    [161],
+    [11, 21, 81, 161],
   ]);
 });
 

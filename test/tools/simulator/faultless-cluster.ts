@@ -5,7 +5,7 @@ import type { TraitorPlan } from '../../../src/tools/simulator/adversary/random-
 import type { ReconfigurationPlan } from '../../../src/tools/simulator/changes/change-plan.ts';
 import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
 import type { SimNode } from '../../../src/tools/simulator/node/node.ts';
-import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES, type SimPlan } from '../../../src/tools/simulator/plan.ts';
 import { randomSimPlan } from '../../../src/tools/simulator/random-plan.ts';
 import type { SimSnapshotPlan } from '../../../src/tools/simulator/snapshot-plan.ts';
 import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
@@ -37,13 +37,8 @@ export const FREQUENT_SNAPSHOTS: SimSnapshotPlan = {
   liesAlone: false,
 };
 
-/** Starts four nodes, and their clients. */
-export async function faultlessCluster(
-  changes: ReconfigurationPlan,
-  clients = 1,
-  snapshots: SimSnapshotPlan | null = null,
-  traitors: readonly TraitorPlan[] = [],
-): Promise<SimCluster> {
+/** Four nodes and one client. */
+export function faultlessPlan(): SimPlan {
   const drawn = randomSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
   const quick = {
     syncMsMax: 1,
@@ -53,7 +48,17 @@ export async function faultlessCluster(
     thinkMsMax: 200,
   };
   const none = { programs: 0, faultyClients: 0, etcd: null };
-  const plan = { ...drawn, ...quick, ...none, clients, traitors, changes, snapshots };
+  return { ...drawn, ...quick, ...none, clients: 1, changes: null, snapshots: null };
+}
+
+/** Starts four nodes, and their clients. */
+export async function faultlessCluster(
+  changes: ReconfigurationPlan,
+  clients = 1,
+  snapshots: SimSnapshotPlan | null = null,
+  traitors: readonly TraitorPlan[] = [],
+): Promise<SimCluster> {
+  const plan = { ...faultlessPlan(), clients, traitors, changes, snapshots };
   const world = new SimCluster(plan, new Random(1), NODE_RUNTIME);
   for (const node of world.nodes) node.start();
   world.clients.resume();
