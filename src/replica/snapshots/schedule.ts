@@ -14,7 +14,6 @@ import {
   type SnapshotManagerDeps,
   type SnapshotSizeSettings,
 } from './ports.ts';
-import type { LocalSnapshot } from './snapshot-builder.ts';
 
 export interface DueSnapshot {
   /** An `aligned` snapshot is the fallback for nodes whose origins differ. */
@@ -28,7 +27,9 @@ interface SnapshotScheduleDeps extends Pick<
   'store' | 'epochs' | 'sizes' | 'onLogUnreadable'
 > {
   /** The oldest snapshot that this node has at or above an index. */
-  readonly ownFrom: (index: LogIndex) => LocalSnapshot | undefined;
+  readonly ownFrom: (
+    index: LogIndex,
+  ) => { readonly position: Position; readonly manifest: { readonly bytes: number } } | undefined;
   /** The size of this node's newest snapshot. */
   readonly stateBytes: () => number;
 }

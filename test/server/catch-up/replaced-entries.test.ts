@@ -46,7 +46,10 @@ function flipBitIn(value: Buffer): void {
 async function expectAllData(cluster: string, store: string): Promise<readonly string[]> {
   const codes: string[] = [];
   const stop = AbortSignal.timeout(20_000);
-  await using _ = await startNode({ store }, { log: (_, code) => void codes.push(code), stop });
+  await using _ = await startNode(
+    { store },
+    { log: (_level, code) => void codes.push(code), stop },
+  );
   await using client = openClient(await readCluster(stage.path(cluster)));
   const { items } = await client.scanPage({});
   expect(items.map(({ value }) => Buffer.from(value as Uint8Array))).toEqual([ABOVE, BELOW]);
