@@ -1,5 +1,8 @@
 /** A histogram of durations. The difference between two readings shows how long the operations between them took. */
 
+/** The longest delay that a timer supports, about 25 days. With a longer one, it fires after a millisecond. */
+export const TIMER_DELAY_MS_MAX = 2_147_483_647;
+
 /** Upper bounds of the buckets in milliseconds; one more bucket counts longer durations. */
 export const HISTOGRAM_BUCKETS_MS = [
   1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1_000, 2_000, 5_000,

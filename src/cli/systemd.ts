@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { errorText } from '../base/text.ts';
+import { TIMER_DELAY_MS_MAX } from '../base/durations.ts';
 import type { Logger } from '../replica/ports.ts';
 import type { CliRuntime } from './runtime.ts';
 
@@ -35,7 +36,8 @@ export function createSystemdNotifier(
   // systemd restarts a process that sends nothing for `WATCHDOG_USEC`, so this process sends a keep-alive at half that
   // interval.
   const isForThis = Number(env['WATCHDOG_PID'] ?? process.pid) === process.pid;
-  const everyMs = isForThis ? Number(env['WATCHDOG_USEC'] ?? 0) / 1_000 / 2 : 0;
+  const watchdogMs = isForThis ? Number(env['WATCHDOG_USEC'] ?? 0) / 1_000 : 0;
+  const everyMs = Math.min(watchdogMs / 2, TIMER_DELAY_MS_MAX);
   let watchdog: NodeJS.Timeout | undefined;
   return {
     ready: () => {

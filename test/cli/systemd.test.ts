@@ -41,6 +41,16 @@ test('systemd is notified that a node is ready, that it is alive, and that it st
   expect(log).not.toHaveBeenCalled();
 });
 
+test('a watchdog of a year does not overflow the timer, which would then fire every millisecond', () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
+  const WATCHDOG_USEC = String(365 * 86_400e6);
+  const env = { PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify', WATCHDOG_USEC };
+  createSystemdNotifier(env, () => undefined).ready();
+  const beginMs = Date.now();
+  vi.advanceTimersToNextTimer();
+  expect(Date.now() - beginMs).toBeGreaterThan(86_400_000);
+});
+
 test('the watchdog of another process gets no messages, and without a service manager there are none', async () => {
   const log = vi.fn<Logger>();
   const env = environment({ WATCHDOG_USEC: '2000', WATCHDOG_PID: '1' });

@@ -1,4 +1,5 @@
 /** Parses `grpc-timeout` and encodes `grpc-message`. */
+import { TIMER_DELAY_MS_MAX } from '../../../base/durations.ts';
 import { EtcdError } from '../errors.ts';
 
 export const MS_BY_GRPC_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
@@ -9,10 +10,8 @@ export const MS_BY_GRPC_TIMEOUT_UNIT: Readonly<Record<string, number>> = {
   u: 0.001,
   n: 0.000_001,
 };
-/** The longest delay that a timer supports. Later deadlines are ignored. */
-export const TIMER_DELAY_MS_MAX = 2_147_483_647;
 
-/** The timeout in milliseconds; null if the header sets no deadline. @throws EtcdError */
+/** The timeout in milliseconds; null if the header sets no deadline, or one beyond any timer. @throws EtcdError */
 export function parseGrpcTimeout(header: string | undefined): number | null {
   if (header === undefined) return null;
   const [, digits, unit = ''] = /^(\d{1,8})([HMSmun])$/u.exec(header) ?? [];
