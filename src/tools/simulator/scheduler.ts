@@ -60,9 +60,14 @@ export class VirtualTimeScheduler {
     return event;
   }
 
+  /** Lets time pass without any event, as on suspended machines. The events that were due meanwhile run late. */
+  skip(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   step(): void {
     const event = this.#take();
-    this.#nowMs = event.atMs;
+    this.#nowMs = Math.max(this.#nowMs, event.atMs);
     this.steps++;
     event.run?.();
   }
