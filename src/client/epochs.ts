@@ -5,7 +5,7 @@
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { verifyEpochs, type VerifiedEpochs } from '../crypto/epochs.ts';
+import { shareClientRecords, verifyEpochs, type VerifiedEpochs } from '../crypto/epochs.ts';
 import { createWireContext } from '../wire/context.ts';
 import { decodeEpochProof, encodeEpochProof } from '../wire/epoch-proof.ts';
 import type { Genesis } from '../wire/genesis.ts';
@@ -23,7 +23,7 @@ export type EpochsResult =
 export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): EpochsResult {
   checkArguments('parseEpochs', arguments);
   const context = createWireContext(genesis, deps.digest);
-  const texts = textsIn(text);
+  const texts = epochTextsIn(text);
   if (typeof texts === 'string') return { ok: false, reason: texts };
   const proofs: EpochProof[] = [];
   for (const each of texts) {
@@ -31,6 +31,7 @@ export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): Ep
     const proof = bytes === null ? null : decodeEpochProof(bytes, context);
     if (proof?.ok !== true)
       return { ok: false, reason: `epoch ${proofs.length + 1}: ${proof?.reason ?? 'not base64'}` };
+    shareClientRecords((proofs.at(-1) ?? genesis).entry, proof.value.entry);
     proofs.push(proof.value);
   }
   const epochs = verifyEpochs(genesis, proofs, deps);
@@ -49,7 +50,7 @@ export function requireValidEpochs(
 }
 
 /** Returns the base64 proofs in the text of an `epochs.json`, or an error text. */
-function textsIn(text: string): readonly string[] | string {
+export function epochTextsIn(text: string): readonly string[] | string {
   try {
     const { epochs } = toJsonFields(parseJson(text));
     if (Array.isArray(epochs) && epochs.every((each) => typeof each === 'string')) return epochs;

@@ -2,9 +2,8 @@
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import {
-  epochOfCurrentKey,
-  memberOf,
   findPromotedStandby,
+  type ClientRecord,
   type Configuration,
 } from '../consensus/model/configuration.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
@@ -22,6 +21,7 @@ import type {
 import { checkEpochProof } from './change.ts';
 import type { Ed25519 } from './ed25519.ts';
 import { Keyring } from './keyring.ts';
+import { Listings, type ClientKeyRotation } from './listings.ts';
 import {
   SignatureChecker,
   type SignatureCheckerDeps,
@@ -34,12 +34,6 @@ export interface HandshakeEpochDeps {
   readonly verify: Ed25519['verify'];
   /** Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. */
   readonly follow: (proof: EpochProof) => string | null;
-}
-
-/** When a client's previous key and its current key were added to the configuration, in milliseconds since 1970. */
-export interface ClientKeyRotation {
-  readonly formerMs: number;
-  readonly sinceMs: number;
 }
 
 const VERIFIED_FOR: unique symbol = Symbol('the cluster whose genesis proves these epochs');
@@ -94,13 +88,11 @@ export class EpochHistory {
   readonly #genesis: Entry;
   /** The proofs of epoch 1 and all later ones. */
   readonly #proofs: EpochProof[] = [];
-  /** Every key that was ever listed, by the id of its owner, the newest first. */
-  readonly #nodeKeys = new Map<string, readonly PublicKey[]>();
-  readonly #clientKeys = new Map<string, readonly PublicKey[]>();
+  readonly #listings = new Listings();
 
   constructor(genesis: Entry, proofs?: VerifiedEpochs) {
     this.#genesis = genesis;
-    this.#recordKeys(configurationOfEntry(genesis));
+    this.#listings.add(genesis);
     for (const proof of proofs ?? []) this.add(proof);
   }
 
@@ -120,17 +112,13 @@ export class EpochHistory {
     return configurationOfEntry(this.current);
   }
 
-  /** The configurations of all known epochs, the newest last. */
-  get #configurations(): readonly Configuration[] {
-    return [this.#genesis, ...this.#proofs.map(({ entry }) => entry)].map(configurationOfEntry);
-  }
-
   /** Adds a proof that this node has committed or verified itself. Use `follow` for unverified proofs. */
   add(proof: EpochProof): void {
     const next = configurationOfEntry(proof.entry);
     assert(next.epoch === this.#proofs.length + 1, 'epochs follow one another');
+    shareClientRecords(this.current, proof.entry);
     this.#proofs.push(proof);
-    this.#recordKeys(next);
+    this.#listings.add(proof.entry);
   }
 
   /**
@@ -171,13 +159,18 @@ export class EpochHistory {
 
   /** The most recent name of a client; null if no configuration ever listed it. */
   nameOf(id: ClientId): string | null {
-    const clients = this.#configurations.flatMap((each) => each.clients);
-    return clients.findLast((client) => client.id === id)?.name ?? null;
+    return this.#listings.clients.get(id)?.client.name ?? null;
   }
 
   /** The proof that ended the epoch of the committed entry at `index`; null if that epoch has not ended. */
   endAbove(index: LogIndex): EpochProof | null {
-    return this.#proofs.find(({ entry }) => entry.header.index >= index) ?? null;
+    let [low, high] = [0, this.#proofs.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#proofs[middle] as EpochProof).entry.header.index >= index) high = middle;
+      else low = middle + 1;
+    }
+    return this.#proofs[low] ?? null;
   }
 
   forHandshakes(
@@ -196,10 +189,9 @@ export class EpochHistory {
    * null for a node, because a removed node serves its peers until they can continue without it (G8).
    */
   whyRemoved(role: PeerOrClient, id: string): string | null {
-    const lists = ({ clients }: Configuration): boolean => clients.some((each) => each.id === id);
-    if (role === 'peer' || lists(this.configuration)) return null;
-    const until = this.#configurations.findLast(lists)?.epoch ?? 0;
-    return `this client was removed in epoch ${until + 1}; the current epoch is ${this.configuration.epoch}`;
+    const until = this.#listings.clients.get(id)?.epoch;
+    if (role === 'peer' || until === this.configuration.epoch) return null;
+    return `this client was removed in epoch ${(until ?? 0) + 1}; the current epoch is ${this.configuration.epoch}`;
   }
 
   /**
@@ -207,7 +199,7 @@ export class EpochHistory {
    * from before its removal (L1).
    */
   isListedSince(id: NodeId, epoch: Epoch): boolean {
-    return this.#configurations.slice(epoch).some((each) => memberOf(each, id) !== null);
+    return (this.#listings.nodes.get(id)?.epoch ?? -1) >= epoch;
   }
 
   /**
@@ -215,8 +207,7 @@ export class EpochHistory {
    * other key of the node was replaced or withdrawn, and may have been stolen.
    */
   latestKeysOf(id: NodeId): readonly PublicKey[] {
-    const last = this.#configurations.findLast((each) => memberOf(each, id) !== null);
-    const { nextKey = null, publicKey = null } = (last && memberOf(last, id)) ?? {};
+    const { nextKey = null, publicKey = null } = this.#listings.nodes.get(id)?.member ?? {};
     return [nextKey, publicKey].filter((key) => key !== null);
   }
 
@@ -225,54 +216,55 @@ export class EpochHistory {
     return this.latestKeysOf(id).some((each) => equalBytes(each, key));
   }
 
-  /** V1: the epoch in which a member got its current key. */
+  /** V1: the epoch in which a member got its current key; the newest epoch for any other node. */
   keySince(id: NodeId): Epoch {
-    return epochOfCurrentKey(this.#configurations, id);
+    const { epoch } = this.configuration;
+    const node = this.#listings.nodes.get(id);
+    return node?.epoch === epoch ? node.keySince : epoch;
+  }
+
+  /** V4: how many keys the nodes have had. */
+  get nodeKeyCount(): number {
+    return this.#listings.nodeKeyCount;
   }
 
   /** W14: for each client name whose key was replaced, when the previous key and the current key were added. */
   get keyChanges(): ReadonlyMap<string, ClientKeyRotation> {
-    const listed = new Map<string, { readonly key: PublicKey; readonly sinceMs: number }>();
-    const changes = new Map<string, ClientKeyRotation>();
-    for (const entry of [this.#genesis, ...this.#proofs.map((proof) => proof.entry)])
-      for (const { name, publicKey: key } of configurationOfEntry(entry).clients) {
-        const former = listed.get(name);
-        if (former !== undefined && equalBytes(former.key, key)) continue;
-        const sinceMs = entry.header.timestamp;
-        listed.set(name, { key, sinceMs });
-        if (former !== undefined) changes.set(name, { formerMs: former.sinceMs, sinceMs });
-      }
-    return changes;
+    return this.#listings.keyChanges;
   }
 
   /** The standby that replaced a voter; null if none did. */
   replacementOf(id: NodeId): NodeId | null {
-    return findPromotedStandby(this.#configurations, id);
+    const last = this.#listings.nodes.get(id)?.votedIn ?? null;
+    if (last === null || last === this.configuration.epoch) return null;
+    const around = [last, (last + 1) as Epoch].map((epoch) => this.configurationOf(epoch));
+    return findPromotedStandby(around, id);
   }
 
   /** The last known address. */
   addressOf(id: NodeId): string | null {
-    const members = this.#configurations.flatMap((each) => each.members);
-    return members.findLast((member) => member.id === id)?.address ?? null;
+    return this.#listings.nodes.get(id)?.member.address ?? null;
   }
 
   /** L1: the keys with which a node or client may authenticate, the newest first. They include removed keys. */
   keysOf(role: PeerOrClient, id: string): readonly PublicKey[] {
-    return (role === 'peer' ? this.#nodeKeys : this.#clientKeys).get(id) ?? [];
+    if (role === 'peer') return this.#listings.nodes.get(id)?.keys ?? [];
+    const listing = this.#listings.clients.get(id);
+    return listing === undefined ? [] : [listing.client.publicKey];
   }
+}
 
-  #recordKeys({ members, clients }: Configuration): void {
-    for (const { id, publicKey, nextKey } of members) {
-      this.#recordNodeKey(id, publicKey);
-      if (nextKey !== null) this.#recordNodeKey(id, nextKey);
-    }
-    // A client id has only one key, because the id is derived from the key (C1).
-    for (const { id, publicKey } of clients)
-      if (!this.#clientKeys.has(id)) this.#clientKeys.set(id, [publicKey]);
-  }
-
-  #recordNodeKey(owner: string, key: PublicKey): void {
-    const known = this.#nodeKeys.get(owner) ?? [];
-    if (!known.some((other) => equalBytes(other, key))) this.#nodeKeys.set(owner, [key, ...known]);
+/**
+ * Each configuration repeats all clients, and a decoded client takes ten times its encoded size. So the configuration
+ * in `entry` gets the objects of the one in `before` in place of equal ones. Call this before the next entry is decoded.
+ */
+export function shareClientRecords(before: Entry, { content }: Entry): void {
+  if (content.kind !== 'configuration') return;
+  const known = new Map(configurationOfEntry(before).clients.map((client) => [client.id, client]));
+  const clients = content.configuration.clients as ClientRecord[];
+  for (const [at, client] of clients.entries()) {
+    const same = known.get(client.id);
+    if (same !== client && same?.name === client.name && same.role === client.role)
+      clients[at] = same;
   }
 }

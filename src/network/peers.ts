@@ -104,7 +104,8 @@ export class PeerTable {
     if (connection === null || currentKey === null) return false;
     const keys = this.#options.epochs.keysOf('peer', id);
     const ageOf = (each: PublicKey): number => keys.findIndex((known) => equalBytes(known, each));
-    return ageOf(key) > ageOf(currentKey);
+    // A key that is no longer among them is older than all.
+    return ageOf(currentKey) >= 0 && ageOf(key) > ageOf(currentKey);
   }
 
   /**

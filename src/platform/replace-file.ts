@@ -2,7 +2,7 @@
  * Replaces files atomically, also if the process is killed or the power fails: the content is written to another file,
  * synced, and renamed, and then the directory is synced.
  */
-import { link, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
+import { link, open, readdir, rename, rm, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { errorCode } from './error-code.ts';
@@ -10,7 +10,7 @@ import { errorCode } from './error-code.ts';
 /** After a crash, the file has either its old content or all of the new content. */
 export function replaceFile(
   path: string,
-  content: string | Uint8Array,
+  content: string | Uint8Array | readonly Uint8Array[],
   mode = 0o666,
 ): Promise<void> {
   return writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
@@ -38,7 +38,7 @@ export function createFile(path: string, text: string, mode: number): Promise<vo
 
 async function writeViaTemporary(
   path: string,
-  content: string | Uint8Array,
+  content: string | Uint8Array | readonly Uint8Array[],
   mode: number,
   name: (temporary: string, file: FileHandle) => Promise<void>,
 ): Promise<void> {
@@ -46,7 +46,7 @@ async function writeViaTemporary(
   try {
     await rm(temporary, { force: true });
     await using file = await open(temporary, 'wx', mode);
-    await file.writeFile(content);
+    await writeFile(file, content);
     await file.sync();
     await name(temporary, file);
   } catch (error) {

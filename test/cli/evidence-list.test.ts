@@ -158,6 +158,10 @@ describe('watch', () => {
       lines += news.formatUpdates(view(calm, { proven }), false).out.split('\n').length - 1;
     }
     expect(lines).toBe(4 * limits.evidencePerCulpritMax);
+    const withNextKey = { ...held('dd'), epoch: 9 as never };
+    expect(news.formatUpdates(view(calm, { proven: [withNextKey] }), false).out).toContain(
+      'epoch 9',
+    );
     expect(news.formatUpdates(view(calm, { proven: [held('cc', 'n3')] }), false).out).toContain(
       'n3 signed',
     );

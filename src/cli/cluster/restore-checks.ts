@@ -66,7 +66,7 @@ export function refuseOutdatedRequests(
       .flatMap(({ members }) => members)
       .flatMap(({ publicKey, nextKey }) => [publicKey, nextKey ?? publicKey].map(toHex)),
   );
-  const ofClients = keysOf(all.flatMap(({ clients }) => clients));
+  const ofClients = keysOf([...new Set(all.flatMap(({ clients }) => clients))]);
   const valid = keysOf([configuration, ...later.slice(-1)].flatMap(({ clients }) => clients));
   for (const { join, name, publicKey, file } of requests) {
     const isRevoked = ofClients.has(publicKey) && (join === 'node' || !valid.has(publicKey));

@@ -34,9 +34,11 @@ export class EvidenceWatchFormatter {
     };
   }
 
-  #isNew({ culprit, id }: HeldEvidence, { cluster }: ClusterEvidence): boolean {
-    const printed = this.#printed.get(culprit) ?? new Set<string>();
-    this.#printed.set(culprit, printed);
+  #isNew({ culprit, epoch, id }: HeldEvidence, { cluster }: ClusterEvidence): boolean {
+    // In another epoch, the node may have another key.
+    const signer = `${culprit} ${epoch}`;
+    const printed = this.#printed.get(signer) ?? new Set<string>();
+    this.#printed.set(signer, printed);
     const printedMax = cluster.nodes.length * limits.evidencePerCulpritMax;
     if (printed.has(id) || printed.size >= printedMax) return false;
     printed.add(id);

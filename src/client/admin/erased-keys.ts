@@ -2,9 +2,10 @@
  * Finds keys that nobody can sign with any more. A node erases its key when it is removed, and when it starts to vote
  * with another key (G8). A change that listed an erased key would never finish.
  */
-import { equalBytes } from '../../base/bytes.ts';
+import { equalBytes, toHex } from '../../base/bytes.ts';
 import type { Configuration, Member } from '../../consensus/model/configuration.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
+import { listPublicKeys } from '../../crypto/key.ts';
 
 /** Finds the member that has `key`. With `withNext`, a member that is about to change to `key` matches, too. */
 function ownerIn(
@@ -49,7 +50,15 @@ export function findErasedKeyOwner(
     ...members.map(({ id, publicKey, nextKey }) => [id, nextKey ?? publicKey] as const),
     ...clients.map(({ name, publicKey }) => [name, publicKey] as const),
   ];
+  // Only a key that is new can have been erased, and each search goes through all epochs.
+  const present = new Set(
+    history
+      .slice(-1)
+      .flatMap(listPublicKeys)
+      .map(({ publicKey }) => toHex(publicKey)),
+  );
   for (const [name, key] of listed) {
+    if (present.has(toHex(key))) continue;
     const reason = whyKeyWasErased(key, history, wasNext);
     if (reason !== null) return `${name} cannot be added: ${reason}`;
   }

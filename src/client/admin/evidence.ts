@@ -13,6 +13,7 @@ import {
   type UnprovenEvidence,
 } from './evidence-fetch.ts';
 import type { ProvenEvidence } from './evidence-proof.ts';
+import type { ClientIdentity } from '../identity.ts';
 import type { CallOptions } from '../ports.ts';
 import type { NodeReport } from '../status.ts';
 import { parseStatusReport } from '../../wire/report.ts';
@@ -32,21 +33,25 @@ export interface EvidenceReport {
   readonly nodes: readonly NodeReport[];
 }
 
+interface EvidenceReaderDeps extends Pick<EvidenceFetcherDeps, 'checker' | 'reads'> {
+  readonly identity: Pick<ClientIdentity, 'nodeKeyCount'>;
+}
+
 export class EvidenceReader {
-  readonly #deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>;
+  readonly #deps: EvidenceReaderDeps;
   /** A cache of verified evidence. An item stays cached as long as some node lists it. */
   readonly #proven = new Map<EvidenceId, ProvenEvidence>();
 
-  constructor(deps: Pick<EvidenceFetcherDeps, 'checker' | 'reads'>) {
+  constructor(deps: EvidenceReaderDeps) {
     this.#deps = deps;
   }
 
   async gather(nodes: readonly NodeReport[], options: CallOptions): Promise<EvidenceReport> {
-    const { checker, reads } = this.#deps;
+    const { checker, reads, identity } = this.#deps;
     const { signs } = checker;
     const proven = this.#proven;
     const unproven: UnprovenEvidence[] = [];
-    const named = holdersIn(nodes, unproven);
+    const named = holdersIn(nodes, limits.evidencePerCulpritMax * identity.nodeKeyCount, unproven);
     for (const id of proven.keys()) if (!named.has(id)) proven.delete(id);
     if (signs) await new EvidenceFetcher(options, { checker, reads, proven, unproven }).run(named);
     const held = [...proven.values()].map((evidence): HeldEvidence => {
@@ -58,13 +63,13 @@ export class EvidenceReader {
   }
 }
 
-/** The nodes that list each evidence id. Ids beyond the number that a node may store are ignored. */
+/** The nodes that list each evidence id. Ids beyond `namedMax`, the most that a node may store, are ignored. */
 function holdersIn(
   nodes: readonly NodeReport[],
+  namedMax: number,
   unproven: UnprovenEvidence[],
 ): ReadonlyMap<EvidenceId, readonly EvidenceHolder[]> {
   const holders = new Map<EvidenceId, EvidenceHolder[]>();
-  const namedMax = limits.evidencePerCulpritMax * nodes.length;
   for (const report of nodes) {
     if (!report.ok) continue;
     const { node } = report;

@@ -50,8 +50,9 @@ export function clusterEventsBetween(
     const text = `${replacedBy} has replaced ${id} as a voter`;
     return [{ type: 'exchange', text, detail: { node: id, by: replacedBy } }];
   });
+  const knownEvidence = new Set(before?.evidence.map(({ id }) => id));
   const evidence = now.evidence
-    .filter(({ id }) => before?.evidence.some((known) => known.id === id) !== true)
+    .filter(({ id }) => !knownEvidence.has(id))
     .map(({ id, culprit, text }) => ({ type: 'evidence', text, detail: { id, culprit } }) as const);
   const diverged = now.diverged
     .filter(({ node }) => before?.diverged.some((known) => known.node === node) !== true)

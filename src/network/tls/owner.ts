@@ -9,7 +9,8 @@ import { toHex } from '../../base/bytes.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
 import type { HelloFrame } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { EpochHistory, ClientKeyRotation } from '../../crypto/epochs.ts';
+import type { EpochHistory } from '../../crypto/epochs.ts';
+import type { ClientKeyRotation } from '../../crypto/listings.ts';
 import { parseAddress } from '../address.ts';
 
 export interface CertificateOwner {

@@ -1,5 +1,6 @@
 /** Collects a node's status report. */
 import { utf8 } from '../../base/bytes.ts';
+import { limits } from '../../base/limits.ts';
 import type { UsedSpace } from '../../base/space-limit.ts';
 import type { CoreStatus } from '../../consensus/core.ts';
 import { evidenceId, evidenceIdFieldsOf, type EvidenceId } from '../../consensus/model/evidence.ts';
@@ -58,11 +59,17 @@ function spaceOf(sums: readonly UsedSpace[]): Pick<StatusReport, 'space'> {
   return sums.length === 0 ? {} : { space: sums.map(({ prefix, used }) => ({ prefix, used })) };
 }
 
+/** Nodes keep evidence permanently (V1), but a report must fit into one answer. */
+function reportedEvidence({ evidence }: CoreStatus): CoreStatus['evidence'] {
+  if (evidence.length <= limits.evidencePerReportMax) return evidence;
+  return evidence.toSorted((a, b) => a.epoch - b.epoch).slice(-limits.evidencePerReportMax);
+}
+
 export function toWireStatusReport(
   status: LocalNodeStatus,
   { clusterId, digest }: Pick<WireContext, 'clusterId' | 'digest'>,
 ): StatusReport {
-  const evidence = status.core.evidence.map((body) => {
+  const evidence = reportedEvidence(status.core).map((body) => {
     const subject = evidenceIdFieldsOf(body);
     return { id: evidenceId(clusterId, subject, digest), ...subject };
   });
@@ -78,7 +85,7 @@ export function answerEvidenceQuery(
   { core }: LocalNodeStatus,
   { clusterId, digest }: WireContext,
 ): Uint8Array {
-  const body = core.evidence.find(
+  const body = reportedEvidence(core).find(
     (each) => evidenceId(clusterId, evidenceIdFieldsOf(each), digest) === id,
   );
   return encodeEvidenceAnswer(body ?? null);

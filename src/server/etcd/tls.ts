@@ -7,7 +7,7 @@ import { constants, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { ClientKeyRotation } from '../../crypto/epochs.ts';
+import type { ClientKeyRotation } from '../../crypto/listings.ts';
 import type { EtcdServerTlsOptions } from '../../etcd/api/open.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { parseAddress } from '../../network/address.ts';

@@ -100,6 +100,15 @@ test('V4, G6: a peer that lost evidence while it changed to the next epoch gets 
   ]);
 });
 
+test('V4: a peer gets the end of a list that takes more than a minute to send', () => {
+  const p = holding(5, 6, 7, 8);
+  p.forget();
+  p.connect(2, 3);
+  // Each tick sends one piece.
+  for (let round = 0; round < 4; round++) p.tick(30_000);
+  expect(toldTo(p, 3)).toEqual([5, 6, 7, 8]);
+});
+
 test('V4: evidence against one node does not displace evidence against another', () => {
   const p = new ScriptedPeers(2, 7);
   const max = limits.evidencePerCulpritMax;

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
-import type { ClientKeyRotation } from '../../../src/crypto/epochs.ts';
+import type { ClientKeyRotation } from '../../../src/crypto/listings.ts';
 import {
   issueCertFromRootCa,
   issueCertFromNodeCa,

@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import type { SecureClientSessionOptions } from 'node:http2';
 import { dirname } from 'node:path';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
-import type { ClientKeyRotation } from '../../../src/crypto/epochs.ts';
+import type { ClientKeyRotation } from '../../../src/crypto/listings.ts';
 import { nodeTlsFiles } from '../../../src/network/certificates/files.ts';
 import type { CertificateAndKey } from '../../../src/network/certificates/x509.ts';
 import { openEtcdTls } from '../../../src/server/etcd/tls.ts';
