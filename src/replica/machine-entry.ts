@@ -17,8 +17,13 @@ import type { LogStore } from './ports.ts';
 /** Returns a client's access role (C1); null if the configuration does not list the client. */
 export type ClientRoleLookup = (client: ClientId) => string | null;
 
+/** A replay needs the roles for each entry, and indexing a thousand clients costs more than executing an entry. */
+const ROLES = new WeakMap<Configuration, ReadonlyMap<ClientId, string>>();
+
 export function createClientRoleLookup(configuration: Configuration): ClientRoleLookup {
-  const roles = new Map(configuration.clients.map(({ id, role }) => [id, role]));
+  const { clients } = configuration;
+  const roles = ROLES.get(configuration) ?? new Map(clients.map(({ id, role }) => [id, role]));
+  ROLES.set(configuration, roles);
   return (client) => roles.get(client) ?? null;
 }
 
