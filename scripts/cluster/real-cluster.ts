@@ -48,6 +48,8 @@ export interface CliOptions {
   readonly stdin?: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly uid?: number;
+  /** The command line of another release. */
+  readonly program?: string;
 }
 
 /** Runs one command in its own process. */
@@ -55,7 +57,7 @@ export function runCliProcess(args: readonly string[], options: CliOptions): Pro
   return new Promise((resolve) => {
     const child = execFile(
       process.execPath,
-      [CLI_MAIN_PATH, ...args],
+      [options.program ?? CLI_MAIN_PATH, ...args],
       {
         cwd: options.cwd,
         env: { ...process.env, ...options.env },
@@ -99,12 +101,13 @@ export class RealCluster implements AsyncDisposable {
   static async make(
     size = DEFAULT_NODE_NAMES.length,
     flags: readonly string[] = [],
+    program: string = CLI_MAIN_PATH,
   ): Promise<RealCluster> {
     const cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-cluster-'));
     const cluster = new RealCluster(cwd, nodeNames(size));
     const ports = await findFreePorts('127.0.0.1', size);
     const addresses = ports.flatMap((port) => ['--address', `127.0.0.1:${port}`]);
-    const made = await runCliProcess(['init', 'c', ...addresses, ...flags], { cwd });
+    const made = await runCliProcess(['init', 'c', ...addresses, ...flags], { cwd, program });
     if (made.code !== 0) {
       await cluster[Symbol.asyncDispose]();
       throw new Error(made.err === '' ? `init ended with ${made.code}` : made.err);
@@ -142,10 +145,11 @@ export class RealCluster implements AsyncDisposable {
     id: string,
     directory: string = this.dataDirectory(id),
     flags: readonly string[] = [],
+    program: string = CLI_MAIN_PATH,
   ): NodeProcess {
     if (this.#isOver) throw new Error('cannot start a process: the cluster has been shut down');
     const log = openSync(path.join(this.cwd, `${id}.log`), 'a');
-    const child = fork(CLI_MAIN_PATH, ['start', directory, '--supervised', ...flags], {
+    const child = fork(program, ['start', directory, '--supervised', ...flags], {
       stdio: ['ignore', 'ignore', log, 'ipc'],
       // Drops the flags that the test runner gave this process.
       execArgv: [],

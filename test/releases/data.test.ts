@@ -2,7 +2,8 @@
  * Tests that the data of each release can be opened and used: a node's directory, and a backup.
  *
  * The released programs wrote the directories, in clusters of one node. Their keys are those of `testSecretKey`, and
- * are not stored. Each directory is in an archive from `tar -czf`, because a database is not text.
+ * are not stored. Each directory is in an archive from `tar -czf`, because a database is not text. From c985bc1 on,
+ * the key-value nodes were killed after a backup and one more write, and hold a value that has expired since.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync } from 'node:fs';
@@ -35,7 +36,11 @@ async function left(release: string): Promise<RealCluster> {
 
 const start = (store: string) => startNode({ store }, { log: () => undefined });
 
+const LONG = { tags: 'long' };
+
 const RECORDS = ['greeting kia ora', 'harbour/ship Resolution', 'visits 42'];
+const CHANGED = ['after the change', ...RECORDS];
+const LATEST = [...CHANGED, 'later than the backup'].sort();
 
 /** Reads all records, and writes more. Returns whether values can expire (X4). */
 async function readAndWrite(directory: string, records: readonly string[]): Promise<boolean> {
@@ -61,27 +66,39 @@ async function readAndWrite(directory: string, records: readonly string[]): Prom
 }
 
 test.for([
-  ['80091ea', RECORDS],
-  ['95fb82d', ['after the change', ...RECORDS]],
-  ['d914c6d', ['after the change', ...RECORDS]],
-] as const)('records that %s wrote', async ([release, records]) => {
+  // Nodes of these releases may still run beside this one, and would execute a put that expires differently.
+  ['80091ea', RECORDS, false],
+  ['95fb82d', CHANGED, false],
+  ['d914c6d', CHANGED, false],
+  ['c985bc1', LATEST, true],
+  ['2d4acdb', LATEST, true],
+  ['f3f6781', LATEST, true],
+] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
-  // Nodes of that release may still run beside this one, and would execute such a command differently.
-  expect(await readAndWrite(cluster.directory, records)).toBe(false);
+  expect(await readAndWrite(cluster.directory, records)).toBe(canExpire);
 });
 
-test('a backup that d914c6d made', async () => {
-  await using cluster = await left('d914c6d');
+test.for(['c985bc1', '2d4acdb', 'f3f6781'])(
+  'the log of %s replays to its state',
+  LONG,
+  async (release) => {
+    await using cluster = await left(release);
+    const { code, out } = await cluster.run(['audit', 'c/node1', '--cluster', 'c']);
+    expect([code, out]).toEqual([0, expect.stringContaining('matches a replay of the log')]);
+  },
+);
+
+async function restoreBackup(release: string): Promise<void> {
+  await using cluster = await left(release);
   const restored = await cluster.run(['restore', 'c/backup', '--to', 'new', '--cluster', 'c']);
   expect(restored.code).toBe(0);
   await using _ = await start(path.join(cluster.cwd, 'new/node1'));
-  const all = ['after the change', ...RECORDS];
-  expect(await readAndWrite(path.join(cluster.cwd, 'new'), all)).toBe(true);
-});
+  expect(await readAndWrite(path.join(cluster.cwd, 'new'), CHANGED)).toBe(true);
+}
 
-test('keys with their history and leases that the etcd service of d914c6d wrote', async () => {
-  await using cluster = await left('d914c6d-etcd');
+async function useEtcdData(release: string): Promise<void> {
+  await using cluster = await left(`${release}-etcd`);
   const [port = 0] = await findFreePorts('127.0.0.1', 1);
   const call = async (name: string, body: object): Promise<unknown> => {
     const asked = { method: 'POST', body: JSON.stringify(body) };
@@ -101,4 +118,13 @@ test('keys with their history and leases that the etcd service of d914c6d wrote'
   });
   expect(await call('lease/revoke', { ID: '7' })).toMatchObject({ header: { revision: '7' } });
   expect(await call('kv/range', { ...all, count_only: true })).toMatchObject({ count: '1' });
-});
+}
+
+for (const release of ['d914c6d', 'c985bc1', '2d4acdb', 'f3f6781']) {
+  // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
+  const options = release === 'd914c6d' ? {} : LONG;
+  test(`a backup that ${release} made`, options, () => restoreBackup(release));
+  test(`keys, history and leases that the etcd service of ${release} wrote`, options, () =>
+    useEtcdData(release),
+  );
+}

@@ -1,0 +1,58 @@
+/** Builds the last release from the Git history, with the packages of its own lock file. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { root, run } from '../../scripts/run.mjs';
+import type * as Library from '../../src/library/index.ts';
+
+export const LAST_RELEASE = {
+  version: '0.5.0',
+  commit: 'f3f67818aaae6975504f1188f601d857a8a636ea',
+};
+
+export interface Release {
+  readonly version: string;
+  /** The path of its command line. */
+  readonly program: string;
+  readonly library: Pick<typeof Library, 'openClient' | 'readCluster'>;
+}
+
+/** @throws Error if the repository lacks the release's commit, or the build fails */
+export async function buildLastRelease(repository = root): Promise<Release & Disposable> {
+  const { version, commit } = LAST_RELEASE;
+  const found = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository });
+  if (found.status !== 0)
+    throw new Error(
+      `this test cannot run without the Git history, because it builds release ${version} from commit ${commit}: use a full clone, or run git fetch --unshallow`,
+    );
+  const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-last-release-'));
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  const step = async (cwd: string, program: string, ...args: string[]): Promise<void> => {
+    const { status, output } = await run(program, args, { cwd });
+    if (status === 0) return;
+    remove();
+    throw new Error(`cannot build release ${version}: ${program} ${args.join(' ')}\n${output}`);
+  };
+  await step(repository, 'git', 'archive', `--output=${directory}/source.tar`, commit);
+  await step(directory, 'tar', '-xf', 'source.tar');
+  await step(
+    directory,
+    'npm',
+    'ci',
+    '--include=dev',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+  );
+  await step(directory, 'npm', 'exec', '--', 'tsc', '-b', 'src/server', '--noCheck');
+  return {
+    version,
+    program: path.join(directory, 'dist/cli/main.js'),
+    // The test runner would transform the files of an `import()`.
+    library: createRequire(import.meta.url)(
+      path.join(directory, 'dist/library/index.js'),
+    ) as Release['library'],
+    [Symbol.dispose]: remove,
+  };
+}
