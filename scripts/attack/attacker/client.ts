@@ -62,9 +62,14 @@ export class FaultyClient implements AsyncDisposable {
 
   /**
    * Sends one window of requests (C2) to all nodes at once, though one node would be enough. `each` returns the
-   * commands of a request. Resolves when all requests have an answer, or when no answer has come for a while.
+   * commands of a request. Resolves when all requests have an answer, or when no answer has come for a while. In a
+   * `session` of a process, the window may have any number of commands.
    */
-  async window(count: number, each: (number: bigint) => readonly KeyValueCommand[]): Promise<void> {
+  async window(
+    count: number,
+    each: (number: bigint) => readonly KeyValueCommand[],
+    session?: string,
+  ): Promise<void> {
     const { stop, did, say } = this.#outside;
     const links = await this.links.all();
     const open = new Set<bigint>();
@@ -73,8 +78,8 @@ export class FaultyClient implements AsyncDisposable {
     while (frames.length < count) {
       const commands = each(this.#next).map(encodeCommand);
       const last = this.#next + BigInt(commands.length) - 1n;
-      if (last > acknowledged + BigInt(limits.sessionWindow)) break;
-      const numbers = { first: this.#next, acknowledged };
+      if (session === undefined && last > acknowledged + BigInt(limits.sessionWindow)) break;
+      const numbers = { session, first: this.#next, acknowledged };
       frames.push(binaryFrame(this.identity.request(numbers, commands).frame));
       open.add(this.#next);
       this.#next = last + 1n;

@@ -93,7 +93,18 @@ function tombstoneCommands(): () => readonly KeyValueCommand[] {
   };
 }
 
+const HUGE_KEY = 'mallory/huge/0';
+const HUGE_GET: KeyValueCommand = { type: 'get', key: utf8(HUGE_KEY) };
+/** A few bytes that ask for 256 MiB. */
+const HUGE_GETS = times(limits.commandsPerRequestMax, () => HUGE_GET);
+const HUGE_REQUESTS = 256;
+
+function writeHugeValue(client: FaultyClient): Promise<void> {
+  return client.window(1, () => [put(HUGE_KEY, limits.valueBytesMax)]);
+}
+
 const QUERIES: readonly Uint8Array[] = [
+  encodeBuiltInQuery({ type: 'all', queries: HUGE_GETS.map(encodeCommand) }),
   encodeCommand(WIDE_SCAN),
   encodeBuiltInQuery({ type: 'state' }),
   encodeBuiltInQuery({ type: 'session' }),
@@ -152,13 +163,21 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
   },
   {
     name: 'huge-values',
-    tries: 'writes values of the maximum size, four at a time, to all nodes',
+    tries:
+      'writes values of the maximum size, and orders thousands of gets of one in the log, at all nodes',
     holds:
-      'frames, batches and queues have limits in bytes (valueBytesMax, requestBytesMax, batchBytesMax), nodes charge each byte to its client (L2), and clients share the capacity (S4)',
+      'frames, batches and queues have limits in bytes (valueBytesMax, requestBytesMax, batchBytesMax), nodes charge each byte that they receive or read to its client (L2), and clients share the capacity (S4)',
     by: 'outsider',
-    act: withClient((client) =>
-      client.flood(4, (number) => [put(`mallory/huge/${number % 8n}`, limits.valueBytesMax)]),
-    ),
+    act: withClient(async (client, { stop }) => {
+      const session = randomBytes(8).toString('hex');
+      await writeHugeValue(client);
+      while (!stop.aborted) {
+        await client.window(HUGE_REQUESTS, () => HUGE_GETS, session);
+        await client.window(8, (number) => [
+          put(`mallory/huge/${number % 8n}`, limits.valueBytesMax),
+        ]);
+      }
+    }),
   },
   {
     name: 'expensive-requests',
@@ -181,17 +200,18 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
   },
   {
     name: 'read-flood',
-    tries: `queries every node ${READS_PER_SECOND} times a second: full scans, status, evidence and its session`,
+    tries: `queries every node ${READS_PER_SECOND} times a second: batches of the largest value, full scans, status, evidence and its session`,
     holds:
       'few reads run at once (L2: readsAtOnceMax, readsPerClientMax), nodes charge their cost to the client, and peers have priority',
     by: 'outsider',
-    act: withClient((client, { did, say }) =>
-      client.toEach(READS_PER_SECOND, (link, number) => {
+    act: withClient(async (client, { did, say }) => {
+      await writeHugeValue(client);
+      await client.toEach(READS_PER_SECOND, (link, number) => {
         link.listen(() => say('an answer'));
         link.send(client.read(QUERIES[number % QUERIES.length] as Uint8Array));
         did('reads sent');
-      }),
-    ),
+      });
+    }),
   },
   {
     name: 'deaf-client',
@@ -201,14 +221,14 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
       'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, queuesBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
-      await client.window(1, () => [put('mallory/huge/0', limits.valueBytesMax)]);
+      await writeHugeValue(client);
       const links = new Map<string, (RawLink | null)[]>();
       for (const target of runningTargetNodes(outside)) {
         const open = times(limits.connectionsPerClientMax, () => client.links.open(target));
         links.set(target.node, await Promise.all(open));
       }
       for (const link of [...links.values()].flat()) link?.socket.pause();
-      const query = encodeCommand({ type: 'get', key: utf8('mallory/huge/0') });
+      const query = encodeCommand(HUGE_GET);
       await runRoundRobin(
         outside,
         { perSecond: READS_PER_SECOND, atOnce: 64 },
