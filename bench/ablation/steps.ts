@@ -18,6 +18,7 @@ import { Keyring } from '../../src/crypto/keyring.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
+import { peersWithFeature } from '../../src/replica/features.ts';
 import type { NodeMetrics } from '../../src/replica/node-metrics.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
 import { raftMessageCodec } from '../../src/replica/raft.ts';
@@ -97,7 +98,12 @@ function chainedRaft({
           ...deps,
           core: createRaft(
             { ...options, responses },
-            { naming, encodeContent: encodeEntryContent, random },
+            {
+              naming,
+              encodeContent: encodeEntryContent,
+              random,
+              peersWithReadIndex: () => peersWithFeature('read-index', deps),
+            },
             recovered,
             deps.clock.now(),
           ),

@@ -9,6 +9,8 @@ export const NODE_OPCODES = {
   state: 0x11,
   /** C5: several queries to the state machine, all answered from the same state. */
   all: 0x12,
+  /** Plain Raft: the query that follows this byte waits for a read index. */
+  readIndex: 0xf7,
   /** G4: generates the node's next key. */
   nextKey: 0xf8,
   /** C9: subscribes to changes of watched keys. */

@@ -17,6 +17,7 @@ const FEATURE_PONGS = {
   parameters: Uint8Array.of(8),
   capacity: Uint8Array.of(9),
   'snapshot-schedule': Uint8Array.of(9),
+  'read-index': Uint8Array.of(11),
 } as const;
 /** Features of the same release share a payload, which is sent once. */
 export const OWN_FEATURE_PONGS: readonly Uint8Array[] = [

@@ -204,6 +204,7 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
       onRead: () => {
         if (core.basicStatus().isHolding === true) onEvent({ type: 'read' });
       },
+      requestReadIndex: () => onEvent({ type: 'read-index' }),
       onChange: (change) => onEvent({ type: 'change', change }),
       wake: replica.wake,
       onFailure: onMachineFailure,
@@ -234,6 +235,8 @@ export function runEffect<M extends AnyPeerMessage>(
       return components.load(effect);
     case 'settled':
       return deps.onSettled?.();
+    case 'read-index':
+      return components.clients.onReadIndex(effect.index);
     case 'repeated':
       return components.clients.repeated(effect.request);
     case 'look-up':

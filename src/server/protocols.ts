@@ -17,6 +17,7 @@ import { makeSigner } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import { mapClientsToOwnerNodes } from '../replica/clients/reply-mode-registry.ts';
 import { DirectRequestTracker } from '../replica/clients/direct-requests.ts';
+import { peersWithFeature } from '../replica/features.ts';
 import type { AnyReplica } from '../replica/host.ts';
 import { Replica } from '../replica/replica.ts';
 import type { ReplicaDeps } from '../replica/replica-deps.ts';
@@ -134,7 +135,12 @@ export function raftReplicaFactory(
       const protocol = alter({
         core: createRaft(
           options,
-          { naming, encodeContent: encodeEntryContent, random },
+          {
+            naming,
+            encodeContent: encodeEntryContent,
+            random,
+            peersWithReadIndex: () => peersWithFeature('read-index', deps),
+          },
           recovered,
           deps.clock.now(),
         ),

@@ -9,7 +9,9 @@ import {
   flag,
   list,
   oneOf,
+  optional,
   struct,
+  u53,
   union,
   type Codec,
 } from '../base/codec.ts';
@@ -59,6 +61,10 @@ const messages: Codec<RaftMessage, WireContext> = union(
     vote: 67,
     'transfer-leadership': 68,
     forward: 69,
+    'read-index': 70,
+    'read-index-response': 71,
+    'confirm-leader': 72,
+    'confirm-leader-response': 73,
   },
   {
     'append-entries': withDecodeCheck(
@@ -87,6 +93,18 @@ const messages: Codec<RaftMessage, WireContext> = union(
     vote: struct({ kind: constant('vote'), term: termCodec, isPreVote: flag, granted: flag }),
     'transfer-leadership': struct({ kind: constant('transfer-leadership'), term: termCodec }),
     forward: struct({ kind: constant('forward'), requests: forwardedRequestsCodec }),
+    'read-index': struct({ kind: constant('read-index'), id: u53 }),
+    'read-index-response': struct({
+      kind: constant('read-index-response'),
+      id: u53,
+      index: optional(indexCodec),
+    }),
+    'confirm-leader': struct({ kind: constant('confirm-leader'), term: termCodec, round: u53 }),
+    'confirm-leader-response': struct({
+      kind: constant('confirm-leader-response'),
+      term: termCodec,
+      round: u53,
+    }),
   },
   'unknown Raft message type',
 );

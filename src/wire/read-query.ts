@@ -1,5 +1,6 @@
 /** The operations that a Read can carry. The first byte of its query selects one (`base/node-codes.ts`). */
 import { NODE_OPCODES } from '../base/node-codes.ts';
+import { ByteWriter } from '../base/writer.ts';
 import type { EvidenceId } from '../consensus/model/evidence.ts';
 import type { RequestStatement } from '../consensus/model/statement.ts';
 import { decodeMinIndexQuery, type MinIndexQuery } from './min-index-query.ts';
@@ -26,6 +27,7 @@ export type ReadQuery =
   | { readonly type: 'evidence'; readonly id: EvidenceId | null }
   | { readonly type: 'reply-mode'; readonly mode: ReplyMode }
   | { readonly type: 'awaited'; readonly awaited: MinIndexQuery }
+  | { readonly type: 'read-index'; readonly query: Uint8Array }
   | { readonly type: 'watch'; readonly watch: WatchQuery };
 
 /**
@@ -33,6 +35,11 @@ export type ReadQuery =
  * earlier release by that error.
  */
 const MACHINE_QUERY: QueuedReadQuery = { type: 'machine' };
+
+/** Plain Raft: makes a query of the state machine linearizable. */
+export function encodeReadIndexQuery(query: Uint8Array): Uint8Array {
+  return ByteWriter.toBytes((writer) => writer.u8(NODE_OPCODES.readIndex).raw(query));
+}
 
 /** Decodes a query as views of `bytes`; never throws. */
 export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
@@ -51,6 +58,8 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
       const awaited = decodeMinIndexQuery(bytes);
       return awaited.ok ? { type: 'awaited', awaited: awaited.value } : MACHINE_QUERY;
     }
+    case NODE_OPCODES.readIndex:
+      return { type: 'read-index', query: bytes.subarray(1) };
     case NODE_OPCODES.watch: {
       const watch = decodeWatchQuery(bytes);
       return watch.ok ? { type: 'watch', watch: watch.value } : MACHINE_QUERY;

@@ -15,6 +15,8 @@ export class FakeWaitingReads {
   /** Answers a query now, or once the cluster has applied its entry. */
   ask(read: ReadRequest, applied: number): void {
     const decoded = decodeReadQuery(read.query);
+    if (this.isKnown && decoded.type === 'read-index')
+      return this.#answer({ ...read, query: decoded.query });
     if (!this.isKnown || decoded.type !== 'awaited') return this.#answer(read);
     const { since, query } = decoded.awaited;
     if (since > applied) this.#reads.push(read);

@@ -8,6 +8,7 @@ import {
 } from '../../src/client/trust.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
+import { decodeReadQuery } from '../../src/wire/read-query.ts';
 import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 /** With four nodes or more, a client of Tangaroa would not trust a single node. */
@@ -20,10 +21,10 @@ test('the node that was asked answers, and the result is marked as unverified', 
   expect(await clock.until(client.put('a', '1'))).toMatchObject({ verified: false, node: id });
   expect(cluster.asked).toEqual([1, 0, 0, 0]);
   const index = BigInt(cluster.machine.index);
-  const ordered = await clock.until(client.get('a'));
-  expect(ordered).toMatchObject({ value: utf8('1'), verified: false, node: id, index: index + 1n });
+  const read = await clock.until(client.get('a'));
+  expect(read).toMatchObject({ value: utf8('1'), verified: false, node: id, index });
   const local = await clock.until(client.get('a', { consistency: 'local', node: 'n3' }));
-  expect(local).toMatchObject({ value: utf8('1'), verified: false, node: 'n3', index: index + 1n });
+  expect(local).toMatchObject({ value: utf8('1'), verified: false, node: 'n3', index });
   const signatures = cluster.nodes.flatMap(({ requests, reads }) =>
     [...requests, ...reads].map(({ signature }) => signature),
   );
@@ -31,6 +32,32 @@ test('the node that was asked answers, and the result is marked as unverified', 
   cluster.leader.refuses = 'forbidden';
   const error = await clock.failureOf(client.put('a', '1'), 1_000);
   expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
+});
+
+/** For each node, how many ReadIndex queries it got. */
+const readIndexQueries = ({ nodes }: FakeCluster): readonly number[] =>
+  nodes.map(
+    ({ reads }) => reads.filter(({ query }) => decodeReadQuery(query).type === 'read-index').length,
+  );
+
+test('waiting reads go to the leader as one ReadIndex query, and write no entry', async () => {
+  const { cluster, client, clock } = await ofRaft();
+  const { index } = cluster.machine;
+  await clock.until(Promise.all([client.get('a'), client.get('b')]));
+  expect([readIndexQueries(cluster), cluster.machine.index]).toEqual([[1, 0, 0, 0], index]);
+});
+
+test('if the node runs an earlier release, a read goes through the log at once, and so does the next', async () => {
+  const { cluster, client, clock } = await ofRaft();
+  await clock.until(client.put('a', '1'));
+  cluster.leader.waiting.isKnown = false;
+  const index = BigInt(cluster.machine.index);
+  for (const entries of [1n, 2n])
+    expect(await clock.until(client.get('a'), 50)).toMatchObject({
+      value: utf8('1'),
+      index: index + entries,
+    });
+  expect(readIndexQueries(cluster)).toEqual([1, 0, 0, 0]);
 });
 
 test('L1: the client checks the identity of nodes, so an address that now belongs to another cluster counts as a missing node', async () => {

@@ -20,9 +20,7 @@ export class ExportConsistency {
 
   /** Returns a warning if the pages may show different states, and an empty text otherwise. */
   async warning(scanAgain: () => AsyncIterable<ScanPage>): Promise<string> {
-    // Plain Raft orders reads like writes, so each page has an entry of its own.
-    const hasOwnEntries = this.#isRaft && this.#isLinearizable;
-    if (this.#exported.isQuiet(hasOwnEntries) || (await this.#isUnchanged(scanAgain()))) return '';
+    if (this.#exported.isQuiet(false) || (await this.#isUnchanged(scanAgain()))) return '';
     const advice = this.#isRaft
       ? 'export again while no client writes'
       : 'use tangaroa backup instead';

@@ -21,14 +21,15 @@ export interface VoterPollAnswer extends Pick<ReadReply, 'signed'> {
 type Answers = Map<NodeId, VoterPollAnswer>;
 
 export class PollAnswerCollector {
-  readonly #voters: readonly NodeId[];
+  /** The nodes to ask. */
+  readonly voters: readonly NodeId[];
   /** The answers of the latest round. */
   readonly #answers: Answers = new Map();
   /** For each voter, its answer with the lowest prepared index in any round. */
   readonly #lowest: Answers = new Map();
 
   constructor(voters: readonly NodeId[]) {
-    this.#voters = voters;
+    this.voters = voters;
   }
 
   get size(): number {
@@ -37,11 +38,11 @@ export class PollAnswerCollector {
 
   /** How many of the answers may come from faulty voters. */
   get faults(): number {
-    return faultsTolerated(this.#voters.length);
+    return faultsTolerated(this.voters.length);
   }
 
   get isQuorum(): boolean {
-    return isQuorum(this.#voters, new Set(this.#answers.keys()));
+    return isQuorum(this.voters, new Set(this.#answers.keys()));
   }
 
   #preparedBy(voter: NodeId, none: number): number {
@@ -54,7 +55,7 @@ export class PollAnswerCollector {
    * claiming a high index.
    */
   get bound(): number {
-    return -highestValueOfQuorum(this.#voters, (voter) => -this.#preparedBy(voter, Infinity));
+    return -highestValueOfQuorum(this.voters, (voter) => -this.#preparedBy(voter, Infinity));
   }
 
   /**
@@ -64,7 +65,7 @@ export class PollAnswerCollector {
   get awaited(): number {
     return Math.min(
       this.bound,
-      highestValueOfBlockingSet(this.#voters, (voter) => this.#preparedBy(voter, 0)),
+      highestValueOfBlockingSet(this.voters, (voter) => this.#preparedBy(voter, 0)),
     );
   }
 
@@ -96,6 +97,17 @@ export class PollAnswerCollector {
   /** The answers that determine `bound`, for the simulator's checkers. */
   get lowest(): readonly VoterPollAnswer[] {
     return [...this.#lowest.values()];
+  }
+}
+
+/** Plain Raft: the client asks one node, which obtains the bound itself (ReadIndex), and applies it before it answers. */
+export class ReadIndexAnswerCollector extends PollAnswerCollector {
+  constructor(link: ClientLink | undefined) {
+    super(link === undefined ? [] : [link.id]);
+  }
+
+  override get bound(): number {
+    return 0;
   }
 }
 

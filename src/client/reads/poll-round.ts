@@ -8,15 +8,21 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
+import { encodeReadIndexQuery } from '../../wire/read-query.ts';
 import type { CommandType } from '../answers.ts';
 import type { ClientIdentity } from '../identity.ts';
 import type { QuorumReadAnswers } from '../ports.ts';
-import type { VoterPollAnswer, PollAnswerCollector } from './poll-answer-collector.ts';
+import {
+  ReadIndexAnswerCollector,
+  type VoterPollAnswer,
+  type PollAnswerCollector,
+} from './poll-answer-collector.ts';
 
 /** The backoff before the client asks again, if voters answered from a state that was too old. */
 const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
 
 export interface EncodedVoterResult {
+  readonly voter: NodeId;
   /** The index of the last entry that the voter had applied when it answered. */
   readonly applied: number;
   readonly bytes: Uint8Array;
@@ -74,6 +80,11 @@ export class QuorumPollRound {
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
   }
 
+  /** Plain Raft: whether one node answers this round. If that node fails, asking again would not help. */
+  get isReadIndex(): boolean {
+    return this.options.answers instanceof ReadIndexAnswerCollector;
+  }
+
   /**
    * Returns the signed request. If `waits` is true, it asks the voter to answer only after applying the entry `since`.
    * Nodes of earlier releases do not support that form.
@@ -82,7 +93,8 @@ export class QuorumPollRound {
     const known = this.#frames.get(waits);
     if (known !== undefined) return known;
     const { nonce, polls } = this.options;
-    const query = encodeBuiltInQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
+    const all = encodeBuiltInQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
+    const query = this.isReadIndex ? encodeReadIndexQuery(all) : all;
     const { since } = this;
     const frame = identity.read(nonce, waits ? encodeMinIndexQuery({ since, query }) : query);
     this.#frames.set(waits, frame);
@@ -132,7 +144,11 @@ export class QuorumPollRound {
 }
 
 function resultAt({ signed, results }: VoterPollAnswer, at: number): EncodedVoterResult {
-  return { applied: signed.statement.applied, bytes: results[at] as Uint8Array };
+  return {
+    voter: signed.signer,
+    applied: signed.statement.applied,
+    bytes: results[at] as Uint8Array,
+  };
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * C5, C8: a _poll_ is a query to all voters. Each voter may answer from a different state, so the caller supplies the
  * function that derives a result from the answers. Waiting polls are batched into one request, a _round_. A round
- * belongs to one epoch, and restarts in the next.
+ * belongs to one epoch, and restarts in the next. In plain Raft, a round goes to one node, which uses ReadIndex.
  */
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -15,6 +15,7 @@ import { decodeBuiltInQueryResult } from '../../machine/built-in-query.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
 import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
+import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
 import {
@@ -26,7 +27,11 @@ import {
 } from './poll-round.ts';
 import { CommandQueue } from '../writes/queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import { isSignedByVoter, PollAnswerCollector } from './poll-answer-collector.ts';
+import {
+  isSignedByVoter,
+  PollAnswerCollector,
+  ReadIndexAnswerCollector,
+} from './poll-answer-collector.ts';
 
 /** The most rounds in flight. Further polls wait for the next round. */
 const IN_FLIGHT_MAX = 4;
@@ -62,6 +67,7 @@ export interface QuorumPoll<T> extends Pick<EncodedQuorumPoll<T>, 'since'> {
 
 export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
   readonly onCounted: ClientDeps['onCounted'];
+  readonly leader: Pick<LeaderTracker, 'current'>;
   readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly tickFaster: () => void;
@@ -123,7 +129,9 @@ export class QuorumPoller {
   ): Promise<T | null> {
     const { identity, tickFaster, deadlines } = this.#deps;
     const { isPatient = false, signal } = options;
-    if (this.#isClosed || !identity.trust.verifies) return Promise.resolve(null);
+    // ReadIndex serves only reads of the newest state.
+    if (this.#isClosed || (!identity.trust.verifies && since !== null))
+      return Promise.resolve(null);
     return new Promise((answer) => {
       if (!isPatient) this.#waiting.checkCapacity(bytes.length);
       const stopListening = signal && deadlines.signals.onAbort(signal, () => this.#leave(poll));
@@ -172,8 +180,12 @@ export class QuorumPoller {
     endMs: number = this.#deps.clock.monotonicMs() +
       (isPatient ? LONG_POLL_TIMEOUT_MS : QUORUM_POLL_TIMEOUT_MS),
   ): void {
-    const answers = new PollAnswerCollector(this.#deps.identity.configuration.voters);
-    const { onCounted } = this.#deps;
+    const { identity, leader, links } = this.#deps;
+    const { verifies } = identity.trust;
+    const answers = verifies
+      ? new PollAnswerCollector(identity.configuration.voters)
+      : new ReadIndexAnswerCollector(leader.current ?? links.serving()[0]);
+    const onCounted = verifies ? this.#deps.onCounted : undefined;
     this.#send({ polls, answers, round: 1, isPatient, endMs, onCounted });
   }
 
@@ -188,8 +200,8 @@ export class QuorumPoller {
   }
 
   #send(options: Omit<QuorumPollRoundOptions, 'nonce'>): void {
-    const { identity, links, randomBytes } = this.#deps;
-    const { voters } = identity.configuration;
+    const { links, randomBytes } = this.#deps;
+    const { voters } = options.answers;
     const pollRound = new QuorumPollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
     this.#rounds.set(pollRound.options.nonce, pollRound);
     for (const link of links.all) this.#sendTo(link, pollRound);
@@ -202,7 +214,7 @@ export class QuorumPoller {
 
   #sendTo(link: ClientLink, pollRound: QuorumPollRound): void {
     const { identity } = this.#deps;
-    if (!link.isUp || !identity.configuration.voters.includes(link.id)) return;
+    if (!link.isUp || !pollRound.options.answers.voters.includes(link.id)) return;
     const waits = pollRound.since > 0 && !this.#cannotWait.has(link);
     if (!link.send(pollRound.frame(waits, identity))) return;
     pollRound.asked.add(link.id);
@@ -244,6 +256,7 @@ export class QuorumPoller {
   }
 
   #scheduleRetry(pollRound: QuorumPollRound): void {
+    if (pollRound.isReadIndex) return this.#end(pollRound);
     const { clock, tickFaster } = this.#deps;
     const nowMs = clock.monotonicMs();
     pollRound.scheduleRetry(nowMs);

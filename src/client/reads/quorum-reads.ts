@@ -5,6 +5,7 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { minOf } from '../../base/collections.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 import type { CommandType } from '../answers.ts';
 import type { QuorumPoller } from './polls.ts';
 import type { AbortSignalLike, ClientClock } from '../ports.ts';
@@ -18,6 +19,8 @@ const BACKOFF = { minMs: 100, maxMs: 30_000 } as const;
 export interface QuorumReadResult {
   readonly index: number;
   readonly result: Uint8Array;
+  /** One of these voters. */
+  readonly voter: NodeId;
 }
 
 export class QuorumReader {
@@ -61,5 +64,9 @@ function agreedResult(
 ): QuorumReadResult | null {
   const group = findAgreeingAnswers(answers, faults, (a, b) => equalBytes(a.bytes, b.bytes));
   if (group[0] === undefined) return null;
-  return { index: minOf(group.map(({ applied }) => applied)), result: group[0].bytes };
+  return {
+    index: minOf(group.map(({ applied }) => applied)),
+    result: group[0].bytes,
+    voter: group[0].voter,
+  };
 }

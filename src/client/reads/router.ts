@@ -62,8 +62,10 @@ export class ReadRouter {
     // error. If the read was aborted, `send` throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
       return pipeline.send(type, query, options);
-    const provenance = { index: BigInt(agreed.index), verified: true, node: null };
-    const { client } = this.#engine.identity;
+    const { client, trust } = this.#engine.identity;
+    const provenance = trust.verifies
+      ? { index: BigInt(agreed.index), verified: true, node: null }
+      : singleNodeProvenance(agreed.voter, agreed.index);
     return toAnswerOrReject(type, { result, provenance }, { bytes: query, client });
   }
 

@@ -4,7 +4,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import { measureEntries } from '../model/entry.ts';
-import type { NodeId } from '../model/ids.ts';
+import type { LogIndex, NodeId } from '../model/ids.ts';
 import { isQuorum, crashOnlyFaultModel } from '../model/quorum.ts';
 import type { ClientRequest } from '../model/request.ts';
 import { markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
@@ -22,7 +22,15 @@ export function becomeLeader(s: RaftState): void {
   const { monotonicMs } = s.now;
   const progressOf = (peer: NodeId) => [peer, new FollowerProgress(last, monotonicMs)] as const;
   const followers = new Map(s.peers.map(progressOf));
-  s.role = { type: 'leader', followers, transfer: null, waitingForCommit: new Set() };
+  s.role = {
+    type: 'leader',
+    followers,
+    transfer: null,
+    waitingForCommit: new Set(),
+    firstIndex: (last.index + 1) as LogIndex,
+    readRound: 0,
+    reads: new Map(),
+  };
   recordLeader(s, s.self);
   // The leader sends no Response for the entries that it inherits, because counting Responses cannot commit entries of
   // earlier terms.

@@ -68,10 +68,40 @@ export interface RaftForward {
   readonly requests: readonly ClientRequest[];
 }
 
+/** A follower asks the leader for a read index (dissertation 6.4). */
+export interface RaftReadIndex {
+  readonly kind: 'read-index';
+  readonly id: number;
+}
+
+export interface RaftReadIndexResponse {
+  readonly kind: 'read-index-response';
+  readonly id: number;
+  /** Null if the sender does not lead, or too few of its peers support ReadIndex. */
+  readonly index: LogIndex | null;
+}
+
+/** The heartbeat of ReadIndex. It is a message of its own, because earlier releases fix the layout of AppendEntries. */
+export interface RaftConfirmLeader {
+  readonly kind: 'confirm-leader';
+  readonly term: Term;
+  /** Counts from 1 in each term. */
+  readonly round: number;
+}
+
+/** Repeats the request's fields, and confirms that the sender has entered no later term. */
+export interface RaftConfirmLeaderResponse extends Omit<RaftConfirmLeader, 'kind'> {
+  readonly kind: 'confirm-leader-response';
+}
+
 export type RaftMessage =
   | RaftAppendEntries
   | RaftAppendEntriesResponse
   | RaftRequestVote
   | RaftVote
   | RaftTransferLeadership
-  | RaftForward;
+  | RaftForward
+  | RaftReadIndex
+  | RaftReadIndexResponse
+  | RaftConfirmLeader
+  | RaftConfirmLeaderResponse;

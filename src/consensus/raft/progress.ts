@@ -18,9 +18,7 @@ assert(
 /** Counted for each entry besides its payload, so that the bound on bytes also bounds the number of small entries. */
 const ENTRY_OVERHEAD_BYTES = 256;
 
-/**
- * Code outside this class may set `previous`, `sentCommitIndex` and the timestamps. It must only read the other fields.
- */
+/** Code outside this class must only read `state`, `match` and `next`. */
 export class FollowerProgress {
   /**
    * In `probe`, the leader sends one message at a time, until an answer shows where the logs agree. In `replicate`, it
@@ -37,6 +35,8 @@ export class FollowerProgress {
   sentAtMs: number = -Infinity;
   receivedAtMs: number;
   sentCommitIndex = 0 as LogIndex;
+  /** ReadIndex: the latest round that the follower has confirmed. */
+  readRound = 0;
   /** In `probe`: entries were sent, and their answer has not arrived. */
   #isProbeSent = false;
   /** In `replicate`: the messages without an answer, oldest first. */

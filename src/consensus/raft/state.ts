@@ -30,13 +30,23 @@ export interface LeadershipState {
   transfer: { readonly to: NodeId; readonly sinceMs: number; isAsked: boolean } | null;
   /** Followers whose clients wait for the commit index. */
   readonly waitingForCommit: Set<NodeId>;
+  /** The index of the empty entry that begins this term. */
+  readonly firstIndex: LogIndex;
+  /** ReadIndex: the latest round, and each node's request that waits for its round to be confirmed. */
+  readRound: number;
+  readonly reads: Map<
+    NodeId,
+    { readonly id: number; readonly round: number; readonly index: LogIndex }
+  >;
 }
 
 export interface RaftDeps {
   readonly naming: EntryHasher;
   readonly encodeContent: CoreDeps['encodeContent'];
-  /** Used only for election timeouts. */
+  /** For election timeouts, and the ids of ReadIndex requests. */
   readonly random: Random;
+  /** The connected peers that support ReadIndex. Nodes of earlier releases close the link on its messages. */
+  readonly peersWithReadIndex: () => readonly NodeId[];
 }
 
 export interface RaftOptions extends CoreOptions {
@@ -84,6 +94,12 @@ export class RaftState extends CoreState<RaftMessage> {
   readonly matched: Map<NodeId, Position> = new Map();
   /** The first index of each load in progress. */
   readonly loads: Map<NodeId, LogIndex> = new Map();
+  /** This node's unanswered request for a read index, and the leader that it asked. */
+  readRequest: {
+    readonly id: number;
+    readonly leader: NodeId | null;
+    readonly sinceMs: number;
+  } | null = null;
 
   constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: ClockReadings) {
     const { vote, genesis, committed } = recovered;

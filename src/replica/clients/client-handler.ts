@@ -138,6 +138,10 @@ export class ClientHandler {
     this.#dispatcher.applied(index);
   }
 
+  onReadIndex(index: LogIndex | null): void {
+    this.#dispatcher.onReadIndex(index);
+  }
+
   tick(): void {
     this.#dispatcher.tick();
   }
@@ -167,9 +171,10 @@ export class ClientHandler {
     this.#reads.begin();
     while (!this.#deps.scheduler.isTurnOver) {
       const next = this.#inbox.take(this.#mayServe);
-      if (next === null) return;
+      if (next === null) break;
       this.#onFrame(next.key, next.item);
     }
+    this.#dispatcher.flush();
   }
 
   /**

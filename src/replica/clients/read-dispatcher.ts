@@ -3,6 +3,7 @@ import { unreachable } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, LogIndex, Epoch } from '../../consensus/model/ids.ts';
 import type { ReadRequest, RefusalCode } from '../../consensus/model/message.ts';
+import { encodeError } from '../../machine/error-result.ts';
 import type { RequestingClient } from '../../machine/raw.ts';
 import type { MinIndexQuery } from '../../wire/min-index-query.ts';
 import { messageIdForRefusal } from '../../wire/client.ts';
@@ -12,6 +13,7 @@ import { MinIndexReadQueue } from './min-index-reads.ts';
 import type { ClientFairScheduler } from './client-scheduler.ts';
 import { countRejectedCommands } from '../node-metrics.ts';
 import type { DiskQueryResult } from '../ports.ts';
+import { ReadIndexQueue } from './read-index-queue.ts';
 import type { ReadQueue } from './read-queue.ts';
 import type { ReceiptHandler } from './receipt-handler.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
@@ -32,12 +34,15 @@ export interface ReadDispatcherDeps
    */
   readonly isPastEpoch: () => boolean;
   readonly receipts: Pick<ReceiptHandler, 'answer'>;
+  readonly requestReadIndex: () => void;
   readonly status: () => LocalNodeStatus;
 }
 
 const PAST_EPOCH =
   'this node has not yet confirmed the current epoch with its peers; ask another node';
 const MANY_READS = `this client has reached the limit of ${limits.readsPerClientMax} pending reads; wait for their answers`;
+/** After any error, also the `invalid-query` of earlier releases, the client orders its read in the log. */
+const NO_READ_INDEX: Uint8Array = encodeError('busy');
 
 /** The reason for refusing a client that only a later epoch lists. */
 export function describeStaleEpoch(epoch: Epoch): string {
@@ -49,6 +54,7 @@ export class ReadDispatcher {
   readonly #reads: ReadQueue;
   readonly #isStopping: () => boolean;
   readonly #awaited: MinIndexReadQueue;
+  readonly #linearizable: ReadIndexQueue;
   readonly #watched: WatchSubscriptions;
 
   constructor(deps: ReadDispatcherDeps, reads: ReadQueue, isStopping: () => boolean) {
@@ -59,6 +65,12 @@ export class ReadDispatcher {
     const answer = (read: ReadRequest): void =>
       this.dispatch(read, decodeQueuedReadQuery(read.query));
     this.#awaited = new MinIndexReadQueue({ replyModes, nowMs, answer });
+    this.#linearizable = new ReadIndexQueue({
+      applied: () => machine.applied.index,
+      request: deps.requestReadIndex,
+      answer: (read) => this.#enqueue(read),
+      fail: (read) => this.#reply(read, NO_READ_INDEX),
+    });
     this.#watched = new WatchSubscriptions({
       machine,
       context,
@@ -73,7 +85,17 @@ export class ReadDispatcher {
 
   applied(index: LogIndex): void {
     this.#awaited.onApplied(index);
+    this.#linearizable.onApplied(index);
     this.#watched.applied();
+  }
+
+  onReadIndex(index: LogIndex | null): void {
+    this.#linearizable.onReadIndex(index);
+  }
+
+  /** Called after each pass over the clients' frames, so that the reads of one pass share a read index. */
+  flush(): void {
+    this.#linearizable.flush();
   }
 
   tick(): void {
@@ -87,9 +109,10 @@ export class ReadDispatcher {
     this.#watched.drop(client);
   }
 
-  /** Drops the long-polling queries and watch subscriptions of all clients. */
+  /** Drops the long-polling queries and watch subscriptions of all clients, and fails reads that need a read index. */
   clear(): void {
     this.#awaited.clear();
+    this.#linearizable.close();
     this.#watched.clear();
   }
 
@@ -108,6 +131,9 @@ export class ReadDispatcher {
         return this.#reply(read, new Uint8Array());
       case 'awaited':
         return this.#await(read, query.awaited);
+      case 'read-index':
+        if (this.#isStopping()) return this.#reply(read, NO_READ_INDEX);
+        return this.#linearizable.add({ ...read, query: query.query });
       case 'watch':
         return this.#watched.subscribe(read, query.watch);
       case 'receipt':

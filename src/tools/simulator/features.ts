@@ -164,8 +164,7 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   ),
   programs: amount(
     'programs',
-    'clients use the client library, and read from a quorum (C5)',
-    'tangaroa',
+    'clients use the client library, and read from a quorum (C5) or by ReadIndex',
   ),
   receipts: {
     ...flag('receipts', 'some calls of the client library request a receipt (R2)', 'tangaroa'),

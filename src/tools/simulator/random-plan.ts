@@ -141,8 +141,11 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     crashInside: maybe('crash-inside'),
     resigns: maybe('resignations'),
     traitors,
+    // The library trusts any node of plain Raft, so it runs only beside honest ones.
     programs:
-      !isRaft && (maybe('programs') || fixed.watches) ? of('how many programs').between(1, 2) : 0,
+      (!isRaft || count === 0) && (maybe('programs') || fixed.watches)
+        ? of('how many programs').between(1, 2)
+        : 0,
     receipts: !isRaft && maybe('receipts'),
     faultyClients: hasFaultyClients && maybe('rogue-clients', RARELY) ? 1 : 0,
     // Plain Raft has no configuration changes and no snapshots.

@@ -110,4 +110,16 @@ export const raftMessages: { readonly [K in RaftMessage['kind']]: Arbitrary<Raft
     kind: kind('forward'),
     requests: fc.array(request, { minLength: 1, maxLength: 3 }),
   }),
+  'read-index': fc.record({ kind: kind('read-index'), id: fc.maxSafeNat() }),
+  'read-index-response': fc.record({
+    kind: kind('read-index-response'),
+    id: fc.maxSafeNat(),
+    index: fc.option(index),
+  }),
+  'confirm-leader': fc.record({ kind: kind('confirm-leader'), term, round: fc.maxSafeNat() }),
+  'confirm-leader-response': fc.record({
+    kind: kind('confirm-leader-response'),
+    term,
+    round: fc.maxSafeNat(),
+  }),
 };

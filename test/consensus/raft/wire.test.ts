@@ -55,6 +55,11 @@ test.each<readonly [RaftMessage, string]>([
     { kind: 'forward', requests: [request] },
     `014500000001${long(request.bytes.length).slice(8)}${toHex(request.bytes)}`,
   ],
+  [{ kind: 'read-index', id: 9 }, `0146${long(9)}`],
+  [{ kind: 'read-index-response', id: 9, index: place.index }, `0147${long(9)}01${long(5)}`],
+  [{ kind: 'read-index-response', id: 9, index: null }, `0147${long(9)}00`],
+  [{ kind: 'confirm-leader', term, round: 7 }, `0148${long(3, 7)}`],
+  [{ kind: 'confirm-leader-response', term, round: 7 }, `0149${long(3, 7)}`],
 ])('the layout, byte for byte: $0.kind', (message, hex) => {
   expect(toHex(encodeRaftMessage(message))).toBe(hex);
 });

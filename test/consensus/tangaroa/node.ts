@@ -78,6 +78,7 @@ export class TestNode<
   lastWords = '';
   readonly repeated: ClientRequest[] = [];
   readonly overloaded: ClientRequest[] = [];
+  readonly readIndexes: Of<'read-index'>['index'][] = [];
   /** C7: the prepared entries, for early replies. */
   readonly prepared: Of<'prepared'>[] = [];
   readonly #cluster: CoreHarness<M, C>;
@@ -185,6 +186,8 @@ export class TestNode<
       case 'repeated':
       case 'overloaded':
         return void this[effect.type].push(effect.request);
+      case 'read-index':
+        return void this.readIndexes.push(effect.index);
       case 'look-up':
         // This node has no sessions. `calm.test.ts` tests the lookup.
         return;

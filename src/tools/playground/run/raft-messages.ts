@@ -37,10 +37,32 @@ function explained(message: RaftMessage): Explanation {
         why: 'A follower forwards client requests to the leader. The leader cannot tell whether a client ever made them.',
         rule: 'Raft, section 8',
       };
+    case 'read-index':
+      return readIndex('ReadIndex', 'which entries must I apply before I read?');
+    case 'read-index-response':
+      return readIndex(
+        'Response',
+        message.index === null ? 'I cannot tell' : `apply entry ${message.index}`,
+      );
+    case 'confirm-leader':
+      return readIndex('ConfirmLeader', `term ${message.term}: do I still lead?`);
+    case 'confirm-leader-response':
+      return readIndex('Response', `term ${message.term}: I know no later term`);
   }
 }
 
 type Of<Kind extends RaftMessage['kind']> = Extract<RaftMessage, { kind: Kind }>;
+
+function readIndex(name: string, says: string): Explanation {
+  return {
+    name,
+    letters: 'I',
+    subject: 'client',
+    says,
+    why: 'A read needs no entry. The leader names its commit index once a majority has confirmed that it still leads. A node that has applied this index answers the read.',
+    rule: 'Raft dissertation, 6.4',
+  };
+}
 
 function heartbeat({ term, committed }: Of<'append-entries'>): Explanation {
   return {

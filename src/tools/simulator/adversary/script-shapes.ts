@@ -271,6 +271,10 @@ export const RAFT_MESSAGES: Variants = {
   vote: { term: number, 'isPreVote?': flag, 'granted?': flag },
   'transfer-leadership': { term: number },
   forward: { requests: list(request) },
+  'read-index': { id: number },
+  'read-index-response': { id: number, index: orNull(number) },
+  'confirm-leader': { term: number, round: number },
+  'confirm-leader-response': { term: number, round: number },
 };
 
 export const REPLIES: Variants = {

@@ -13,6 +13,7 @@ import type { RaftState } from '../../../consensus/raft/state.ts';
 import { Keyring } from '../../../crypto/keyring.ts';
 import { makeSigner, EMPTY_SIGNATURE } from '../../../crypto/sign.ts';
 import { MessageVerifier } from '../../../crypto/verify.ts';
+import { peersWithFeature } from '../../../replica/features.ts';
 import type { Links } from '../../../replica/ports.ts';
 import { raftMessageCodec } from '../../../replica/raft.ts';
 import { Replica } from '../../../replica/replica.ts';
@@ -103,7 +104,12 @@ export class SimRaft implements SimProtocol {
         eagerEntries: this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window,
         cacheEntries: this.#sim.plan.cacheEntries,
       },
-      { naming, encodeContent: encodeEntryContent, random },
+      {
+        naming,
+        encodeContent: encodeEntryContent,
+        random,
+        peersWithReadIndex: () => peersWithFeature('read-index', deps),
+      },
       recovered,
       clock.now(),
     );

@@ -37,7 +37,11 @@ export class ObservedRaftTraffic {
         break;
       case 'append-entries-response':
       case 'transfer-leadership':
-        this.#inTerm(message.term);
+      case 'confirm-leader':
+      case 'confirm-leader-response':
+        return this.#inTerm(message.term);
+      case 'read-index':
+      case 'read-index-response':
     }
   }
 

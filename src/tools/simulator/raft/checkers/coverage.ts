@@ -13,18 +13,22 @@ export class RaftCoverageCounter implements InvariantChecker<RaftMessage> {
   #loaded = 0;
   #steppedDown = 0;
   #handedOver = 0;
+  #readIndexes = 0;
 
   get tallies(): Readonly<Record<string, number>> {
     return {
       'logs that forked': this.#truncated,
-      'entries loaded for followers that were behind': this.#loaded,
+      'entries loaded for lagging followers': this.#loaded,
       'leaders that stepped down': this.#steppedDown,
       'terms handed over': this.#handedOver,
+      'read indexes obtained': this.#readIndexes,
     };
   }
 
   decided(_node: NodeId, effects: readonly Effect<RaftMessage>[]): void {
-    for (const { type } of effects) if (type === 'load') this.#loaded++;
+    for (const effect of effects)
+      if (effect.type === 'load') this.#loaded++;
+      else if (effect.type === 'read-index' && effect.index !== null) this.#readIndexes++;
   }
 
   reported(_node: NodeId, { code, detail }: NodeLogLine): void {

@@ -25,6 +25,7 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       'role.granted': voters,
       'role.followers': voters,
       'role.waitingForCommit': voters,
+      'role.reads': voters,
       // The most messages in flight: the byte limit divided by the smallest message (one entry without a payload), plus
       // the one message that reaches the limit.
       'role.followers[].inFlight': IN_FLIGHT_BYTES_MAX / PROGRESS_ENTRY_BYTES + 1,

@@ -94,7 +94,12 @@ export class RaftPersistenceChecker implements InvariantChecker<RaftMessage, Raf
             'its disk never had that entry',
           );
         break;
+      // These messages promise nothing that a crash could undo.
       case 'forward':
+      case 'read-index':
+      case 'read-index-response':
+      case 'confirm-leader':
+      case 'confirm-leader-response':
     }
   }
 

@@ -48,9 +48,8 @@ export class RaftFraudulentElection {
     message: IncomingMessage<RaftMessage>,
     from: SenderId,
   ): readonly IncomingMessage<RaftMessage>[] {
-    if (message.kind === 'forward' || message.kind === 'client-request') return [message];
-    if (this.#term === 0 || message.term !== this.#term) return [message];
     if (message.kind !== 'vote' && message.kind !== 'append-entries-response') return [message];
+    if (this.#term === 0 || message.term !== this.#term) return [message];
     if (message.kind === 'vote' && message.granted && !this.#isOver) this.#count(from as NodeId);
     return [];
   }
