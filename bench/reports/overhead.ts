@@ -1,4 +1,5 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
+import { systemOf } from '../cluster/subjects.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import {
   COMPARISON_FLAGS,
@@ -9,7 +10,13 @@ import {
   type BenchReport,
 } from './plan.ts';
 import { distinctSubjects, hasCpuFigures, latencyPlot, throughputPlot } from './plots.ts';
-import { groupedBarChart, ratioSections, summarizeComparison, type SubjectPair } from './ratios.ts';
+import {
+  describeClients,
+  groupedBarChart,
+  ratioSections,
+  summarizeComparison,
+  type SubjectPair,
+} from './ratios.ts';
 import { figureSections, omitAbsentSections, type ReportSection } from './sections.ts';
 
 const SUBJECTS = ['raft:3', 'raft:4', 'tangaroa:4', 'raft:5', 'raft:7', 'tangaroa:7'];
@@ -59,6 +66,12 @@ function comparisons(
   });
 }
 
+function describeDifferences(rows: readonly MeasuredRow[]): string {
+  const has = (system: string) => rows.some(({ subject }) => systemOf(subject) === system);
+  if (!has('raft') || !has('tangaroa')) return describeClients(rows);
+  return `${describeClients(rows)} Only Tangaroa hashes entries, takes snapshots, executes entries before their commit, and has every voter answer. In plain Raft one node answers, and reads use ReadIndex. docs/measurements.md lists the other differences.`;
+}
+
 const titled = (name: string, title: string) =>
   `${name}${title}`.replace(/^./u, (first) => first.toUpperCase());
 
@@ -97,7 +110,7 @@ export const overheadReport: BenchReport = {
   lead: ({ rows }) => summarizeComparison(rows, overheadPairs(rows)),
   sections: ({ rows }) => [
     ...comparisons(rows).flatMap(plotsOf),
-    ...ratioSections(rows, overheadPairs(rows)),
+    ...ratioSections(rows, overheadPairs(rows), describeDifferences(rows)),
     ...figureSections(rows),
   ],
 };
