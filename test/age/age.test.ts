@@ -103,7 +103,8 @@ function describePhases(
       expect(old.index).toBeGreaterThan(2 ** 32);
     });
     for (const [name, phase] of Object.entries(phases))
-      test(`${name}`, { tags: SLOW_PHASES.has(phase) ? ['long'] : [] }, () => {
+      // oxlint-disable-next-line vitest/valid-title -- `test.for` cannot tag single cases
+      test(name, { tags: SLOW_PHASES.has(phase) ? ['long'] : [] }, () => {
         const old = JSON.parse(readFileSync(operator.path('old.json'), 'utf8')) as OldCluster;
         return phase({ operator, age, old });
       });
