@@ -41,6 +41,8 @@ export class LeaderTracker {
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   readonly #supportByNode = new Map<NodeId, SessionSupport>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
+  /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
+  #presumed: LeaderAndTerm | null | undefined;
   #askedMs = -Infinity;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
   #isLate = false;
@@ -126,16 +128,24 @@ export class LeaderTracker {
   /** Discards the nodes' reports and polls all nodes again, because another node may lead by now. */
   #forget(): void {
     this.#reports.clear();
+    this.#presumed = undefined;
     this.#askAll(this.#deps.clock.monotonicMs());
   }
 
   /** Forgets whether per-process sessions are supported, because the new epoch may have nodes of an earlier release. */
   onNewEpoch(): void {
     this.#supportByNode.clear();
+    this.#presumed = undefined;
+  }
+
+  linkUp(node: NodeId): void {
+    this.#presumed = undefined;
+    void this.poll(node);
   }
 
   linkDown(node: NodeId): void {
     this.#reports.delete(node);
+    this.#presumed = undefined;
     this.#askedMs = -Infinity;
   }
 
@@ -166,6 +176,7 @@ export class LeaderTracker {
       const report = parseStatusReport(status.report);
       this.#supportByNode.set(node, this.#sessionSupport(node, report));
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
+      this.#presumed = undefined;
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
     } finally {
@@ -189,6 +200,11 @@ export class LeaderTracker {
   }
 
   #presumedLeader(): LeaderAndTerm | null {
+    if (this.#presumed === undefined) this.#presumed = this.#findLeader();
+    return this.#presumed;
+  }
+
+  #findLeader(): LeaderAndTerm | null {
     const { identity, links } = this.#deps;
     const { configuration, faults, keySince, replacementOf } = identity;
     const reports = [...this.#reports].filter(
