@@ -64,6 +64,8 @@ export class SimNode {
   /** This node's wall clock minus the true time, and the clock's drift in parts per million. */
   skewMs = 0;
   driftPpm = 0;
+  /** Whether the node's periodic timers are stalled, while it still handles frames. */
+  missesTicks = false;
   /** How many steps the node's cores have taken. A core's state only changes by a step. */
   steps = 0;
   syncMsMax: number;
@@ -190,6 +192,7 @@ export class SimNode {
       // are still checked at their receivers.
       watch: { ...this.#watch, isWatched: this.#watch.isWatched && !this.#isOldCopy },
       skewMs: () => this.#skewNow(),
+      missesTicks: () => this.missesTicks,
       connected: (peer) => this.connected(peer),
       closesPeer: (peer, reason) => this.#closesPeer(peer, reason),
       closesClient: (client, reason) => this.#closesClient(client, reason),
@@ -292,6 +295,7 @@ export class SimNode {
     this.syncMsMax = this.#world.plan.syncMsMax;
     this.skewMs = 0;
     this.driftPpm = 0;
+    this.missesTicks = false;
   }
 
   /**

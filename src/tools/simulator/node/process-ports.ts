@@ -14,6 +14,8 @@ export interface SimProcessIoDeps {
   readonly watch: NodeObserverDeps;
   /** This node's wall clock minus the true time, in milliseconds. */
   readonly skewMs: () => number;
+  /** Whether the node's periodic timers are stalled. */
+  readonly missesTicks: () => boolean;
   /** L2: closes a link after an invalid message. */
   readonly closesPeer: Links['closePeer'];
   readonly closesClient: Links['closeClient'];
@@ -25,7 +27,7 @@ interface Process {
 }
 
 export function simulatedProcessClock(
-  { world, skewMs }: Pick<SimProcessIoDeps, 'world' | 'skewMs'>,
+  { world, skewMs, missesTicks }: Pick<SimProcessIoDeps, 'world' | 'skewMs' | 'missesTicks'>,
   process: Process,
 ): Clock {
   const { scheduler } = world;
@@ -44,7 +46,7 @@ export function simulatedProcessClock(
       const again = (): void =>
         after(intervalMs, () => {
           if (isOver) return;
-          callback();
+          if (!missesTicks()) callback();
           again();
         });
       again();
