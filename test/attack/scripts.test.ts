@@ -268,6 +268,18 @@ describe('the error of a script names its file', () => {
       "onReply(m, _, node) { node.mapResults(m, () => ({ type: 'put' })); }",
       /mapResults got is \{ type \}/u,
     ],
+    [
+      'onSend(m, to, node) { node.send(to, { ...m, term: 99 }); }',
+      /message\.term is an unknown field: message has signed/u,
+    ],
+    [
+      'onSend(m, to, node) { m.signed.statement.trem = 1; node.send(to, m); }',
+      /statement\.trem is an unknown field/u,
+    ],
+    [
+      'onReply(m, to, node) { node.reply(to, { ...m, index: 1 }); }',
+      /message\.index is an unknown field/u,
+    ],
     ["onReply(m, _, node) { node.reply('alice', m); }", /the client is 'alice'/u],
     [
       "onReply(m, to, node) { node.reply(to, { kind: 'refusal', body: {} }); }",
@@ -302,7 +314,7 @@ describe('the error of a script names its file', () => {
 
 test('the page names every field of every message', () => {
   const page = readFileSync(path.join(REPO_ROOT, 'docs/attacks.md'), 'utf8');
-  const derived = ['signed', 'body', 'bodyDigest', 'resultsDigest', 'resultDigest'];
+  const derived = ['signed', 'signed?', 'body', 'bodyDigest', 'resultsDigest', 'resultDigest'];
   const tables = {
     'Messages of Tangaroa': TANGAROA_MESSAGES,
     'Messages of plain Raft': RAFT_MESSAGES,

@@ -8,8 +8,10 @@ import { STATEMENT_KINDS, SUSPECT_REASONS } from '../../../consensus/model/state
 import { RESULT_ERRORS } from '../../../machine/error-result.ts';
 import type { ProtocolName } from '../../../wire/protocol.ts';
 
+/** Gets a sentence about each field that the encoders would drop. */
+export type OnUnknown = (problem: string) => void;
 /** @throws TypeError that names the field at `path`, or one within it */
-export type Shape = (value: unknown, path: string) => void;
+export type Shape = (value: unknown, path: string, onUnknown?: OnUnknown) => void;
 /** A name that ends in `?` may be missing. */
 type Fields = Readonly<Record<string, Shape>>;
 type Variants = Readonly<Record<string, Fields>>;
@@ -36,16 +38,21 @@ function leaf(expected: string, holds: (value: unknown) => boolean): Shape {
   };
 }
 
-function object(fields: Fields): Shape {
+/** The lab computes the fields in `derived`, so a script may copy them or leave them out. */
+function object(fields: Fields, derived: readonly string[] = []): Shape {
+  const names = Object.keys(fields).map((name) => name.replace('?', ''));
   const required = Object.keys(fields).filter((name) => !name.endsWith('?'));
   const outer = leaf(`{ ${required.join(', ')} }`, isObject);
-  return (value, path) => {
+  return (value, path, onUnknown) => {
     outer(value, path);
     for (const [declared, shape] of Object.entries(fields)) {
       const name = declared.replace('?', '');
       const field = (value as Unchecked)[name];
-      if (field !== undefined || name === declared) shape(field, `${path}.${name}`);
+      if (field !== undefined || name === declared) shape(field, `${path}.${name}`, onUnknown);
     }
+    for (const [name, field] of Object.entries(value as Unchecked))
+      if (field !== undefined && !names.includes(name) && !derived.includes(name))
+        onUnknown?.(`${path}.${name} is an unknown field: ${path} has ${names.join(', ')}`);
   };
 }
 
@@ -56,26 +63,29 @@ function oneOf(names: readonly string[]): Shape {
 /** An object whose field `tag` says which other fields it has. */
 function union(tag: string, variants: Variants): Shape {
   const outer = object({ [tag]: oneOf(Object.keys(variants)) });
-  const shapes = new Map(Object.entries(variants).map(([name, fields]) => [name, object(fields)]));
-  return (value, path) => {
+  const shapes = new Map(
+    Object.entries(variants).map(([name, fields]) => [name, object(fields, [tag])]),
+  );
+  return (value, path, onUnknown) => {
     outer(value, path);
-    shapes.get((value as Unchecked)[tag] as string)?.(value, path);
+    shapes.get((value as Unchecked)[tag] as string)?.(value, path, onUnknown);
   };
 }
 
 const array = leaf('an array', Array.isArray);
 
 function list(item: Shape): Shape {
-  return (value, path) => {
+  return (value, path, onUnknown) => {
     array(value, path);
-    for (const [at, each] of (value as unknown[]).entries()) item(each, `${path}[${at}]`);
+    for (const [at, each] of (value as unknown[]).entries())
+      item(each, `${path}[${at}]`, onUnknown);
   };
 }
 
 function orNull(shape: Shape): Shape {
-  return (value, path) => {
+  return (value, path, onUnknown) => {
     if (value === undefined) throw new TypeError(`${path} is missing: write null for none`);
-    if (value !== null) shape(value, path);
+    if (value !== null) shape(value, path, onUnknown);
   };
 }
 
@@ -128,7 +138,6 @@ const STATEMENT_FIELDS: Fields = {
 
 type StatementKind = keyof typeof STATEMENT_KINDS;
 
-/** The lab computes the fields in `derived`, so a script may leave them out. */
 function statementFields(kind: StatementKind, derived: readonly string[] = []): Fields {
   const fields = Object.entries(STATEMENT_KINDS[kind].fields) as [string, string][];
   return Object.fromEntries(
@@ -152,13 +161,14 @@ export const STATEMENT: Shape = union(
 
 /** The field `signed` of a message, which the lab signs if necessary. */
 function own(kind: StatementKind): Fields {
-  const statement = object(statementFields(kind, ['resultsDigest', 'resultDigest']));
+  const derived = ['kind', 'resultsDigest', 'resultDigest'];
+  const statement = object(statementFields(kind, derived), derived);
   return { signed: object({ statement, 'signer?': text, 'signature?': signature }) };
 }
 
 /** A signed statement within a certificate, which is sent as it is. */
 function quoted(kind: StatementKind): Shape {
-  return object({ signer: text, statement: object(statementFields(kind)), signature });
+  return object({ signer: text, statement: object(statementFields(kind), ['kind']), signature });
 }
 
 const HEADER = {
@@ -170,38 +180,51 @@ const HEADER = {
   timestamp: number,
 };
 const headers = list(object({ ...HEADER, payloadDigest: hash }));
-const certificate = object({
-  phase: oneOf(['prepare', 'commit']),
-  headers,
-  responses: list(quoted('append-entries-response')),
-});
+const certificate = object(
+  {
+    phase: oneOf(['prepare', 'commit']),
+    headers,
+    responses: list(quoted('append-entries-response')),
+  },
+  ['hash'],
+);
 const suspicion = object({ suspects: list(quoted('suspect')) });
 const bundle = object({ votes: list(quoted('vote')) });
-const request = object({
-  statement: object({
-    ...statementFields('client-request', ['count', 'commandsDigest']),
-    'session?': hex(16),
-  }),
-  commands: list(BYTES),
-  'signature?': signature,
-});
-const entry = object({
-  header: object(HEADER),
-  content: union('kind', {
-    batch: { requests: list(request) },
-    term: { bundle },
-    checkpoint: { checkpoints: list(quoted('checkpoint')) },
-    configuration: { configuration: opaque, reason: opaque },
-    malformed: {},
-  }),
-});
+const REQUEST_DERIVED = ['kind', 'count', 'commandsDigest'];
+const request = object(
+  {
+    statement: object(
+      {
+        ...statementFields('client-request', REQUEST_DERIVED),
+        'session?': hex(16),
+      },
+      REQUEST_DERIVED,
+    ),
+    commands: list(BYTES),
+    'signature?': signature,
+  },
+  ['bytes', 'digest'],
+);
+const entry = object(
+  {
+    header: object(HEADER, ['payloadDigest']),
+    content: union('kind', {
+      batch: { requests: list(request) },
+      term: { bundle },
+      checkpoint: { checkpoints: list(quoted('checkpoint')) },
+      configuration: { configuration: opaque, reason: opaque },
+      malformed: { 'reason?': text },
+    }),
+  },
+  ['hash', 'payload'],
+);
 const conflicting = object({
   signed: object({ signer: text, statement: STATEMENT, signature }),
   headers,
 });
 
-function body(fields: Fields): Fields {
-  return { body: object(fields) };
+function body(fields: Fields, derived: readonly string[] = []): Fields {
+  return { body: object(fields, derived), 'signed?': opaque };
 }
 
 const SUCCESSION = body({ entry, headers, certificate });
@@ -228,10 +251,13 @@ export const TANGAROA_MESSAGES: Variants = {
     commit: orNull(certificate),
   }),
   forward: body({ requests: list(request) }),
-  'forward-change': body({
-    configuration: opaque,
-    signatures: list(object({ client: CLIENT_ID, signature })),
-  }),
+  'forward-change': body(
+    {
+      configuration: opaque,
+      signatures: list(object({ client: CLIENT_ID, signature })),
+    },
+    ['digest'],
+  ),
   proof: body({
     term: union('type', {
       genesis: {},

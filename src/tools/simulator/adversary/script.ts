@@ -29,6 +29,7 @@ import {
   messageShapesOf,
   RESULT,
   STATEMENT,
+  type OnUnknown,
   type Shape,
 } from './script-shapes.ts';
 import type { TangaroaAttackDescriptor } from './traitor.ts';
@@ -193,7 +194,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
    * otherwise report that the cluster withstood an attack that never happened.
    */
   #changed<T extends InterceptedMessage>(given: T, original: T, hook: MessageHook): T {
-    const message = this.#complete(given, hook);
+    const message = this.#complete(given, hook, this.#noteUnknown);
     if (!equalBytes(this.#encode(message, hook), this.#encode(original, hook))) return message;
     const { protocol } = this.#target;
     const hint = protocol === 'raft' ? '' : ', and signed fields are in message.signed.statement';
@@ -214,10 +215,10 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
    * Recomputes a message's derived fields, and encodes it as a test, so that an invalid message is reported as the
    * script's mistake.
    */
-  #complete<T extends InterceptedMessage>(given: T, use: MessageHook): T {
+  #complete<T extends InterceptedMessage>(given: T, use: MessageHook, onUnknown: OnUnknown): T {
     const { protocol } = this.#target;
     try {
-      this.#shapes[use](given, 'message');
+      this.#shapes[use](given, 'message', onUnknown);
       const message = this.#messages.complete(given);
       this.#encode(message, use);
       return message;
@@ -230,6 +231,9 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       );
     }
   }
+
+  /** Scripts of earlier releases turn one message or command into another, and leave fields of the first in it. */
+  readonly #noteUnknown: OnUnknown = (problem) => this.#target.node.note(`ignored: ${problem}`);
 
   #makeNode(): ScriptNode {
     const { protocol, node, sign } = this.#target;
@@ -255,12 +259,18 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
           throw new RangeError(
             `${to} is not a peer of ${node.id}: send to ${node.peers.join(', ')} or all`,
           );
-        node.send(to as NodeId, this.#complete(message as InterceptedMessage as M, 'onSend'));
+        node.send(
+          to as NodeId,
+          this.#complete(message as InterceptedMessage as M, 'onSend', refuse),
+        );
         this.#action = `sends ${message.kind} to ${to}`;
       },
       reply: (client, message) => {
         CLIENT_ID(client, 'the client');
-        node.reply(client as ClientId, this.#complete(message as NodeToClientMessage, 'onReply'));
+        node.reply(
+          client as ClientId,
+          this.#complete(message as NodeToClientMessage, 'onReply', refuse),
+        );
         this.#action = `sends ${message.kind} to ${client.slice(0, 16)}`;
       },
       delay: (delayMs, action) => {
@@ -273,13 +283,18 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         );
       },
       log: (text: unknown) => node.note(String(text)),
-      sign: (statement) => copy(sign(copy(checked(statement, STATEMENT, 'statement')))),
+      sign: (statement) =>
+        copy(sign(copy(checked(statement, STATEMENT, 'statement', this.#noteUnknown)))),
       decodeCommand: (bytes) => copy(valueOf(decodeCommand(checked(bytes, BYTES, 'the command')))),
       encodeCommand: (command) =>
-        encodeCommand(withBytes(checked(command, COMMAND, 'command')) as KeyValueCommand),
+        encodeCommand(
+          withBytes(checked(command, COMMAND, 'command', this.#noteUnknown)) as KeyValueCommand,
+        ),
       decodeResult: (bytes) => copy(valueOf(decodeResult(checked(bytes, BYTES, 'the result')))),
       encodeResult: (result) =>
-        encodeResult(withBytes(checked(result, RESULT, 'result')) as KeyValueResult),
+        encodeResult(
+          withBytes(checked(result, RESULT, 'result', this.#noteUnknown)) as KeyValueResult,
+        ),
       mapResults: (reply, given) => {
         const change = (bytes: Uint8Array): Uint8Array =>
           checked(given(bytes), BYTES, 'the result that mapResults got');
@@ -290,9 +305,14 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
   }
 }
 
-function checked<T>(value: T, shape: Shape, name: string): T {
-  shape(value, name);
+function checked<T>(value: T, shape: Shape, name: string, onUnknown?: OnUnknown): T {
+  shape(value, name, onUnknown);
   return value;
+}
+
+/** Sending counts as an action whatever the message holds, so a dropped field would count as an attack withstood. */
+function refuse(problem: string): never {
+  throw new TypeError(problem);
 }
 
 /** Applies `change` to the result of a single read, or to each result of a batched read. */
