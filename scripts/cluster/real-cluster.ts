@@ -15,9 +15,10 @@ import {
 } from '../../src/cli/cluster/status.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { SupervisedNodeMessage } from '../../src/cli/dev/supervisor.ts';
-import type { TangaroaClient } from '../../src/client/client.ts';
+import { TangaroaClient } from '../../src/client/client.ts';
+import type { ClientDeps } from '../../src/client/ports.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
-import { openClient } from '../../src/network/client-transport.ts';
+import { nodeClientDeps } from '../../src/network/client-transport.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { parseGenesis, type Genesis } from '../../src/wire/genesis.ts';
 
@@ -204,14 +205,18 @@ export class RealCluster implements AsyncDisposable {
     return result.genesis;
   }
 
-  async client(name: string, timeoutMs = 30_000): Promise<TangaroaClient> {
+  async client(
+    name: string,
+    timeoutMs = 30_000,
+    deps: ClientDeps = nodeClientDeps(),
+  ): Promise<TangaroaClient> {
     const { secretKey } = await readKeyFile(
       path.join(this.directory, 'clients', `${name}.key`),
       'client',
     );
     // A new client knows the nodes that the observer has seen join.
     const epochs = this.#observer?.epochs ?? [];
-    return openClient({ genesis: this.genesis, epochs, secretKey, timeoutMs });
+    return new TangaroaClient({ genesis: this.genesis, epochs, secretKey, timeoutMs }, deps);
   }
 
   /** The status of the cluster, according to its nodes. */

@@ -66,8 +66,15 @@ export async function auditRecords(
     const [index, timestampMs] = [revisionIndex(item.revision), item.expiresAtMs - LOAD_TTL_MS];
     dated.push({ key, index, timestampMs, during: expected.during });
   }
+  // N1: the log's time may be ahead.
+  const latestMs = Date.now() + limits.clockDriftMs;
   for (const [key, { item }] of isBehind ? [] : records)
-    if (item !== null && !seen.has(key) && alternatives.get(key) !== null)
+    if (
+      item !== null &&
+      (item.expiresAtMs ?? Infinity) > latestMs &&
+      !seen.has(key) &&
+      alternatives.get(key) !== null
+    )
       defects.push(['lost', key]);
   return summarize(node, seen.size, [...defects, ...falseTimestamps(dated, limits)]);
 }

@@ -79,7 +79,7 @@ export class LoadClient {
       const sentMs = performance.now();
       const pending = this.#history.begin(model, command, onWrong);
       try {
-        pending.answered(await this.#send(command));
+        pending.answered(await sendLoadCommand(this.#client, command));
       } catch (error) {
         if (!(error instanceof TangaroaError)) throw error;
         if (!pending.failed(error)) return this.#rest(error);
@@ -94,29 +94,31 @@ export class LoadClient {
     this.lastFailure = message;
     await sleep(REST_MS);
   }
+}
 
-  #send(command: KeyValueCommand): Promise<LoadAnswer> {
-    const client = this.#client;
-    switch (command.type) {
-      case 'put': {
-        const { key, value, expiresAtMs } = command;
-        return client.put(key, value, { ...OPTIONS, expiresAtMs });
-      }
-      case 'get':
-        return client.get(command.key, OPTIONS);
-      case 'delete':
-        return client.delete(command.key, OPTIONS);
-      case 'increment':
-        return client.increment(command.key, command.by, OPTIONS);
-      case 'scan': {
-        const { start, end, limit } = command;
-        return client.scanPage({ start, end }, { ...OPTIONS, limit });
-      }
-      case 'transaction': {
-        // The client's API has another form of revisions, which the workload does not compare.
-        const compares = command.compares.filter((compare) => compare.type !== 'revision');
-        return client.transaction({ compares, then: command.then, else: command.else }, OPTIONS);
-      }
+export function sendLoadCommand(
+  client: TangaroaClient,
+  command: KeyValueCommand,
+): Promise<LoadAnswer> {
+  switch (command.type) {
+    case 'put': {
+      const { key, value, expiresAtMs } = command;
+      return client.put(key, value, { ...OPTIONS, expiresAtMs });
+    }
+    case 'get':
+      return client.get(command.key, OPTIONS);
+    case 'delete':
+      return client.delete(command.key, OPTIONS);
+    case 'increment':
+      return client.increment(command.key, command.by, OPTIONS);
+    case 'scan': {
+      const { start, end, limit } = command;
+      return client.scanPage({ start, end }, { ...OPTIONS, limit });
+    }
+    case 'transaction': {
+      // The client's API has another form of revisions, which the workload does not compare.
+      const compares = command.compares.filter((compare) => compare.type !== 'revision');
+      return client.transaction({ compares, then: command.then, else: command.else }, OPTIONS);
     }
   }
 }

@@ -62,6 +62,8 @@ export class ClientHistory {
   readonly records: Map<string, ExpectedRecord> = new Map<string, ExpectedRecord>();
   /** What a key holds instead if a write without an answer took effect; null for a deletion. */
   readonly alternatives: Map<string, Value | null> = new Map<string, Value | null>();
+  /** The acknowledged writes, by the index that their answers name. */
+  readonly writesByIndex: Map<number, KeyValueCommand[]> = new Map<number, KeyValueCommand[]>();
   readonly #examples: string[] = [];
   readonly #revisions = new Set<bigint>();
   #checked = 0;
@@ -76,13 +78,14 @@ export class ClientHistory {
   }
 
   /** Call this just before a command is sent. `model` belongs to its sequence, and `onWrong` learns of a wrong answer. */
-  begin(model: KeyValueModel, command: KeyValueCommand, onWrong: () => void): PendingCommand {
+  begin(model: KeyValueModel, command: KeyValueCommand, onWrong?: () => void): PendingCommand {
     const [sentMs, floor] = [Date.now(), this.#highest];
     const compare = (difference: string | null): void => {
       this.#checked++;
       if (difference === null) return;
-      if (this.#wrong++ < EXAMPLES) this.#examples.push(`${nameOf(command)}: ${difference}`);
-      onWrong();
+      if (this.#wrong++ < EXAMPLES)
+        this.#examples.push(`${describeCommand(command)}: ${difference}`);
+      onWrong?.();
     };
     return {
       answered: (answer) => {
@@ -93,8 +96,13 @@ export class ClientHistory {
           right === null ? 'it succeeded, but should have failed' : firstDifference(answer, right),
         );
         this.#checkOrder(command, answer, floor);
-        for (const [key, item] of isReadCommand(command.type) ? [] : model.written) {
-          const isDated = command.type === 'transaction' && item?.expiresAtMs !== undefined;
+        if (isReadCommand(command.type)) return;
+        const writes = this.writesByIndex.get(Number(index)) ?? [];
+        writes.push(command);
+        this.writesByIndex.set(Number(index), writes);
+        for (const [key, item] of model.written) {
+          const isDated =
+            item?.expiresAtMs === datedExpiryOf(answer) && item?.expiresAtMs !== undefined;
           this.records.set(key, isDated ? { item, during: [sentMs, Date.now()] } : { item });
         }
       },
@@ -114,11 +122,11 @@ export class ClientHistory {
   #checkOrder(command: KeyValueCommand, answer: LoadAnswer, floor: bigint): void {
     const { index } = answer;
     if (index < (isReadCommand(command.type) ? floor : floor + 1n))
-      this.#misordered ??= `${nameOf(command)} has index ${index}, but was sent after an answer with index ${floor}`;
+      this.#misordered ??= `${describeCommand(command)} has index ${index}, but was sent after an answer with index ${floor}`;
     if (index > this.#highest) this.#highest = index;
     for (const revision of writtenRevisions(answer, command)) {
       if (this.#revisions.has(revision))
-        this.#misordered ??= `${nameOf(command)} has revision ${formatRevision(revision)}, like another write`;
+        this.#misordered ??= `${describeCommand(command)} has revision ${formatRevision(revision)}, like another write`;
       this.#revisions.add(revision);
     }
   }
@@ -140,7 +148,18 @@ function execute(
     )
       return { ...model.scan(start, next, limit), next };
   }
-  return model.execute(command, placeOf(answer));
+  return model.execute(command, placeOf(answer, earliestTimeOf(model, command, answer)));
+}
+
+/** A get reveals no timestamp. It may find a short-lived value expired or not, but none comes back. */
+function earliestTimeOf(
+  model: KeyValueModel,
+  command: KeyValueCommand,
+  answer: LoadAnswer,
+): number {
+  if (command.type !== 'get' || !('value' in answer) || answer.value !== null) return 0;
+  const { expiresAtMs = Infinity } = model.cells.get(toHex(command.key)) ?? {};
+  return expiresAtMs < Date.now() + LOAD_TTL_MS / 2 ? expiresAtMs : 0;
 }
 
 function writtenRevisions(answer: LoadAnswer, { type }: Pick<KeyValueCommand, 'type'>): bigint[] {
@@ -155,20 +174,26 @@ function writtenRevisions(answer: LoadAnswer, { type }: Pick<KeyValueCommand, 't
  * The cluster chooses a command's place in the log and its timestamp, so the model takes them from the answer. If they
  * are false, they differ from later answers, or from what the nodes hold.
  */
-function placeOf(answer: LoadAnswer): Parameters<KeyValueModel['execute']>[1] {
+function placeOf(answer: LoadAnswer, undatedMs: number): Parameters<KeyValueModel['execute']>[1] {
   const [revision = 0n] = writtenRevisions(answer, { type: 'put' });
-  const [, dated] = 'results' in answer ? answer.results : [];
-  const expiresAtMs = dated?.type === 'get' ? dated.expiresAtMs : undefined;
+  const expiresAtMs = datedExpiryOf(answer);
   return {
     index: Number(answer.index),
     order: Number(BigInt.asUintN(32, revision)),
-    nowMs: expiresAtMs === undefined ? Date.now() : expiresAtMs - LOAD_TTL_MS,
+    nowMs: expiresAtMs === undefined ? undatedMs : expiresAtMs - LOAD_TTL_MS,
   };
 }
 
-function nameOf(command: KeyValueCommand): string {
+/** The expiry of the value that a transaction of the workload writes and reads first, to reveal its timestamp. */
+function datedExpiryOf(answer: LoadAnswer): number | undefined {
+  const [, dated] = 'results' in answer ? answer.results : [];
+  return dated?.type === 'get' ? dated.expiresAtMs : undefined;
+}
+
+export function describeCommand(command: KeyValueCommand): string {
   if (command.type === 'scan') return `scan ${show(command.start)}`;
-  const key = command.type === 'transaction' ? command.compares[0]?.key : command.key;
+  const key =
+    command.type === 'transaction' ? (command.compares[0] ?? command.then[0])?.key : command.key;
   return `${command.type} ${show(key)}`;
 }
 

@@ -7,11 +7,13 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serveParent } from '../../../bench/cluster/worker.ts';
 import { errorText } from '../../../src/base/text.ts';
+import { nodeClientDeps } from '../../../src/network/client-transport.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { clientKeyOf, RECONNECTING_CLIENT, type LoadClientSpec } from '../lab/cluster.ts';
 import type { TimeLimits } from '../lab/targets.ts';
 import { auditRecords, type DataAuditOptions, type DataAuditResult } from './audit.ts';
 import { LoadClient } from './client.ts';
+import { readCommittedEntries, type CommittedRange } from './committed-log.ts';
 import {
   throughputCurve,
   computePhaseStatistics,
@@ -21,9 +23,17 @@ import {
   type TimeInterval,
 } from './figures.ts';
 import { ClientHistory, type AnswerCheckResult } from './history.ts';
+import { LogAuditor, type LogAuditResult } from './log-audit.ts';
 import { NewClientProbe } from './newcomers.ts';
 import { measureService, type ServiceFigures } from './service.ts';
 import { StallMonitor } from './stalls.ts';
+import { LoadWatcher } from './watcher.ts';
+
+export interface LogAuditOptions extends CommittedRange {
+  readonly node: string;
+  /** The names of the clients whose keys the attacker has. */
+  readonly stolen: readonly string[];
+}
 
 export type LoadWorkerRequest =
   | {
@@ -37,7 +47,9 @@ export type LoadWorkerRequest =
   | { readonly type: 'phase'; readonly name: RoundPhase; readonly pids: readonly number[] }
   | { readonly type: 'end'; readonly limits: TimeLimits }
   /** Only after `end`. The response is a `DataAuditResult`, or a text that says why there is none. */
-  | ({ readonly type: 'audit' } & DataAuditOptions);
+  | ({ readonly type: 'audit' } & DataAuditOptions)
+  /** Only after the node has stopped. The response is a `LogAuditResult`, or such a text. */
+  | ({ readonly type: 'audit-log' } & LogAuditOptions);
 
 export interface PhaseReport {
   readonly seconds: number;
@@ -64,11 +76,14 @@ const POLL_MS = 50;
 const AUDIT_OPTIONS = { consistency: 'local', pageSize: 2_000, timeoutMs: 30_000 } as const;
 
 const history = new ClientHistory();
+const logs = new LogAuditor(history);
+const clientDeps = { ...nodeClientDeps(), makeTrust: logs.makeTrust };
 const stalls = new StallMonitor();
 let cluster = new RealCluster('');
 let clients: readonly LoadClient[] = [];
 let victims: readonly LoadClient[] = [];
 let newcomers: NewClientProbe | null = null;
+let watcher: LoadWatcher | null = null;
 let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
@@ -76,7 +91,8 @@ const marks: number[] = [];
 async function connect(wanted: readonly LoadClientSpec[]): Promise<void> {
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
-      const client = await cluster.client(name, 60_000);
+      const client = await cluster.client(name, 60_000, clientDeps);
+      if (name === wanted[0]?.name) watcher = new LoadWatcher(client, history);
       return { client: new LoadClient(name, inFlight, client, history), isVictim };
     }),
   );
@@ -95,6 +111,7 @@ async function drain(everybody: readonly LoadClient[]): Promise<number> {
   const overMs = performance.now();
   for (const client of everybody) client.end();
   newcomers?.end();
+  watcher?.end();
   stalls.end();
   await Promise.race([running, sleep(Math.max(0, endMs - overMs), undefined, { ref: false })]);
   // The history learns of the operations that this ends.
@@ -121,7 +138,13 @@ async function end(limits: TimeLimits): Promise<LoadReport> {
     curve: throughputCurve(clients, before.fromMs, overMs),
     victimCurve: throughputCurve(victims, before.fromMs, overMs),
     answers: history.result,
-    service: measureService(everybody, { before, during, after }, stalls.samples, limits),
+    service: measureService(
+      everybody,
+      watcher?.waits ?? [],
+      { before, during, after },
+      stalls.samples,
+      limits,
+    ),
     turnedAway: newcomers?.turnedAway ?? [],
     lastFailure: everybody.map(({ lastFailure }) => lastFailure).find((text) => text !== '') ?? '',
   };
@@ -130,10 +153,16 @@ async function end(limits: TimeLimits): Promise<LoadReport> {
 async function audit(options: DataAuditOptions): Promise<DataAuditResult> {
   // Learns of the standbys.
   await cluster.status();
-  await using reader = await cluster.client('reader');
+  await using reader = await cluster.client('reader', undefined, clientDeps);
   const items = reader.scan({}, { ...AUDIT_OPTIONS, node: options.node });
   const { clockDriftMs, requestTimeoutMs } = cluster.genesis.document.parameters;
   return await auditRecords(items, history, { ...options, clockDriftMs, requestTimeoutMs });
+}
+
+function auditLog({ node, stolen, ...range }: LogAuditOptions): Promise<LogAuditResult> {
+  const { clients: listed } = cluster.genesis.configuration;
+  const ids = listed.filter(({ name }) => stolen.includes(name)).map(({ id }) => id);
+  return logs.audit(node, readCommittedEntries(cluster.dataDirectory(node), range), ids);
 }
 
 serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
@@ -145,6 +174,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
       running = Promise.all([
         ...[...clients, ...victims].map((client) => client.run()),
         newcomers?.run(),
+        watcher?.run(),
         stalls.run(path.join(cluster.cwd, 'disk-probe')),
       ]);
       return null;
@@ -156,5 +186,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
       return end(request.limits);
     case 'audit':
       return audit(request).catch(errorText);
+    case 'audit-log':
+      return auditLog(request).catch(errorText);
   }
 });

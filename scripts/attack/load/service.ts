@@ -15,6 +15,8 @@ export interface ServiceFigures {
   readonly outage: MeasuredTime;
   /** The longest time that one operation waited, with those that replaced it after failures. */
   readonly wait: MeasuredTime & { readonly client: string };
+  /** The longest time that a watch took to report a change; null if no change was watched. */
+  readonly watch: MeasuredTime | null;
   /** The highest mean latency of writes in any window of the attack; null if no window was measured. */
   readonly slowest: MeasuredTime | null;
   /** The longest time in which no write took less than `beyondMs`. */
@@ -35,6 +37,7 @@ const DELAY_FACTOR = 3;
 
 export function measureService(
   clients: readonly Operations[],
+  watchWaits: readonly TimeInterval[],
   { before, during, after }: Readonly<Record<RoundPhase, TimeInterval>>,
   stalls: readonly StallSample[],
   limits: Pick<TimeLimits, 'slowMs' | 'slowForMs'>,
@@ -61,9 +64,13 @@ export function measureService(
   const usualMs = highestMean(writes, [before], (atMs) => atMs);
   const beyondMs = DELAY_FACTOR * toleratedLatencyMs(limits, usualMs);
   const seconds = windowsOf({ fromMs: during.fromMs, toMs: after.toMs }, SECOND_MS);
+  const watched = watchWaits.filter(({ toMs }) => toMs > during.fromMs);
+  const longestWatch = (clock: Clock): number =>
+    watched.reduce((ms, { fromMs, toMs }) => Math.max(ms, clock(toMs) - clock(fromMs)), 0);
   return {
     outage: gapOf(all),
     wait: { ...longest, netMs: Math.max(...waits.map(({ netMs }) => netMs)) },
+    watch: watchWaits.length === 0 ? null : measure(longestWatch),
     slowest: windows.length === 0 ? null : measure((clock) => highestMean(writes, windows, clock)),
     delay: { ...gapOf(writes.filter(({ tookMs }) => tookMs < beyondMs)), beyondMs },
     usualMs,

@@ -3,12 +3,18 @@
  * of its own. So a sequential model knows the only true answer to each command, however sequences interleave.
  */
 import { prefixRange, utf8 } from '../../../src/base/bytes.ts';
-import type { KeyValueCommand, PutCommand } from '../../../src/key-value/command.ts';
+import type {
+  KeyValueCommand,
+  KeyValueOperation,
+  PutCommand,
+} from '../../../src/key-value/command.ts';
 
 const VALUE_BYTES = 200;
 const DIGITS = 9;
-/** Longer than any round, so no value expires. */
+/** Longer than any round, so such a value does not expire. */
 export const LOAD_TTL_MS = 86_400_000;
+/** The first has expired at almost any later entry. The second outlives its sequence, unless the cluster is slow. */
+const SHORT_TTLS_MS = [1, 500];
 
 /** The first key of a sequence, and the prefix of its other keys. */
 export function loadRecordKey(client: string, number: number): string {
@@ -26,6 +32,13 @@ export function loadSequence(prefix: string, nowMs: number): readonly KeyValueCo
     key: key(name),
     value: utf8(`${prefix}${name} was ${text} `.padEnd(VALUE_BYTES, '.')),
   });
+  /** The expiry of this value reveals the timestamp of its entry. */
+  const dated = (name: string): readonly KeyValueOperation[] => [
+    { ...put(name), ttlMs: LOAD_TTL_MS },
+    { type: 'get', key: key(name) },
+  ];
+  const brief = SHORT_TTLS_MS.map((ttlMs) => ({ ...put(`/ttl-${ttlMs}`), ttlMs }));
+  const getBrief = brief.map((one) => ({ type: 'get', key: one.key }) as const);
   const range = prefixRange(key(''));
   return [
     put(''),
@@ -58,11 +71,7 @@ export function loadSequence(prefix: string, nowMs: number): readonly KeyValueCo
       type: 'transaction',
       compares: [{ type: 'value', key: key('/count'), relation: 'less', value: 7n }],
       then: [put('', 'written by the wrong branch')],
-      // The expiry of this value reveals the timestamp of its entry.
-      else: [
-        { ...put('/dated'), ttlMs: LOAD_TTL_MS },
-        { type: 'get', key: key('/dated') },
-      ],
+      else: dated('/dated'),
     },
     put('/6'),
     { type: 'get', key: key('/expires') },
@@ -72,5 +81,9 @@ export function loadSequence(prefix: string, nowMs: number): readonly KeyValueCo
     { type: 'increment', key: key(''), by: 1n },
     put('/8'),
     { type: 'scan', ...range, limit: 2 },
+    // The timestamps of the two entries decide which values the second one finds (X1).
+    { type: 'transaction', compares: [], then: [...dated('/before'), ...brief], else: [] },
+    { type: 'transaction', compares: [], then: [...dated('/after'), ...getBrief], else: [] },
+    ...getBrief,
   ];
 }

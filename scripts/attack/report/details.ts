@@ -1,5 +1,6 @@
 /** The details of a round that `--verbose` adds: what the attackers did, and what the honest nodes report. */
 import { ROUND_PHASES } from '../load/figures.ts';
+import type { LogAuditResult } from '../load/log-audit.ts';
 import type { LabReport, AttackResult, RoundResult } from '../result.ts';
 import { formatRoundCommand } from './command.ts';
 import { pluralize, formatMebibytes, formatPercent, formatRounded } from './words.ts';
@@ -34,6 +35,7 @@ export function describeRoundDetails(round: RoundResult): readonly string[] {
     ...honest.map(honestLine),
     ...honest.flatMap(suspicionLines),
     ...audits.map(auditLine),
+    ...(round.logAudits ?? []).map(logAuditLine),
     ...fallen.map((words) => `stopped: ${words.replaceAll(/\s+/gu, ' ')}`),
     ...serviceLines(round),
     costLine(round),
@@ -68,6 +70,11 @@ function auditLine(audit: RoundResult['audits'][number]): string {
   const { node, found, lost, changed, foreign, examples } = audit;
   const seen = examples.length === 0 ? '' : ` (${examples.join(', ')})`;
   return `audit at ${node}: ${pluralize(found, 'record')}, ${lost} lost, ${changed} changed, ${foreign} foreign${seen}`;
+}
+
+function logAuditLine({ node, entries, from, forged, omitted, forked }: LogAuditResult): string {
+  const range = `${pluralize(entries, 'entry', 'entries')}${from === null ? '' : ` from index ${from}`}`;
+  return `log of ${node}: ${range}, ${forged} requests forged, ${omitted} writes omitted, ${forked} entries forked`;
 }
 
 function serviceLines({ service }: RoundResult): readonly string[] {

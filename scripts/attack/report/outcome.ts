@@ -3,6 +3,7 @@
  * not know the table. Each sentence states only what the rounds measured.
  */
 import { RECORD_DEFECTS, type RecordDefect } from '../load/audit.ts';
+import { LOG_DEFECTS, type LogDefect } from '../load/log-audit.ts';
 import type { AttackResult, RoundResult } from '../result.ts';
 import { pluralize, formatRounded } from './words.ts';
 
@@ -44,15 +45,20 @@ function dataLine(rounds: readonly RoundResult[]): string {
     .filter((kind) => count(kind) > 0)
     .map((kind) => `${pluralize(count(kind), 'record')} ${DEFECT_WORDS[kind]}`);
   if (defects.length > 0) return `Data was damaged: ${defects.join(', ')}.`;
+  const logs = rounds.flatMap(({ logAudits = [] }) => logAudits);
+  const inLogs = Object.entries(LOG_DEFECTS).filter(([kind]) =>
+    logs.some((log) => log[kind as LogDefect] > 0),
+  );
+  if (inLogs.length > 0) return `Data was damaged: ${inLogs.map(([, text]) => text).join('; ')}.`;
   const checked = `${pluralize(count('found'), 'record was', 'records were')} checked at ${[...nodes].join(', ')}`;
   return rounds.every(isAuditComplete)
     ? `No data was lost or changed: ${checked}.`
     : `${checked}, and none was wrong. Not every honest node returned all its data.`;
 }
 
-function isAuditComplete({ honest, unaudited = [] }: RoundResult): boolean {
+function isAuditComplete({ honest, unaudited = [], unreadLogs = [] }: RoundResult): boolean {
   const indexes = new Set(honest.map(({ view }) => view?.applied));
-  return unaudited.length === 0 && indexes.size === 1;
+  return unaudited.length + unreadLogs.length === 0 && indexes.size === 1;
 }
 
 function answerLine(rounds: readonly RoundResult[]): readonly string[] {

@@ -163,6 +163,9 @@ test.each<[what: string, change: Partial<RoundMeasurements>, isCertain: boolean]
 test.each<Partial<RoundMeasurements>>([
   { audits: [] },
   { unaudited: ['node3: timeout'] },
+  { logAudits: [] },
+  { unreadLogs: ['node3: damaged'] },
+  { load: { ...load(), service: { ...load().service, watch: null } } },
   { load: { ...load(), answers: { ...load().answers, checked: 0 } } },
 ])('a check that did not run has failed: %#', (change) => {
   expect(makeAttackResult(LEADER_ATTACK, [makeRound(change)]).verdict).toBe('failed');

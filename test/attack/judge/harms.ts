@@ -111,13 +111,13 @@ const LIES: readonly Lie[] = [
     'transaction',
     'increment',
     'transaction .*: results.2..value',
-    (r) => void (r.results[2] && r.results[2].value++),
+    (r) => void (r.results[2]?.type === 'increment' && r.results[2].value++),
   ],
   [
     'transaction',
     'delete',
     'transaction .*: results.3..existed',
-    (r) => void (r.results[3] && (r.results[3].existed = true)),
+    (r) => void (r.results[3]?.type === 'delete' && (r.results[3].existed = true)),
   ],
 ];
 
@@ -128,6 +128,27 @@ export const HARMS: readonly Harm[] = [
     reason: new RegExp(`clients accepted \\d+ false answers .*${reason}`, 'u'),
     result,
   })),
+  {
+    name: 'transaction that hides a value before it expires',
+    reason: /false answers .*transaction .*results.3..value is null/u,
+    result: (r) => void (r.results[3]?.type === 'get' && (r.results[3].found = null)),
+  },
+  {
+    name: 'transaction that finds an expired value',
+    reason: /false answers .*transaction .*results.2..value is ".*, not null/u,
+    result: (r) =>
+      void (r.results[2]?.type === 'get' && (r.results[2].found ??= r.results[1]!.found)),
+  },
+  {
+    name: 'transaction that also writes a value that expires at once',
+    reason: /^the log has a request that no client sent .*transaction "lab/mu,
+    command: (c) => void c.then.push({ type: 'put', key: Uint8Array.of(120), value: 1n, ttlMs: 1 }),
+  },
+  {
+    name: 'put of a false value that is deleted later',
+    reason: /^the log has a request that no client sent .*put "lab.*deleted"/mu,
+    command: (c) => void (new TextDecoder().decode(c.key).endsWith('/deleted') && (c.value = 5n)),
+  },
   {
     name: 'answers with an old index',
     reason: /not linearizable: .* was sent after an answer with index/u,

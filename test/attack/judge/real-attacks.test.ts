@@ -82,6 +82,20 @@ test.for([
     reason: /^the client \w+ waited for \d+ ms/u,
   },
   {
+    name: 'writes that the leader keeps from its followers',
+    hooks:
+      'onSend(m) { for (const e of m.entries ?? []) if (e.header.index % 50 === 0) e.content.requests?.splice(1); }',
+    flags: RAFT,
+    reason: /an acknowledged write is not in its log entry/u,
+  },
+  {
+    name: 'followers that get different timestamps',
+    hooks:
+      'onSend(m, to, node) { if (to === node.peers[0]) for (const e of m.entries ?? []) e.header.timestamp++; }',
+    flags: RAFT,
+    reason: /a committed entry differs from that of another honest node/u,
+  },
+  {
     name: 'a slow leader',
     hooks: 'onSend(m, to, node) { node.delay(400, () => node.send(to, m)); return []; }',
     flags: RAFT,

@@ -40,7 +40,13 @@ function judge(
     { atMs: fromMs, stalledMs: 0 },
     { atMs: toMs, stalledMs: share * (toMs - fromMs) },
   ];
-  const service = measureService(clients, PHASES, samples, makeRound().limits);
+  const service = measureService(
+    clients,
+    [{ fromMs: 3_000, toMs: 3_100 }],
+    PHASES,
+    samples,
+    makeRound().limits,
+  );
   const round = makeRound({ load: { ...load(), service } });
   const { verdict, reasons } = makeAttackResult(LEADER_ATTACK, [round], {
     options: { protocol: 'raft' },
