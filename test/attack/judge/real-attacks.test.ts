@@ -19,7 +19,12 @@ async function attack(file: string, flags: readonly string[]) {
   const launcher = path.join(root, 'scripts/attack.mjs');
   const { output } = await run(process.execPath, [launcher, file, ...short, ...flags]);
   const [result] = readLabReport(json).results;
-  return { output, verdict: result?.verdict, reasons: result?.reasons.join('\n') };
+  return {
+    output,
+    verdict: result?.verdict,
+    reasons: result?.reasons.join('\n'),
+    round: result?.rounds[0],
+  };
 }
 
 function saved(fields: string): string {
@@ -116,17 +121,21 @@ test.for([
   expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(reason)]);
 });
 
-// The colluders race against the honest nodes, and sometimes lose. A judge that misses forks fails every attempt.
-const UNTIL_FORKED = { tags: 'long', retry: { count: 5, condition: /'held'/u } };
-
-test('two colluders fork Tangaroa', UNTIL_FORKED, async () => {
-  const file = path.join(root, 'examples/attacks/colluding-fork.js');
-  const { verdict, reasons } = await attack(file, ['--rogues', '2']);
-  expect([verdict, reasons]).toEqual([
-    'fell',
-    expect.stringMatching(/an honest node stopped|different states/u),
-  ]);
-});
+// The colluders race against the honest nodes, so the nodes' own reports say which verdict is right.
+test(
+  'two colluders fork Tangaroa, unless their leader is convicted first',
+  { tags: 'long' },
+  async () => {
+    const file = path.join(root, 'examples/attacks/colluding-fork.js');
+    const { verdict, reasons, round } = await attack(file, ['--rogues', '2']);
+    const views = round!.honest.map(({ view }) => view);
+    const isForked =
+      round!.fallen.length > 0 || new Set(views.map((view) => view?.stateDigest)).size > 1;
+    const FORK = /an honest node stopped|different states|entry differs/u;
+    if (isForked) expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORK)]);
+    else expect(views.flatMap((view) => view?.culprits)).toContain(round!.terms?.leader);
+  },
+);
 
 test('a hook that never returns fails the round', { tags: 'long' }, async () => {
   const { verdict, reasons } = await attack(saved('onSend() { for (;;); }'), RAFT);
