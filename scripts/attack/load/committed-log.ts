@@ -1,11 +1,18 @@
 /** Reads what a stopped node has committed. */
 import { mkdirSync } from 'node:fs';
-import { readLogEntries, readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
+import { readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
 import { backupVerifyContextFor } from '../../../src/backup/proven-snapshot.ts';
-import { openStoppedNode } from '../../../src/backup/stopped-node.ts';
+import { openStoppedNode, type StoppedNode } from '../../../src/backup/stopped-node.ts';
+import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
+import { nativeDigest } from '../../../src/platform/native-crypto.ts';
+import { readLogValue } from '../../../src/storage/log-database.ts';
+import { readEntryChain } from '../../../src/storage/log-entries.ts';
+import { VOTE_RECORD } from '../../../src/storage/log-records.ts';
+import { createWireContext, type WireContext } from '../../../src/wire/context.ts';
+import { decodeEntryRecord, decodeVoteRecord } from '../../../src/wire/record.ts';
 
 export interface CommittedRange {
   /** The last entry that is left out. */
@@ -13,6 +20,8 @@ export interface CommittedRange {
   /** What the node reported as applied, which its stored certificates may not reach; null if it did not answer. */
   readonly applied: Position | null;
 }
+
+const BATCH = { countMax: limits.fetchEntriesMax, bytesMax: limits.fetchBytesMax };
 
 /** Leaves a copy of the log beside the node's directory. */
 export async function* readCommittedEntries(
@@ -22,12 +31,31 @@ export async function* readCommittedEntries(
   const copy = `${directory}-log-copy`;
   mkdirSync(copy);
   await using node = await openStoppedNode(directory, copy);
-  const verifier = backupVerifyContextFor([node]);
-  const log = await readStoppedNodeLog(node, null, verifier);
-  const last = applied ?? log.recovered.committed;
-  for (let index = Math.max(after, log.base?.header.index ?? 0); index < last.index;) {
-    const entries = await readLogEntries(log, (index + 1) as LogIndex, last, verifier.context);
+  const context = createWireContext(node.genesis, nativeDigest);
+  const { truncated, committed } = await readStoredRange(node, context);
+  const to = applied ?? committed;
+  if (to === null) return;
+  for (let index = Math.max(after, truncated); index < to.index;) {
+    const bounds = { ...BATCH, from: (index + 1) as LogIndex, to };
+    const entries = await readEntryChain(node.database, bounds, (record) =>
+      decodeEntryRecord(record, context),
+    );
     yield* entries;
     index += entries.length;
   }
+}
+
+/** Plain Raft keeps its whole log, and has no certificates: it stores its commit index with its vote. */
+async function readStoredRange(
+  node: StoppedNode,
+  context: WireContext,
+): Promise<{ truncated: number; committed: Position | null }> {
+  if (node.genesis.document.protocol === 'raft') {
+    const record = await readLogValue(node.database, VOTE_RECORD.key);
+    const vote = record && decodeVoteRecord(record, context);
+    if (vote?.ok === false) throw new Error(`its vote cannot be read: ${vote.reason}`);
+    return { truncated: 0, committed: vote?.value.committed ?? null };
+  }
+  const { base, recovered } = await readStoppedNodeLog(node, null, backupVerifyContextFor([node]));
+  return { truncated: base?.header.index ?? 0, committed: recovered.committed };
 }
