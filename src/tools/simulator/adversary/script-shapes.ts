@@ -209,7 +209,7 @@ const entry = object(
   {
     header: object(HEADER, ['payloadDigest']),
     content: union('kind', {
-      batch: { requests: list(request) },
+      batch: { requests: list(request), 'isMetered?': flag },
       term: { bundle },
       checkpoint: { checkpoints: list(quoted('checkpoint')) },
       configuration: { configuration: opaque, reason: opaque },
