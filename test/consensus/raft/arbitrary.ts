@@ -114,7 +114,7 @@ export const raftMessages: { readonly [K in RaftMessage['kind']]: Arbitrary<Raft
   'read-index-response': fc.record({
     kind: kind('read-index-response'),
     id: fc.maxSafeNat(),
-    index: fc.option(index),
+    index: fc.option(index, { nil: null }),
   }),
   'confirm-leader': fc.record({ kind: kind('confirm-leader'), term, round: fc.maxSafeNat() }),
   'confirm-leader-response': fc.record({
