@@ -43,7 +43,7 @@ test.for([...STORAGE, ...OTHERS])('decodes $query.type', ({ bytes, query }) => {
 
 describe('the state machine gets', () => {
   test('its own queries, host queries, unknown codes and an empty query', () => {
-    const queries = [utf8('get'), encodeBuiltInQuery({ type: 'state' }), Uint8Array.of(0xf7)];
+    const queries = [utf8('get'), encodeBuiltInQuery({ type: 'state' }), Uint8Array.of(0xf6)];
     for (const bytes of [...queries, new Uint8Array()])
       expect(decodeReadQuery(bytes)).toEqual(MACHINE);
   });
