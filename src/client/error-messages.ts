@@ -72,7 +72,7 @@ const REFUSAL_ERRORS = {
   ],
   'too-many-operations': [
     'command-failed',
-    `the step limit of a command (${limits.commandStepsMax}) or of a request (${limits.operationsPerRequestMax} operations) was exceeded: split it into smaller commands`,
+    `the limit of a command (${limits.commandStepsMax} steps, ${limits.commandReadBytesMax / 1_048_576} MiB read) or of a request (${limits.operationsPerRequestMax} operations) was exceeded: split it into smaller commands`,
   ],
   busy: ['overloaded', 'the nodes are busy'],
   'command-failed': ['command-failed', 'the state machine threw an error: see the log of any node'],

@@ -3,7 +3,14 @@
  * store, send, report, halt.
  */
 import { limits } from '../base/limits.ts';
-import type { Effect, CoreInput, CoreLogLevel, ClockReadings, DiskWriteTicket } from './core.ts';
+import type {
+  Effect,
+  CoreInput,
+  CoreLogLevel,
+  ClockReadings,
+  DiskWriteTicket,
+  MeteringStage,
+} from './core.ts';
 import type { RecoveredState, StoreRecord } from './model/record.ts';
 import type { Configuration } from './model/configuration.ts';
 import type { LogIndex, NodeId, Term } from './model/ids.ts';
@@ -58,6 +65,7 @@ export class CoreState<M> {
   readonly pool: RequestPool;
   /** Whether some waiting requests may not have been forwarded to the leader. */
   forwarding = false;
+  metering: MeteringStage = 'off';
 
   constructor(options: CoreOptions, { committed }: RecoveredState, now: ClockReadings, term: Term) {
     const { self, configuration, votes = true, eagerEntries = limits.eagerEntries } = options;

@@ -16,7 +16,7 @@ import {
 import type { LogIndex, NodeId } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 
-/** S4: keeps a client's request if it fits this node's share; otherwise answers `overloaded` and starts no timer. */
+/** S4: keeps a client's request, or defers it until it fits this node's share. Otherwise answers `overloaded`. */
 export function onClientRequest<M>(s: CoreState<M>, request: ClientRequest): void {
   if (s.pool.wasExecuted(request)) s.effects.push({ type: 'repeated', request });
   else if (s.pool.add(request, s.self, s.now.monotonicMs)) s.forwarding = true;
@@ -88,6 +88,15 @@ export function takeNextBatch<M>(s: CoreState<M>, inFlight: number): readonly Cl
   const batch = pool.nextBatch(s.term, isDue ? 0 : limits.entryBytesWorthwhile);
   batches.made(batch, now.monotonicMs);
   return batch;
+}
+
+/** A9: the content of the entry in which a leader orders these requests. */
+export function batchOf<M>(
+  { metering }: CoreState<M>,
+  requests: readonly ClientRequest[],
+): Extract<EntryContent, { kind: 'batch' }> {
+  const isMetered = metering !== 'off' && requests.length > 0;
+  return isMetered ? { kind: 'batch', requests, isMetered } : { kind: 'batch', requests };
 }
 
 /** N1: creates the leader's next entry. Its timestamp is never below its parent's, even if the clock went back. */

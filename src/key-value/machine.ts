@@ -163,6 +163,8 @@ async function scan(
   try {
     for await (const [key, record] of state.scan(start, end)) {
       const item: KeyValueItem = { key, ...itemRecordCodec.decode(key, record) };
+      // A7: expired values add nothing to the answer, so the size of the answer does not bound them.
+      if (budget.bytesRead > limits.entryReadBytesMax) return upTo(key);
       if (isPast(item.expiresAtMs ?? Infinity)) continue;
       spaceLeft -= key.length + maxEncodedValueBytes(item);
       if (items.length === limit || spaceLeft < 0) return upTo(key);

@@ -1,76 +1,145 @@
 /**
- * Limits how much an entry and a request may read, execute and return. The limits depend only on the log, so all nodes
- * agree.
+ * A3, A7: limits how much an entry and a request may read, execute and return. The limits depend only on the log, so all
+ * nodes agree.
  */
 import { limits } from '../base/limits.ts';
 import type { ResultCode } from './error-result.ts';
-import type { Budget } from './raw.ts';
+import { ReadBytesExceeded, type Budget } from './raw.ts';
 
 /** Every result of a put, delete or increment, and every error, fits this size. */
 export const SMALL_RESULT_BYTES_MAX = 32;
+/** L2: reading this many bytes takes as long as one operation. */
+const BYTES_PER_OPERATION = 16_384;
+
+/** What is left of each resource. A figure below zero is an overdraft. */
+type Resources = Record<'reads' | 'readBytes' | 'resultBytes', number>;
+
+const CLIENT_RESERVE: Readonly<Resources> = {
+  reads: limits.reserveReads,
+  readBytes: limits.reserveReadBytes,
+  resultBytes: limits.reserveResultBytes,
+};
 
 /**
- * The reads and result bytes that all requests of a log entry share, so that no batch of reads can block the cluster or
- * fill its memory.
+ * The reads and bytes that all requests of a log entry share, so that no batch of reads can block the cluster or fill
+ * its memory. A batch of queries has such a budget, too.
  */
 export class EntryExecutionBudget {
-  resultBytes: number = limits.entryResultBytesMax;
-  reads: number = limits.entryReadsMax;
+  readonly isMetered: boolean;
+  readonly shared: Resources = {
+    reads: limits.entryReadsMax,
+    readBytes: limits.entryReadBytesMax,
+    resultBytes: limits.entryResultBytesMax,
+  };
+  readonly #reserves = new Map<string, Resources>();
   /**
-   * The bytes left for replies to duplicate requests. This does not affect the state: a reply that does not fit is just
-   * not sent now.
+   * The bytes left for replies to duplicate requests. This does not affect the state: once they are used up, further
+   * replies are just not sent now.
    */
-  #repeatedBytes: number = limits.entryResultBytesMax;
+  repeatedBytes: number = limits.entryResultBytesMax;
 
-  /** Reserves bytes for the reply to a duplicate request. Returns false if too few are left. */
-  repeat(bytes: number): boolean {
-    if (bytes > this.#repeatedBytes) return false;
-    this.#repeatedBytes -= bytes;
-    return true;
+  constructor(isMetered = true) {
+    this.isMetered = isMetered;
+  }
+
+  /** A8: what a client may use even if others have used up the shared budget. Without a client, it is nothing. */
+  reserveOf(client: string | null): Resources {
+    if (client === null || !this.isMetered) return { reads: 0, readBytes: 0, resultBytes: 0 };
+    const reserve = this.#reserves.get(client) ?? { ...CLIENT_RESERVE };
+    this.#reserves.set(client, reserve);
+    return reserve;
   }
 }
 
 export class RequestBudget implements Budget {
-  readonly #entry: EntryExecutionBudget;
+  readonly isMetered: boolean;
+  readonly #shared: Resources;
+  readonly #reserve: Resources;
   #operations: number = limits.operationsPerRequestMax;
   #resultBytes: number = limits.resultBytesMax;
   #work = 0;
   /** Commands without a result so far. `SMALL_RESULT_BYTES_MAX` are reserved for each. */
   #unanswered: number;
+  /** What the running command has read. */
+  #commandReads = 0;
+  #commandBytes = 0;
 
-  constructor(entry: EntryExecutionBudget, commands: number) {
-    this.#entry = entry;
+  constructor(entry: EntryExecutionBudget, commands: number, client: string | null = null) {
+    this.isMetered = entry.isMetered;
+    this.#shared = entry.shared;
+    this.#reserve = entry.reserveOf(client);
     this.#unanswered = commands;
   }
 
   /**
-   * The cost of the request so far: for each command the larger of its operations and reads, plus the rows that scans
-   * have read.
+   * The cost of the request so far, in operations: for each command the larger of its operations and reads, plus the
+   * rows that scans have read, plus the bytes that were read.
    */
   get work(): number {
-    return this.#work;
+    return Math.floor(this.#work);
   }
 
   get reads(): number {
-    return this.#entry.reads;
+    return this.#left('reads');
+  }
+
+  get bytesRead(): number {
+    return this.isMetered ? this.#commandBytes : 0;
+  }
+
+  /** A8: the shared budget, or else the client's reserve. All reserves together overdraw the budget by a fixed amount. */
+  #left(resource: keyof Resources): number {
+    const shared = this.#shared[resource];
+    const overdraft = shared + limits.reservesPerEntryMax * CLIENT_RESERVE[resource];
+    return Math.max(0, shared, Math.min(this.#reserve[resource], overdraft));
+  }
+
+  mayStart(readsMax: number): boolean {
+    return this.#shared.reads >= readsMax || (this.#reserve.reads > 0 && this.reads > 0);
   }
 
   /** Reserves a command's operations, and its reads if it reads. Returns null, or the error for the command. */
   begin(operations: number, reads: number): ResultCode | null {
     if (operations > this.#operations) return 'too-many-operations';
-    if (reads > 0 && reads > this.#entry.reads) return 'busy';
+    if (reads > 0 && reads > this.reads) return 'busy';
     this.#operations -= operations;
-    this.#entry.reads -= reads;
+    this.#chargeReads(reads);
     this.#work += Math.max(operations, reads);
     return null;
   }
 
   /** Counts another read of a scan. Returns false if the entry has none left. */
   readOne(): boolean {
-    if (this.#entry.reads === 0) return false;
-    this.#entry.reads--;
+    if (this.reads === 0) return false;
+    this.#chargeReads(1);
     this.#work++;
     return true;
+  }
+
+  #chargeReads(reads: number): void {
+    this.#shared.reads -= reads;
+    this.#reserve.reads -= reads;
+    this.#commandReads += reads;
+  }
+
+  /**
+   * A7: how many bytes the running command may read. Nobody knows the size of a record before reading it. So a command
+   * that begins within the entry's budget may end far beyond it.
+   */
+  get #commandBytesMax(): number {
+    if (!this.isMetered) return Infinity;
+    return this.#shared.readBytes > 0 ? limits.commandReadBytesMax : this.#left('readBytes');
+  }
+
+  /**
+   * A7: counts bytes that the running command has read. Call it with 0 before a read, which is then not wasted.
+   *
+   * @throws ReadBytesExceeded
+   */
+  countBytes(bytes: number): void {
+    this.#commandBytes += bytes;
+    if (this.#commandBytes < this.#commandBytesMax) return;
+    throw new ReadBytesExceeded(this.#shared.readBytes > 0 ? 'too-many-operations' : 'busy');
   }
 
   #bytesLeftInRequest(): number {
@@ -78,20 +147,35 @@ export class RequestBudget implements Budget {
   }
 
   room(): number {
-    return Math.min(this.#bytesLeftInRequest(), this.#entry.resultBytes);
+    return Math.min(this.#bytesLeftInRequest(), this.#left('resultBytes'));
   }
 
   /** Null if a result of this size fits, otherwise the error that replaces it. */
   refuses(resultBytes: number): ResultCode | null {
     if (resultBytes <= SMALL_RESULT_BYTES_MAX) return null;
     if (resultBytes > this.#bytesLeftInRequest()) return 'result-too-large';
-    return resultBytes > this.#entry.resultBytes ? 'busy' : null;
+    return resultBytes > this.#left('resultBytes') ? 'busy' : null;
   }
 
-  /** Ends a command, and charges the size of its result to the request and the entry. */
+  /** Ends a command, and charges its reads and the size of its result to the request and the entry. */
   end(resultBytes: number): void {
+    this.endReads();
     this.#resultBytes -= resultBytes;
-    this.#entry.resultBytes = Math.max(0, this.#entry.resultBytes - resultBytes);
+    this.#shared.resultBytes -= resultBytes;
+    this.#reserve.resultBytes -= resultBytes;
     this.#unanswered--;
+  }
+
+  /** Ends a query, whose result is not charged: each query of a batch is answered as if it were alone. */
+  endReads(): void {
+    const bytes = Math.min(this.#commandBytes, this.#commandBytesMax);
+    // A1: with concurrent scans, nodes reach the limit after different rows. So they charge the limit, and no rows.
+    if (bytes === this.#commandBytesMax && bytes > 0) this.#chargeReads(-this.#commandReads);
+    const { readBytes } = this.#shared;
+    this.#shared.readBytes = readBytes > 0 ? Math.max(0, readBytes - bytes) : readBytes - bytes;
+    this.#reserve.readBytes -= bytes;
+    this.#work += this.#commandBytes / BYTES_PER_OPERATION;
+    this.#commandReads = 0;
+    this.#commandBytes = 0;
   }
 }

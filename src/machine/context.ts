@@ -94,5 +94,6 @@ export class CommandContext implements RawContext {
     const { state } = this.#execution;
     this.#execution.written -= state.count - this.#writesBeforeCommand;
     state.undo(this.#writesBeforeCommand);
+    this.#execution.usage?.discard();
   }
 }

@@ -101,9 +101,7 @@ class CustomMachineAdapter implements RawMachine {
     store: CustomMachineStore,
     work: () => Answer | Promise<Answer>,
   ): Promise<CustomMachineResult> {
-    // A command starts only if the entry has enough reads left for the largest command. So its success does not depend
-    // on the other commands of its entry.
-    if (budget.reads < limits.commandStepsMax) return errorResult('busy');
+    if (!budget.mayStart(limits.commandStepsMax)) return errorResult('busy');
     const refusal = budget.begin(1, 0);
     if (refusal !== null) return errorResult(refusal);
     let failure: { readonly error: unknown } | null = null;
@@ -117,7 +115,7 @@ class CustomMachineAdapter implements RawMachine {
     const code = store.end();
     if (store.hasScans) await store.closeScans();
     if (code === 'too-many-operations') {
-      const text = `a command took more than ${limits.commandStepsMax} steps: split it into smaller commands`;
+      const text = `a command took more than ${limits.commandStepsMax} steps, or read ${limits.commandReadBytesMax / 1_048_576} MiB: split it into smaller commands`;
       this.#report('command-failed', new Error(text));
     }
     if (code !== null) return errorResult(code);

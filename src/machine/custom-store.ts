@@ -6,7 +6,7 @@ import { hasLoneSurrogate, prefixRange, utf8 } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import type { Bytes, Row, Store } from './api.ts';
 import type { ResultCode } from './error-result.ts';
-import { ReadBudgetError, type RawQueryContext, type RawStore } from './raw.ts';
+import { ReadBudgetError, ReadBytesExceeded, type RawQueryContext, type RawStore } from './raw.ts';
 
 /** Writing this many bytes counts as a step. */
 const STEP_BYTES = 1_024;
@@ -31,6 +31,8 @@ function toKey(given: Bytes): Uint8Array {
   throw new RangeError(`a key of ${key.length} bytes, where ${limits.keyBytesMax} are allowed`);
 }
 
+class CommandAborted extends Error {}
+
 /** The write methods of the store; null for a query. */
 type Writable = Pick<RawStore, 'put' | 'delete'> | null;
 
@@ -39,6 +41,8 @@ export class CustomMachineStore implements Store {
   readonly #writable: Writable;
   readonly #onLate: () => void;
   readonly #scans: AsyncGenerator<Row, void, undefined>[] = [];
+  /** The error if the budget has no reads left. A8: a command that began with too few may succeed in a later entry. */
+  readonly #starvedCode: ResultCode;
   #steps = 0;
   #hasEnded = false;
   #abortCode: ResultCode | null = null;
@@ -49,18 +53,16 @@ export class CustomMachineStore implements Store {
     this.#context = context;
     this.#writable = writable;
     this.#onLate = onLate;
+    this.#starvedCode =
+      context.budget.reads < limits.commandStepsMax ? 'busy' : 'too-many-operations';
   }
 
   get(key: Bytes): Uint8Array | null {
     const at = toKey(key);
     if (!this.#step(1)) return null;
-    try {
-      const record = this.#context.state.get(at);
-      // The record is copied, so that the state machine cannot change the state by modifying the array.
-      return record === null ? null : new Uint8Array(record);
-    } catch (error) {
-      throw this.#failed(error);
-    }
+    const record = this.#access(() => this.#context.state.get(at));
+    // The record is copied, so that the state machine cannot change the state by modifying the array.
+    return record === null ? null : new Uint8Array(record);
   }
 
   scan(start: Bytes, end: Bytes | null = null): AsyncIterable<Row> {
@@ -79,12 +81,12 @@ export class CustomMachineStore implements Store {
         `a value of ${bytes.length} bytes, where ${limits.valueBytesMax} are allowed`,
       );
     const steps = 1 + Math.floor((at.length + bytes.length) / STEP_BYTES);
-    if (this.#step(steps)) this.#writer().put(at, new Uint8Array(bytes));
+    if (this.#step(steps)) this.#access(() => this.#writer().put(at, new Uint8Array(bytes)));
   }
 
   delete(key: Bytes): void {
     const at = toKey(key);
-    if (this.#step(1)) this.#writer().delete(at);
+    if (this.#step(1)) this.#access(() => this.#writer().delete(at));
   }
 
   /**
@@ -124,8 +126,7 @@ export class CustomMachineStore implements Store {
       }
     } catch (error) {
       if (this.#isLate()) return;
-      if (error instanceof ReadBudgetError) this.#stop('too-many-operations');
-      throw this.#abortCode === null ? this.#failed(error) : error;
+      this.#fail(error);
     }
   }
 
@@ -156,11 +157,22 @@ export class CustomMachineStore implements Store {
 
   #stop(code: ResultCode): never {
     this.#abortCode ??= code;
-    throw new Error(`the command is undone: ${code}`);
+    throw new CommandAborted(`the command is undone: ${code}`);
   }
 
-  #failed(error: unknown): unknown {
-    this.#failure ??= { error };
-    return error;
+  #access<T>(access: () => T): T {
+    try {
+      return access();
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** An exceeded budget aborts the command. Any other error of the store is one of the database. */
+  #fail(error: unknown): never {
+    if (error instanceof ReadBytesExceeded) this.#stop(error.code);
+    if (error instanceof ReadBudgetError) this.#stop(this.#starvedCode);
+    if (!(error instanceof CommandAborted)) this.#failure ??= { error };
+    throw error;
   }
 }

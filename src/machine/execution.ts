@@ -5,6 +5,7 @@
 import { ByteWriter } from '../base/writer.ts';
 import { EntryExecutionBudget } from './budget.ts';
 import type { DatabaseReader } from './database.ts';
+import type { RecordExpirer } from './expiry.ts';
 import { WriteOverlay } from './overlay.ts';
 import type { RawQueryContext } from './raw.ts';
 import { ScanPrefetcher, type PlannedScan } from './scan-prefetcher.ts';
@@ -17,6 +18,8 @@ export interface EntryExecutionOptions {
   readonly arena: ByteWriter;
   readonly scans: readonly PlannedScan[];
   readonly sealed?: readonly string[] | undefined;
+  /** A9: by default true. */
+  readonly isMetered?: boolean;
   /** Decides whether an expiry time has passed. By default it compares with `timestamp`. */
   readonly isPast?: RawQueryContext['isPast'];
 }
@@ -35,9 +38,11 @@ export class EntryExecutionState {
   readonly isPast: RawQueryContext['isPast'];
   readonly state: WriteOverlay;
   readonly scans: ScanPrefetcher;
-  readonly budget: EntryExecutionBudget = new EntryExecutionBudget();
+  readonly budget: EntryExecutionBudget;
   /** Tracks the space used under key prefixes; null if no prefix has a limit (Q1). */
   usage: SpaceAccounting | null = null;
+  /** Maintains the index of expiring records; null if the state machine's records never expire (X2). */
+  expiry: RecordExpirer | null = null;
   /** The sessions that this entry has changed. */
   readonly sessions: Set<ClientSession> = new Set();
   /** The index of the running command among all commands of the entry. */
@@ -49,6 +54,7 @@ export class EntryExecutionState {
     this.timestamp = options.timestamp;
     this.sealed = options.sealed ?? [];
     this.isPast = options.isPast ?? ((expiresAtMs) => expiresAtMs <= options.timestamp);
+    this.budget = new EntryExecutionBudget(options.isMetered);
     this.state = new WriteOverlay(database, options.index, options.arena);
     this.scans = new ScanPrefetcher(database, options.scans);
   }

@@ -2,6 +2,7 @@
  * X2: deletes expired records. They are found through an index by time, which is part of the state, so all nodes delete
  * the same records in the same entry. X3: hides from queries the records that have expired but are not deleted yet.
  */
+import { toBinaryString } from '../base/bytes.ts';
 import { u53 } from '../base/codec.ts';
 import type { DatabaseReader } from './database.ts';
 import {
@@ -17,6 +18,7 @@ import {
 import type { PendingWrite } from './merge.ts';
 import type { WriteOverlay } from './overlay.ts';
 import type { RawMachine } from './raw.ts';
+import type { SpaceAccounting } from './space-accounting.ts';
 
 /**
  * An entry deletes up to `DELETED_FIRST` expired records before its commands run. Afterwards it deletes up to
@@ -34,16 +36,23 @@ export interface ExpiryOptions {
   /** The timestamp of the entry. */
   readonly nowMs: number;
   /**
-   * No record expires before this time, so earlier entries need not search for expired records. It is `Infinity` only
-   * if no record has an expiry time.
+   * No record expires before this time, so earlier entries need not search for expired records. It is 0 after a
+   * restart, and otherwise `Infinity` exactly if no record has an expiry time.
    */
   readonly nextMs: number;
+  readonly usage: SpaceAccounting | null;
+  /** A7: a sweep ends after this many bytes of keys, and of the records that `usage` reads. */
+  readonly bytesMax: number;
 }
 
 export class RecordExpirer {
   readonly #state: WriteOverlay;
   readonly #expiryOf: RecordExpiryLookup;
   readonly #nowMs: number;
+  readonly #usage: SpaceAccounting | null;
+  readonly #bytesMax: number;
+  /** For each record that a command has written, when it expired before the entry; null for never. */
+  readonly #replaced = new Map<string, number | null>();
   #nextMs: number;
   #writesBefore = 0;
   #hasDeleted = false;
@@ -60,17 +69,34 @@ export class RecordExpirer {
   private constructor(
     state: WriteOverlay,
     expiryOf: RecordExpiryLookup,
-    { nowMs, nextMs }: ExpiryOptions,
+    { nowMs, nextMs, usage, bytesMax }: ExpiryOptions,
   ) {
     this.#state = state;
     this.#expiryOf = expiryOf;
     this.#nowMs = nowMs;
+    this.#usage = usage;
+    this.#bytesMax = bytesMax;
     this.#nextMs = nextMs;
   }
 
   /** `ExpiryOptions.nextMs` for the next entry. */
   get nextMs(): number {
     return this.#nextMs;
+  }
+
+  /** Whether any record had an expiry time before the entry's commands. All nodes agree on this, as A7 needs. */
+  get hasRecords(): boolean {
+    return this.#nextMs !== Infinity;
+  }
+
+  /** Must be called before each write of a command, if `hasRecords` is true. */
+  onReplace(itemKey: Uint8Array, before: Uint8Array | null): void {
+    const name = toBinaryString(itemKey);
+    if (!this.#replaced.has(name)) this.#replaced.set(name, this.#endOf(itemKey, before));
+  }
+
+  #endOf(itemKey: Uint8Array, record: Uint8Array | null): number | null {
+    return record && this.#expiryOf(fromItemDbKey(itemKey), record);
   }
 
   get hasExpiredLeft(): boolean {
@@ -103,20 +129,23 @@ export class RecordExpirer {
    */
   #index(): void {
     const state = this.#state;
-    const endOf = (at: Uint8Array, record: Uint8Array | null): number | null =>
-      record && this.#expiryOf(fromItemDbKey(at), record);
     const expires = ({ key, value }: PendingWrite): boolean =>
-      isItemDbKey(key) && endOf(key, value) !== null;
-    if (this.#nextMs === Infinity && !state.writesSince(this.#writesBefore).some(expires)) return;
-    for (const { key, before, after } of [...state.changesSince(this.#writesBefore)]) {
+      isItemDbKey(key) && this.#endOf(key, value) !== null;
+    if (!this.hasRecords && !state.writesSince(this.#writesBefore).some(expires)) return;
+    let [hasRemoved, hasAdded] = [false, false];
+    for (const { key, value } of state.changesSince(this.#writesBefore)) {
       if (!isItemDbKey(key)) continue;
-      const [was, is] = [endOf(key, before), endOf(key, after)];
+      const [was, is] = [this.#replaced.get(toBinaryString(key)) ?? null, this.#endOf(key, value)];
       if (was === is) continue;
       if (was !== null) state.delete(expiryIndexKey(was, fromItemDbKey(key)));
+      hasRemoved ||= was !== null;
       if (is === null) continue;
       state.put(expiryIndexKey(is, fromItemDbKey(key)), NO_BYTES);
+      hasAdded = true;
       this.#nextMs = Math.min(this.#nextMs, is);
     }
+    // The index may be empty now, so the sweep must look.
+    if (hasRemoved && !hasAdded) this.#nextMs = 0;
   }
 
   async #delete(countMax: number): Promise<void> {
@@ -140,11 +169,16 @@ export class RecordExpirer {
     } finally {
       await rows.close();
     }
+    let bytes = 0;
     for (const indexKey of expired) {
-      this.#state.delete(toItemDbKey(parseExpiryIndexKey(indexKey)[1]));
+      const [expiresAtMs, key] = parseExpiryIndexKey(indexKey);
+      if (bytes >= this.#bytesMax) return void (this.#nextMs = expiresAtMs);
+      const itemKey = toItemDbKey(key);
+      bytes += key.length + (this.#usage?.free(itemKey) ?? 0);
+      this.#state.delete(itemKey);
       this.#state.delete(indexKey);
+      this.#hasDeleted = true;
     }
-    this.#hasDeleted ||= expired.length > 0;
   }
 }
 

@@ -16,13 +16,6 @@ interface Mark {
   readonly writesBefore: number;
 }
 
-/** `before` and `after` are null if the record does not exist. */
-export interface RecordChange {
-  readonly key: Uint8Array;
-  readonly before: Uint8Array | null;
-  readonly after: Uint8Array | null;
-}
-
 /** Returns SHA-256 in hexadecimal. It is passed in, so that nodes can use a native implementation. */
 export type StateDigestFunction = (bytes: Uint8Array) => string;
 
@@ -101,19 +94,10 @@ export class WriteOverlay implements DatabaseReader {
     return this.#newest;
   }
 
-  /** The changes by the writes from index `count` on: each key once, with its records before and after these writes. */
-  *changesSince(count: number): Generator<RecordChange, void, undefined> {
-    const newest = this.#latest();
-    const seen = new Set<string>();
-    for (let i = count; i < this.#writes.length; i++) {
-      const { key } = this.#writes[i] as PendingWrite;
-      const name = toBinaryString(key);
-      if (seen.has(name)) continue;
-      seen.add(name);
-      const earlier = this.#replaced[i];
-      const before = earlier === undefined ? this.#below.getSync(key) : earlier.value;
-      yield { key, before: before ?? null, after: newest.get(name)?.value ?? null };
-    }
+  /** The newest write to each key that the writes from index `count` on name, in the order of the keys' first writes. */
+  changesSince(count: number): readonly PendingWrite[] {
+    const writes = this.writesSince(count);
+    return [...new Map(writes.map((write) => [toBinaryString(write.key), write])).values()];
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
@@ -143,8 +127,8 @@ export class WriteOverlay implements DatabaseReader {
   }
 
   /**
-   * Called when the previous entry has been written to `database`. Reads now go there directly, so that the previous
-   * entry's overlay can be garbage-collected.
+   * Sends further reads to `database`, which must show the same state. So a cache, or the overlay of an entry that has
+   * been written, can be garbage-collected.
    */
   settle(database: DatabaseReader): void {
     this.#below = database;

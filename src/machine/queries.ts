@@ -8,7 +8,7 @@ import { EntryExecutionState, QUERY_EXECUTION_OPTIONS } from './execution.ts';
 import { QueryExpiryClock } from './expiry.ts';
 import { encodeBuiltInQueryResult } from './built-in-query.ts';
 import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
-import type { RequestingClient, RawMachine } from './raw.ts';
+import { ReadBytesExceeded, type RequestingClient, type RawMachine } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
 
 export interface QueryRunnerDeps {
@@ -23,6 +23,11 @@ export interface QueryResult {
   readonly result: Uint8Array;
   readonly time: Pick<QueryExpiryClock, 'hasHidden' | 'holdsMs'>;
 }
+
+/** The bytes of a batch's answer without its results, and those that each result adds. */
+const [BATCH_BYTES, RESULT_BYTES] = [16, 4];
+const TOO_LARGE = encodeError('result-too-large');
+const NOTHING_EXPIRED: QueryResult['time'] = { hasHidden: false, holdsMs: Infinity };
 
 export class QueryRunner {
   readonly #deps: QueryRunnerDeps;
@@ -41,15 +46,17 @@ export class QueryRunner {
     client: RequestingClient,
     budget: RequestBudget,
   ): Promise<Uint8Array> {
-    const answers = await Promise.all(queries.map((query) => this.ask(query, client, budget)));
+    const answers = await this.#answer(queries, client, budget);
     // If skipping expired records may have used up the shared read budget, all queries of the batch get the error
     // `expiring`.
     const isStarved = budget.reads === 0 && answers.some(({ time }) => time.hasHidden);
-    let bytes = 0;
-    const results = answers.map(({ result: encoded, time }) => {
-      const result = time.hasHidden || isStarved ? encodeError('expiring') : encoded;
-      bytes += result.length + 4;
-      return bytes > limits.resultBytesMax - 16 ? encodeError('result-too-large') : result;
+    let bytes = BATCH_BYTES;
+    const results = queries.map((_, at) => {
+      const answer = answers[at];
+      if (answer === undefined) return TOO_LARGE;
+      const result = answer.time.hasHidden || isStarved ? encodeError('expiring') : answer.result;
+      bytes += result.length + RESULT_BYTES;
+      return bytes > limits.resultBytesMax ? TOO_LARGE : result;
     });
     return encodeBuiltInQueryResult({ type: 'all', results });
   }
@@ -59,23 +66,56 @@ export class QueryRunner {
     client: RequestingClient,
     budget: RequestBudget,
   ): Promise<QueryResult> {
+    return (await this.#answer([query], client, budget))[0] as QueryResult;
+  }
+
+  /**
+   * A7: answers queries from one state, one after another, until their results exceed the size of an answer or the time
+   * runs out (A6). So there may be fewer results than queries, but there is at least one.
+   */
+  async #answer(
+    queries: readonly Uint8Array[],
+    client: RequestingClient,
+    budget: RequestBudget,
+  ): Promise<readonly QueryResult[]> {
     const { database, machine, wallMs, queryLimit } = this.#deps;
     const snapshot = new QuerySnapshot(database);
-    const time = new QueryExpiryClock(snapshot, wallMs());
-    const execution = new EntryExecutionState(snapshot, {
-      ...QUERY_EXECUTION_OPTIONS,
-      isPast: time.isPast,
-    });
-    const context = new CommandContext(execution, client, budget, snapshot);
-    const answer = machine.query(query, context);
-    if ('then' in answer) snapshot.take();
+    const nowMs = wallMs();
+    const answers: QueryResult[] = [];
+    let hasTimedOut = false;
+    const runAll = async (): Promise<void> => {
+      let bytes = 0;
+      for (const query of queries) {
+        if (bytes > limits.resultBytesMax || hasTimedOut) return;
+        const time = new QueryExpiryClock(snapshot, nowMs);
+        const options = { ...QUERY_EXECUTION_OPTIONS, isPast: time.isPast };
+        const execution = new EntryExecutionState(snapshot, options);
+        let result: Uint8Array;
+        try {
+          const answer = machine.query(
+            query,
+            new CommandContext(execution, client, budget, snapshot),
+          );
+          if ('then' in answer) snapshot.take();
+          result = 'then' in answer ? await answer : answer;
+        } catch (error) {
+          if (!(error instanceof ReadBytesExceeded)) throw error;
+          result = encodeError(error.code);
+        }
+        budget.endReads();
+        const refusal = budget.refuses(result.length);
+        answers.push({ result: refusal === null ? result : encodeError(refusal), time });
+        bytes += result.length + RESULT_BYTES;
+      }
+    };
+    const running = runAll();
     try {
-      const result = await ('then' in answer ? snapshot.closeAfter(answer, queryLimit) : answer);
-      const refusal = budget.refuses(result.length);
-      return { result: refusal === null ? result : encodeError(refusal), time };
+      await (snapshot.isTaken ? snapshot.closeAfter(running, queryLimit) : running);
+      return answers;
     } catch (error) {
-      if (error instanceof QueryTimeout) return { result: encodeError('query-timeout'), time };
-      throw error;
+      if (!(error instanceof QueryTimeout)) throw error;
+      hasTimedOut = true;
+      return [...answers, { result: encodeError('query-timeout'), time: NOTHING_EXPIRED }];
     }
   }
 }

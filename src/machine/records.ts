@@ -33,37 +33,53 @@ export class MachineRecordStore implements RawStore {
   }
 
   get(key: Uint8Array): Uint8Array | null {
-    return this.#execution.state.getSync(toItemDbKey(key)) ?? null;
+    return this.#read(toItemDbKey(key));
   }
 
   find(key: SerializeFunction): Uint8Array | null {
-    const { state } = this.#execution;
     return ByteWriter.withShared(
       (writer) => key(writer.u8(ITEM_KEY_PREFIX)),
-      (item) => state.getSync(item) ?? null,
+      (item) => this.#read(item),
     );
   }
 
+  #read(item: Uint8Array): Uint8Array | null {
+    this.#budget.countBytes(0);
+    const record = this.#execution.state.getSync(item) ?? null;
+    this.#budget.countBytes(record?.length ?? 0);
+    return record;
+  }
+
   put(key: Uint8Array, value: Uint8Array): void {
-    const { state } = this.#execution;
-    state.put(toItemDbKey(key), value);
-    this.#execution.written++;
+    this.#replace(toItemDbKey(key), value);
   }
 
   write(key: SerializeFunction, value: SerializeFunction): void {
-    const { state } = this.#execution;
-    const { arena } = state;
+    const { arena } = this.#execution.state;
     const start = arena.length;
     key(arena.u8(ITEM_KEY_PREFIX));
     const end = arena.length;
     const item = arena.since(start);
     value(arena);
-    state.put(item, arena.since(end));
-    this.#execution.written++;
+    this.#replace(item, arena.since(end));
   }
 
   delete(key: Uint8Array): void {
-    this.#execution.state.delete(toItemDbKey(key));
+    // A7: the key counts, because the entry holds it, and no other limit bounds the keys that a command deletes.
+    this.#budget.countBytes(key.length);
+    this.#replace(toItemDbKey(key), null);
+  }
+
+  /** Q1, X2: space limits and the expiry index need the record that a write replaces. Without them, nothing is read. */
+  #replace(item: Uint8Array, record: Uint8Array | null): void {
+    const { state, usage, expiry } = this.#execution;
+    if (usage !== null || expiry?.hasRecords === true) {
+      const before = this.#read(item);
+      usage?.count(item, before, record);
+      expiry?.onReplace(item, before);
+    }
+    if (record === null) state.delete(item);
+    else state.put(item, record);
     this.#execution.written++;
   }
 
@@ -77,6 +93,7 @@ export class MachineRecordStore implements RawStore {
 
   async *#rows(range: KeyRange): AsyncGenerator<DatabaseRow, void, undefined> {
     const { state, scans, commandIndex } = this.#execution;
+    this.#budget.countBytes(0);
     const { iterator, first } = scans.take(range, commandIndex);
     try {
       const own = state.range(itemDbKeyRange(range.start, range.end));
@@ -84,6 +101,7 @@ export class MachineRecordStore implements RawStore {
       for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
         for (const { key, value } of mergeRowsWithWrites(stored, own)) {
           if (!this.#budget.readOne()) throw new ReadBudgetError(fromItemDbKey(key));
+          this.#budget.countBytes(key.length + (value?.length ?? 0));
           if (value !== null) yield [fromItemDbKey(key), value];
         }
         if (stored.length === 0) return;

@@ -11,7 +11,7 @@ import type { EntryExecutionState } from './execution.ts';
 import { isSnapshotCommand } from './built-in-query.ts';
 import type { ExecutedRequest } from './layout.ts';
 import type { RequestToExecute, RequestOutcome } from './machine.ts';
-import type { RawMachine } from './raw.ts';
+import { ReadBytesExceeded, type RawMachine } from './raw.ts';
 
 /** The results of a request that the session refuses to execute (C2): a single error. */
 export function resultsOfSkippedRequest(code: ResultCode): readonly Uint8Array[] {
@@ -23,16 +23,23 @@ async function runCommands(
   machine: RawMachine,
   execution: EntryExecutionState,
 ): Promise<Pick<RequestOutcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
-  const budget = new RequestBudget(execution.budget, commands.length);
+  const budget = new RequestBudget(execution.budget, commands.length, client);
   const context = new CommandContext(execution, { id: client, role }, budget);
   const results: Uint8Array[] = [];
   for (const command of commands) {
     context.begin();
-    const answer = isSnapshotCommand(command)
-      ? encodeError('invalid-command')
-      : machine.apply(command, context);
-    // Awaits only asynchronous commands, so that the others run without yielding to the event loop.
-    let result = 'then' in answer ? await answer : answer;
+    let result: Uint8Array;
+    try {
+      const answer = isSnapshotCommand(command)
+        ? encodeError('invalid-command')
+        : machine.apply(command, context);
+      // Awaits only asynchronous commands, so that the others run without yielding to the event loop.
+      result = 'then' in answer ? await answer : answer;
+    } catch (error) {
+      if (!(error instanceof ReadBytesExceeded)) throw error;
+      context.undo();
+      result = encodeError(error.code);
+    }
     const refusal = budget.refuses(result.length) ?? context.charge();
     if (refusal !== null) {
       context.undo();
@@ -65,10 +72,11 @@ export async function executeRequest(
   if (status.type === 'void') return outcome(0, resultsOfSkippedRequest(status.code));
   const { state, budget } = execution;
   if (status.type === 'repeat') {
+    if (budget.repeatedBytes <= 0) return outcome(status.of.index, null);
     const results = sessions.resultsOf(session, status.of, state);
     assert(results !== null, 'the slot of a remembered request holds its results');
-    const bytes = results.reduce((sum, result) => sum + result.length, 0);
-    return outcome(status.of.index, budget.repeat(bytes) ? results : null);
+    budget.repeatedBytes -= results.reduce((sum, result) => sum + result.length, 0);
+    return outcome(status.of.index, budget.repeatedBytes >= 0 ? results : null);
   }
   const { results, work } = await runCommands(request, machine, execution);
   const last = first + BigInt(commands.length) - 1n;

@@ -52,6 +52,7 @@ export class ScanPrefetcher {
    */
   #at = 0;
   readonly #begun: PrefetchedScan[] = [];
+  /** The prefetched scans that no command used. After the first, nothing more is prefetched: it could be in vain, too. */
   readonly #closing: Promise<void>[] = [];
 
   /** `planned` is in the order in which the commands run. */
@@ -72,7 +73,8 @@ export class ScanPrefetcher {
     this.#at = at;
     const next = ahead[at];
     if (next?.commandIndex !== commandIndex || !isSame(next, range)) return this.#begin(range);
-    for (const each of ahead.slice(at + this.#begun.length, at + AHEAD))
+    const end = at + (this.#closing.length === 0 ? AHEAD : 1);
+    for (const each of ahead.slice(at + this.#begun.length, end))
       this.#begun.push(this.#begin(each));
     this.#at++;
     return this.#begun.shift() as PrefetchedScan;

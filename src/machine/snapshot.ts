@@ -1,4 +1,4 @@
-/** A consistent view of the database for one query. It takes a database snapshot only if the query has to wait. */
+/** A consistent view of the database for a query or a batch. It takes a database snapshot only if a query has to wait. */
 import type {
   DatabaseIterator,
   DatabaseReader,
@@ -22,7 +22,11 @@ export class QuerySnapshot implements DatabaseReader {
    * query began, so the snapshot matches its earlier reads.
    */
   take(): void {
-    this.#snapshot = this.#database.snapshot();
+    this.#snapshot ??= this.#database.snapshot();
+  }
+
+  get isTaken(): boolean {
+    return this.#snapshot !== null;
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {

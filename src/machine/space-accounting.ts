@@ -13,7 +13,6 @@ import type { ResultCode } from './error-result.ts';
 import {
   EXPIRY_INDEX_RANGE,
   expiryIndexKey,
-  isItemDbKey,
   parseExpiryIndexKey,
   toItemDbKey,
   itemDbKeyRange,
@@ -54,8 +53,6 @@ export function readUsedSpace(database: DatabaseReader): DiscountedSpace {
   const sums = record === undefined ? [] : SUMS.decode(SPACE_USAGE_KEY, record).prefixes;
   return { sums, next: EXPIRY_INDEX_RANGE.gte };
 }
-
-const EXECUTOR_BUDGET: Pick<RequestBudget, 'begin'> = { begin: () => null };
 
 /**
  * Returns a record's size for space limits, and the key whose prefixes are charged. Null for a record that is not
@@ -132,6 +129,8 @@ export class SpaceAccounting {
   readonly #state: WriteOverlay;
   readonly #machine: RawMachine;
   readonly #limits: readonly PrefixUsage[];
+  /** For each limit, the bytes that the running command has added. */
+  readonly #added: number[];
   #next: Uint8Array | null;
   #hasChanged: boolean;
 
@@ -165,31 +164,51 @@ export class SpaceAccounting {
       const isKept = isCounted || !isNew;
       return { prefix, start: utf8(prefix), bytes: max, used: isKept ? used : 0, isCounted };
     });
+    this.#added = spaceLimits.map(() => 0);
     this.#hasChanged = isNew || known.size !== spaceLimits.length;
   }
 
+  /** Counts a write of the running command. `before` and `after` are null if the record does not exist. */
+  count(itemKey: Uint8Array, before: Uint8Array | null, after: Uint8Array | null): void {
+    this.#add(this.#added, itemKey, before, -1);
+    this.#add(this.#added, itemKey, after, 1);
+  }
+
+  /** Forgets the writes of the running command, which were undone. */
+  discard(): void {
+    this.#added.fill(0);
+  }
+
   /**
-   * Q2: charges the entry's writes from position `begin` on to the space limits. Returns an error if they raise the
-   * usage of a prefix beyond its limit. Then nothing is charged, and the caller must undo the command.
+   * Q2: charges the running command, whose writes begin at position `begin`, to the space limits. Returns an error if it
+   * raises the usage of a prefix beyond its limit. Then nothing is charged, and the caller must undo the command.
    */
-  charge(begin: number, budget: Pick<RequestBudget, 'begin'> = EXECUTOR_BUDGET): ResultCode | null {
+  charge(begin: number, budget: Pick<RequestBudget, 'begin'>): ResultCode | null {
     if (this.#state.count === begin) return null;
-    const changes = [...this.#state.changesSince(begin)].filter(({ key }) => isItemDbKey(key));
-    const refusal = budget.begin(0, changes.length);
+    const refusal = budget.begin(0, this.#state.changesSince(begin).length);
     if (refusal !== null) return refusal;
-    const added = this.#limits.map(() => 0);
-    for (const { key, before, after } of changes) {
-      this.#add(added, key, before, -1);
-      this.#add(added, key, after, 1);
-    }
+    const added = this.#added;
     const isOver = this.#limits.some(
       ({ isCounted, used, bytes: max }, i) =>
         isCounted && (added[i] as number) > 0 && used + (added[i] as number) > max,
     );
     if (isOver) return 'no-space';
-    for (const [i, limit] of this.#limits.entries()) limit.used += added[i] as number;
-    this.#hasChanged ||= added.some((sum) => sum !== 0);
+    this.#commit();
     return null;
+  }
+
+  /** X2: frees the space of a record that is about to be deleted as expired. Returns the bytes that this has read. */
+  free(itemKey: Uint8Array): number {
+    const record = this.#state.getSync(itemKey) ?? null;
+    this.count(itemKey, record, null);
+    this.#commit();
+    return record?.length ?? 0;
+  }
+
+  #commit(): void {
+    for (const [i, limit] of this.#limits.entries()) limit.used += this.#added[i] as number;
+    this.#hasChanged ||= this.#added.some((sum) => sum !== 0);
+    this.discard();
   }
 
   #add(sums: number[], itemKey: Uint8Array, record: Uint8Array | null, sign: 1 | -1): void {
@@ -203,9 +222,9 @@ export class SpaceAccounting {
         sums[i] = (sums[i] as number) + sign * size.bytes;
   }
 
-  /** Q3: continues to count the existing records for new limits, and then stores the used space. */
-  async end(): Promise<void> {
-    if (this.#next !== null) await this.#countOlder(this.#next);
+  /** Q3: continues to count the existing records for new limits, up to `bytesMax`, and then stores the used space. */
+  async end(bytesMax: number): Promise<void> {
+    if (this.#next !== null) await this.#countOlder(this.#next, bytesMax);
     if (!this.#hasChanged) return;
     const prefixes = this.#limits.map(({ prefix, used, isCounted }) => ({
       prefix,
@@ -218,23 +237,25 @@ export class SpaceAccounting {
     );
   }
 
-  async #countOlder(from: Uint8Array): Promise<void> {
+  async #countOlder(from: Uint8Array, bytesMax: number): Promise<void> {
     const max = COUNTED_ROWS + 2 * this.#state.count;
     const iterator = this.#state.iterator(itemDbKeyRange(from, null));
     const sums = this.#limits.map(() => 0);
     let last: Uint8Array | null = null;
     let left = max;
+    let bytesLeft = bytesMax;
     this.#next = null;
     try {
       while (left > 0) {
         const rows = await iterator.nextv(left);
         if (rows.length === 0) break;
-        // The batch is cut to `left` rows, because batch sizes may differ between nodes, and all nodes must count the
-        // same records.
-        for (const [key, record] of rows.slice(0, left)) {
+        for (const [key, record] of rows) {
           this.#add(sums, key, record, 1);
           last = key;
-          left--;
+          bytesLeft -= key.length + record.length;
+          left = bytesLeft > 0 ? left - 1 : 0;
+          // Batch sizes may differ between nodes, and all nodes must count the same records.
+          if (left === 0) break;
         }
       }
     } finally {

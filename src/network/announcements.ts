@@ -18,6 +18,7 @@ const FEATURE_PONGS = {
   capacity: Uint8Array.of(9),
   'snapshot-schedule': Uint8Array.of(9),
   'read-index': Uint8Array.of(11),
+  metering: Uint8Array.of(10),
 } as const;
 /** Features of the same release share a payload, which is sent once. */
 export const OWN_FEATURE_PONGS: readonly Uint8Array[] = [

@@ -52,7 +52,7 @@ export function toEntryToExecute(
   configuration: Configuration,
   roleOf: ClientRoleLookup = createClientRoleLookup(configuration),
 ): EntryToExecute {
-  const { header, hash } = entry;
+  const { header, hash, content } = entry;
   return {
     forgotten: removedBy(entry, configuration),
     index: header.index,
@@ -60,6 +60,7 @@ export function toEntryToExecute(
     timestamp: header.timestamp,
     limits: configuration.limits,
     sealed: configuration.sealed,
+    isMetered: content.kind === 'batch' && content.isMetered === true,
     requests: requestsOfEntry(entry).map(({ statement, digest, commands }) => ({
       client: statement.client,
       session: statement.session,

@@ -6,6 +6,7 @@
  * results.
  */
 import { maxOf, minOf } from '../base/collections.ts';
+import { limits } from '../base/limits.ts';
 import type {
   DatabaseIterator,
   DatabaseKeyRange,
@@ -20,11 +21,6 @@ interface ScanBatch extends DatabaseKeyRange {
   readonly size: number;
 }
 
-/**
- * The size of a scan batch. It is larger than LevelDB's default, which holds only about 70 small items, because each
- * batch has to wait for a thread.
- */
-const BATCH_BYTES = 131_072;
 /** The normal time to read a batch, and to read one row's key. Time beyond that counts as lost. */
 const [BATCH_MS, ROW_MS] = [0.5, 0.002];
 /** Nothing is compacted until scans have lost at least this much time on dead records. */
@@ -114,7 +110,7 @@ export function autoCompactingReader(
     snapshot: () => database.snapshot(),
     iterator: (options) => {
       const { gte, lt } = options;
-      const iterator = database.iterator({ ...options, highWaterMarkBytes: BATCH_BYTES });
+      const iterator = database.iterator({ ...options, highWaterMarkBytes: limits.scanBatchBytes });
       let from = gte;
       return {
         nextv: async (size) => {

@@ -104,8 +104,8 @@ export interface DurableVoterState extends Pick<
   readonly epoch: Epoch;
   /** K4: the record that says where the log begins after a truncation; null if the log begins with the genesis. */
   readonly base: CompactionRecord | null;
-  /** Whether the log has ever contained a checkpoint entry, or a base record that refers to one (K3). */
-  readonly hasCheckpointEntries: boolean;
+  /** See `LogMetadata.entryFormat`. */
+  readonly entryFormat: number;
   readonly checks: VoterStateChecksums;
 }
 
@@ -165,8 +165,8 @@ export async function readDurableVoterState(
   const older = isNewest ? checks.differingFrom(repeated.checks) : undefined;
   if (older !== undefined) throw new DamageError(older.name, 'is out of date');
   const epoch = meta?.epoch ?? (0 as Epoch);
-  const hasCheckpointEntries = meta?.hasCheckpointEntries ?? false;
-  return { term, accepted, prepared, vote, writes, epoch, base, hasCheckpointEntries, checks };
+  const entryFormat = meta?.entryFormat ?? 0;
+  return { term, accepted, prepared, vote, writes, epoch, base, entryFormat, checks };
 }
 
 function checkMeta(meta: LogMetadata, { context, owner, keys = () => [] }: LevelLogOptions): void {
@@ -192,7 +192,7 @@ async function makeLog(
       'is missing: the log is empty, but the state was built from it',
     );
   const meta = encodeLogMetadata(
-    { clusterId, owner, epoch: 0 as Epoch, isCut: false, hasCheckpointEntries: false },
+    { clusterId, owner, epoch: 0 as Epoch, isCut: false, entryFormat: 0 },
     digest,
   );
   const batch = database.batch();

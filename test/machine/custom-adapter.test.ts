@@ -180,7 +180,7 @@ test('A3: a command may make a limited number of steps, even if it catches error
   ]);
   expect(rig.reported).toEqual(
     Array(2).fill(
-      'command-failed: a command took more than 4096 steps: split it into smaller commands',
+      'command-failed: a command took more than 4096 steps, or read 400 MiB: split it into smaller commands',
     ),
   );
   const heavy = Array.from({ length: fitting + 2 }, () => `get ${most}`);

@@ -25,6 +25,7 @@ describe('N6: applying', () => {
       forgotten: [],
       limits: [],
       sealed: [],
+      isMetered: false,
       requests: [
         {
           client: cluster.clients[0]!.id,

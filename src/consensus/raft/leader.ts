@@ -7,7 +7,7 @@ import { measureEntries } from '../model/entry.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import { isQuorum, crashOnlyFaultModel } from '../model/quorum.ts';
 import type { ClientRequest } from '../model/request.ts';
-import { markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
+import { batchOf, markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
 import { FollowerProgress } from './progress.ts';
 import type { RaftState } from './state.ts';
 import { emitLogEffect, emitSendEffect } from '../core-state.ts';
@@ -46,7 +46,7 @@ export function becomeLeader(s: RaftState): void {
 
 /** "If command received from client: append entry to local log." */
 function propose(s: RaftState, requests: readonly ClientRequest[]): void {
-  appendDurably(s, [], [createNextEntry(s, s.log.tip, { kind: 'batch', requests }, s.deps)]);
+  appendDurably(s, [], [createNextEntry(s, s.log.tip, batchOf(s, requests), s.deps)]);
   s.verified = s.log.last;
 }
 

@@ -12,7 +12,7 @@ import {
 import type { LogIndex, AppendEntriesSequence } from '../model/ids.ts';
 import type { AppendEntries } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
-import { markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
+import { batchOf, markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
 import { answerHeartbeat } from './append.ts';
 import { nextConfigurationEntryContent } from './change.ts';
 import { takePendingCheckpoint } from './checkpoint.ts';
@@ -107,7 +107,7 @@ export function proposePendingRequests(s: TangaroaState): boolean {
   while (hasCapacity(s, role)) {
     const requests = takeNextBatch(s, unanswered(s, role));
     if (requests.length === 0) break;
-    propose(s, role, { kind: 'batch', requests });
+    propose(s, role, batchOf(s, requests));
   }
   return role.sequence > before;
 }

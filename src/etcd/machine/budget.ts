@@ -83,8 +83,6 @@ function chargeReads(
 ): ResultCode | null {
   if (scans > TRANSACTION_RANGES_MAX) return 'too-many-operations';
   const opening = operations + scans * scanReads;
-  // A command that scans begins only if the entry's budget still covers the most reads that a command may make. So its
-  // result does not depend on how much the entry's other commands have read.
-  if (scans > 0 && budget.reads < opening + RECORD_READS_MAX) return 'busy';
+  if (scans > 0 && !budget.mayStart(opening + RECORD_READS_MAX)) return 'busy';
   return budget.begin(operations, opening);
 }

@@ -66,7 +66,7 @@ export type EtcdCommand =
   | { readonly type: 'assemble'; readonly of: bigint; readonly pieces: number };
 
 /** A code is never reused for another meaning. */
-const COMMAND_CODE = {
+export const ETCD_COMMAND_CODE = {
   transaction: 1,
   'delete-some': 2,
   grant: 3,
@@ -145,7 +145,7 @@ const COMMANDS: UnionCodecs<EtcdCommand, 'type', EtcdFormatVersion> = {
 
 const command: Codec<EtcdCommand, EtcdFormatVersion> = union(
   'type',
-  COMMAND_CODE,
+  ETCD_COMMAND_CODE,
   COMMANDS,
   'unknown command',
 );

@@ -2,8 +2,9 @@
  * A compaction only stores the compacted revision, and takes effect at once. Later `sweep` commands delete the writes
  * that nobody can read any more (W4).
  */
+import { limits } from '../../base/limits.ts';
 import { Rejected } from '../../machine/api.ts';
-import type { RawStore } from '../../machine/raw.ts';
+import type { RawContext, RawStore } from '../../machine/raw.ts';
 import { updateSparseWriteIndex } from './past-versions.ts';
 import {
   parseHistoryRecordKey,
@@ -41,7 +42,7 @@ const SWEEP_BYTES_MAX = 4_194_304;
 export async function sweepCompactedWrites(
   from: number,
   state: RevisionCounters,
-  store: RawStore,
+  { state: store, budget }: RawContext,
 ): Promise<boolean> {
   const { compacted, swept } = state;
   if (from !== swept || swept === compacted) return swept < compacted;
@@ -53,8 +54,17 @@ export async function sweepCompactedWrites(
   for await (const [at, record] of store.scan(first, recordRangeFrom(first).end)) {
     const { revision, place } = parseHistoryRecordKey(at);
     if (revision > compacted) break;
-    isMore = (scanned >= SWEEP_WRITES_MAX || bytes >= SWEEP_BYTES_MAX) && revision > reached;
+    // The sweep first repeats the revision `swept`. Unless the entry is metered (A9), a large one ends every sweep.
+    const mayStop = revision > reached && (reached > swept || !budget.isMetered);
+    isMore = mayStop && (scanned >= SWEEP_WRITES_MAX || bytes >= SWEEP_BYTES_MAX);
     if (isMore) break;
+    // A7: a space limit reads each write that is deleted. So a sweep may stop within a revision, which the next one
+    // repeats.
+    isMore = budget.bytesRead - bytes >= limits.entryReadBytesMax;
+    if (isMore) {
+      reached = Math.max(swept, Math.min(reached, revision - 1));
+      break;
+    }
     reached = revision;
     scanned++;
     bytes += record.length;

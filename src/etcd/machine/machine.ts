@@ -192,7 +192,7 @@ function execute(
     case 'end':
       return endLease(command, context, change).then((steps) => finishCommand(change, steps));
     case 'sweep':
-      return sweepCompactedWrites(command.from, state, context.state).then((isMore) =>
+      return sweepCompactedWrites(command.from, state, context).then((isMore) =>
         finishCommand(change, [isMore ? 1 : 0]),
       );
   }

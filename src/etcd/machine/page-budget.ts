@@ -31,9 +31,9 @@ export class PageBudget {
     return this.#reads <= 0;
   }
 
-  /** Counts a row of a scan. */
-  read(): void {
-    this.#reads--;
+  /** Counts a row of a scan. `skippedBytes` is the size of its value, if the answer omits that. */
+  read(skippedBytes = 0): void {
+    this.#reads -= valueReadCost(skippedBytes);
   }
 
   /** Charges the lookup of a single record, which costs more than a row of a scan. */

@@ -128,7 +128,7 @@ export type EtcdAnswerOfType<T extends EtcdAnswer['type']> = Extract<
   { readonly type: T }
 >;
 
-const QUERY_CODE = {
+export const ETCD_QUERY_CODE = {
   nothing: 0,
   state: 1,
   range: 2,
@@ -143,7 +143,7 @@ export const QUERY_WRITE_IDS_MAX = 1_024;
 
 const query: Codec<EtcdQuery, EtcdFormatVersion> = union<EtcdQuery, 'type', EtcdFormatVersion>(
   'type',
-  QUERY_CODE,
+  ETCD_QUERY_CODE,
   {
     nothing: struct({ type: constant('nothing') }),
     state: struct({ type: constant('state') }),
@@ -231,7 +231,7 @@ const ANSWERS: UnionCodecs<EtcdAnswer, 'type'> = {
   }),
 };
 
-const answer: Codec<EtcdAnswer> = union('type', QUERY_CODE, ANSWERS, 'unknown answer');
+const answer: Codec<EtcdAnswer> = union('type', ETCD_QUERY_CODE, ANSWERS, 'unknown answer');
 
 /** All answers begin with a code and the fields of `RevisionCounters`. */
 const STATE_BYTES = 1 + 3 * 8;

@@ -72,7 +72,7 @@ export async function answerHistoryQuery(
     const isHidden = !isShown(write.key);
     if (budget.isExhausted || !(isHidden || budget.takeWrite(write)))
       return { type: 'history', ...state, writes, next: id };
-    budget.read();
+    budget.read(isHidden ? record.length : 0);
     if (!isHidden) writes.push(write);
   }
   return { type: 'history', ...state, writes, next: null };
@@ -89,7 +89,7 @@ export function answerWritesQuery(
   for (const id of ids) {
     const found = findWriteInHistory(context.state, id);
     const write = found !== null && isShown(found.key) ? found : null;
-    budget.lookUp(write?.value?.length ?? 0);
+    budget.lookUp(found?.value?.length ?? 0);
     if (write === null ? !budget.take(1) : !budget.takeWrite(write)) break;
     writes.push(write);
   }

@@ -212,16 +212,20 @@ export class WatchSubscriptions {
     const { read, open, due } = subscription;
     const { machine, context, roleOf, charge, nowMs } = this.#deps;
     const { client } = read.statement;
-    const queryIndexes = [...due];
-    due.clear();
     this.#due.delete(subscription);
     const changed: number[] = [];
-    for (const queryIndex of queryIndexes) {
+    let spentUs = 0;
+    for (const queryIndex of [...due]) {
+      // L2: the other queries stay due, and wait behind the reads of other clients.
+      if (spentUs >= limits.turnUs) break;
+      due.delete(queryIndex);
       const watched = open.get(queryIndex);
       if (watched === undefined) continue;
       const requester = { id: client, role: roleOf(client) ?? '' };
       const { result, work, holdsMs = Infinity } = await machine.query(watched.query, requester);
-      charge(client, work * WORK_COST_US.operation);
+      const us = work * WORK_COST_US.operation + result.length * WORK_COST_US.byteAnswered;
+      charge(client, us);
+      spentUs += us;
       subscription.expiries.delete(queryIndex);
       if (holdsMs < Infinity) subscription.expiries.set(queryIndex, nowMs() + holdsMs);
       if (resultDigestPrefix(context.digest(result)) === watched.seen) continue;

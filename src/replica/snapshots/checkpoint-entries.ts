@@ -2,6 +2,7 @@
  * K3: decides which stable snapshot, meaning one that a quorum has signed, needs a checkpoint entry in the log. It also
  * records the checkpoint entries that commit.
  */
+import { formatList } from '../../base/text.ts';
 import {
   checkpointOf,
   type CheckpointCertificate,
@@ -11,14 +12,14 @@ import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import { checkCheckpointQuorum } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { peersWithFeature } from '../features.ts';
+import { peersWithFeature, peersWithoutFeature } from '../features.ts';
 import {
   certifiedSnapshotOf,
   type CheckpointTracker,
   type CertifiedSnapshot,
 } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
-import { CheckpointFeatureGate } from './feature-gate.ts';
+import { UpgradeGate, WARN_AFTER_MS } from '../upgrade-gate.ts';
 
 export interface CheckpointedSnapshot extends CertifiedSnapshot {
   readonly entryIndex: LogIndex;
@@ -35,7 +36,9 @@ const ORDERS_WITHOUT_ENTRY = 2;
 export class CheckpointEntryTracker {
   readonly #deps: CheckpointEntryTrackerDeps;
   readonly #checkpoints: CheckpointTracker;
-  readonly #gate: CheckpointFeatureGate;
+  readonly #gate: UpgradeGate;
+  /** Since when linked peers have lacked this release's schedule of snapshots; null once that is logged. */
+  #mixedSinceMs: number | null = Infinity;
   #committed: readonly CheckpointedSnapshot[] = [];
   /**
    * The indexes of the snapshots that this process has taken, and that lack a checkpoint entry. This process knows that,
@@ -51,7 +54,7 @@ export class CheckpointEntryTracker {
   #forwarded: CertifiedSnapshot | null = null;
   /**
    * The peers that have forwarded a snapshot's certificate. An honest peer does so only once it allows checkpoint
-   * entries (`CheckpointFeatureGate`).
+   * entries (`UpgradeGate`).
    */
   readonly #forwarders = new Set<NodeId>();
   /**
@@ -63,7 +66,7 @@ export class CheckpointEntryTracker {
   constructor(deps: CheckpointEntryTrackerDeps, checkpoints: CheckpointTracker) {
     this.#deps = deps;
     this.#checkpoints = checkpoints;
-    this.#gate = new CheckpointFeatureGate(deps);
+    this.#gate = new UpgradeGate('checkpoint-entries', 'this node does not truncate its log', deps);
   }
 
   /** The snapshot of the last applied checkpoint entry, and those of earlier ones that this node may still name; the newest first. */
@@ -131,7 +134,7 @@ export class CheckpointEntryTracker {
   /** Notifies the core of the checkpoint entry that is due. */
   review(): void {
     const { self, epochs, onCheckpointDue } = this.#deps;
-    this.#gate.warnOfOtherSchedules();
+    this.#warnOfOtherSchedules();
     const candidates = this.#candidates();
     const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
     this.#isAllowed = isAllowed;
@@ -148,6 +151,18 @@ export class CheckpointEntryTracker {
       candidates.some(({ index }) => this.#taken.includes(index));
     this.#due = newest === undefined ? null : { ...newest, isTimed };
     onCheckpointDue(this.#due);
+  }
+
+  /** K1: logs once that a quorum may not agree on any snapshot while releases are mixed. */
+  #warnOfOtherSchedules(): void {
+    if (this.#mixedSinceMs === null) return;
+    const nowMs = this.#deps.clock.now().monotonicMs;
+    const peers = peersWithoutFeature('snapshot-schedule', this.#deps);
+    this.#mixedSinceMs = peers.length > 0 ? Math.min(this.#mixedSinceMs, nowMs) : Infinity;
+    if (nowMs - this.#mixedSinceMs < WARN_AFTER_MS) return;
+    this.#mixedSinceMs = null;
+    const text = `logs may grow without truncation, because releases before 0.5.0 take snapshots at other indexes: upgrade ${formatList(peers)}`;
+    this.#deps.log('warn', 'upgrade-needed', text, { peers });
   }
 
   /**

@@ -85,6 +85,8 @@ function question(random: Random, revision: number): EtcdQuery {
 async function play(edition: EtcdFormatVersion, seed: number): Promise<readonly [string, string]> {
   const random = new Random(seed);
   const etcd = await EtcdMachineFixture.openUnchecked(edition);
+  // A9: earlier releases wrote only such entries.
+  etcd.isMetered = false;
   const answers = createHash('sha256');
   for (let entry = 0; entry < 300; entry++) {
     const commands = Array.from({ length: 1 + random.below(4) }, () => command(random, etcd.index));

@@ -110,6 +110,8 @@ export class EtcdMachineFixture {
   limits: readonly SpaceLimit[] = [];
   /** The prefixes that accept only sealed values (Q4). */
   sealed: readonly string[] = [];
+  /** A9: whether the entries of `runAll` are metered. */
+  isMetered = true;
 
   private constructor(machine: ReplicatedStateMachine, database: MemoryDatabase) {
     this.#machine = machine;
@@ -185,6 +187,7 @@ export class EtcdMachineFixture {
       ...entry,
       limits: this.limits,
       sealed: this.sealed,
+      isMetered: this.isMetered,
     });
     return (outcome?.results ?? []).map((bytes) => {
       const result = resultOf(bytes);

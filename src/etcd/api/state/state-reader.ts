@@ -6,7 +6,7 @@ import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
 import { Rejected } from '../../../machine/api.ts';
-import { ReadBudgetError } from '../../../machine/raw.ts';
+import { ReadBudgetError, ReadBytesExceeded } from '../../../machine/raw.ts';
 import type { EtcdCaller } from '../calls.ts';
 import { EtcdError, etcdError, rejectionToEtcdError } from '../errors.ts';
 import { MemoryPool } from '../pool.ts';
@@ -23,6 +23,7 @@ interface ApplyWaiter {
 }
 
 function refusalOf(error: unknown): unknown {
+  if (error instanceof ReadBytesExceeded) return rejectionToEtcdError(error.code);
   if (error instanceof ReadBudgetError) return rejectionToEtcdError('busy');
   return error instanceof Rejected ? rejectionToEtcdError(error.code) : error;
 }

@@ -72,9 +72,11 @@ export class MessageForger {
   entry(
     parent: { readonly header: EntryHeader; readonly hash: Entry['hash'] },
     term: number,
-    content: Exclude<EntryContent, { kind: 'malformed' }>,
+    given: Exclude<EntryContent, { kind: 'malformed' }>,
     timestamp: number = parent.header.timestamp,
   ): Entry {
+    // A9: voters would refuse a batch that is not metered, before they see what else is wrong with it.
+    const content = given.kind === 'batch' ? { isMetered: true, ...given } : given;
     const fields = {
       index: (parent.header.index + 1) as LogIndex,
       epoch: this.#coordinator.epoch,

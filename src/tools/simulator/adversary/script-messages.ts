@@ -3,7 +3,7 @@
  * script changes.
  */
 import { equalBytes } from '../../../base/bytes.ts';
-import { createEntry, type Entry } from '../../../consensus/model/entry.ts';
+import { createEntry, type Entry, type EntryContent } from '../../../consensus/model/entry.ts';
 import type { Hash } from '../../../consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../consensus/model/message.ts';
 import type { ClientRequest } from '../../../consensus/model/request.ts';
@@ -31,6 +31,14 @@ export function isDeepEqual(a: unknown, b: unknown): boolean {
   if (!isObject(a) || !isObject(b)) return a === b;
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => isDeepEqual(a[key], b[key]));
+}
+
+/** Whether a script has left the content of an entry as it came. */
+function isSamePayload(
+  content: Extract<EntryContent, { kind: 'batch' }>,
+  payload: Uint8Array | undefined,
+): boolean {
+  return payload !== undefined && equalBytes(encodeEntryContent(content), payload);
 }
 
 export class ScriptMessageAdapter {
@@ -87,7 +95,10 @@ export class ScriptMessageAdapter {
     );
     if ('commands' in made) return this.#request(made as ClientRequest);
     if (!('content' in made)) return made;
-    const { header, hash, content, payload } = made as Entry;
+    const { header, hash, content: given, payload } = made as Entry;
+    // A9: scripts of earlier releases build batches without this field, which voters would refuse for that alone.
+    const isNewBatch = given.kind === 'batch' && !isSamePayload(given, payload);
+    const content = isNewBatch ? { isMetered: true, ...given } : given;
     const fields = { ...header, parent: newHashes.get(header.parent) ?? header.parent };
     const bytes = content.kind === 'malformed' ? payload : encodeEntryContent(content);
     const entry = createEntry(fields, bytes, content, this.#context.naming);

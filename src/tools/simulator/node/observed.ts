@@ -150,6 +150,9 @@ export function withExecutorCheckers(
     get hasProcesses() {
       return machine.hasProcesses;
     },
+    get hasMeteredEntries() {
+      return machine.hasMeteredEntries;
+    },
     get executed() {
       return machine.executed;
     },

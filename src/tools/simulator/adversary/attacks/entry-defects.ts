@@ -87,7 +87,7 @@ function withRequests(change: RequestsOf): EntryRewrite {
     const { content } = entry;
     if (content.kind !== 'batch') return entry;
     return withChanges(entry, parent, me, {
-      content: { kind: 'batch', requests: change(content.requests, me) },
+      content: { ...content, requests: change(content.requests, me) },
     });
   };
 }
@@ -176,7 +176,7 @@ export const INVALID_ENTRY_REWRITES: ReadonlyMap<string, EntryRewrite> = new Map
       const requests = me.coordinator.overheard.requests.slice(-1);
       return entry.content.kind !== 'term' || requests.length === 0
         ? entry
-        : withChanges(entry, parent, me, { content: { kind: 'batch', requests } });
+        : withChanges(entry, parent, me, { content: { kind: 'batch', requests, isMetered: true } });
     },
   ],
   [

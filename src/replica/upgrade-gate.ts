@@ -1,0 +1,116 @@
+/** K3, A9: delays the first entry of a new kind during a rolling upgrade, because it stops nodes of earlier releases. */
+import { formatList } from '../base/text.ts';
+import type { MeteringStage } from '../consensus/core.ts';
+import type { EntryHeader } from '../consensus/model/header.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { isQuorum } from '../consensus/model/quorum.ts';
+import type { EpochHistory } from '../crypto/epochs.ts';
+import type { ReplicatedStateMachine } from '../machine/machine.ts';
+import { peersWithFeature } from './features.ts';
+import type { Clock, Links, Logger, PeerFeature } from './ports.ts';
+
+/**
+ * How long an upgraded quorum waits for the other nodes to upgrade. The wait is limited, because a faulty node could
+ * pose as an earlier release forever.
+ */
+const GRACE_MS = 3_600_000;
+/**
+ * A warning about outdated peers is delayed by this long, because a newly connected peer looks outdated until it has
+ * announced its features.
+ */
+export const WARN_AFTER_MS = 10_000;
+/** The index of the entry that follows the genesis. */
+const FIRST_TERM_ENTRY = 2;
+
+interface UpgradeGateDeps {
+  readonly self: NodeId;
+  readonly epochs: Pick<EpochHistory, 'configuration'>;
+  readonly links: Pick<Links, 'peers'>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly log: Logger;
+}
+
+export class UpgradeGate {
+  readonly #feature: PeerFeature;
+  readonly #drawback: string;
+  readonly #deps: UpgradeGateDeps;
+  /** When a quorum first supported the feature. */
+  #upgradedMs = Infinity;
+  /** Since when the first entry has been waiting for outdated peers. */
+  #waitingSinceMs = Infinity;
+  #hasWarned = false;
+  /** Whether this process has seen the cluster begin. A peer that it has never heard has then never taken part. */
+  #isClusterNew = false;
+
+  /** `drawback` tells the operator what is wrong while the gate is closed. */
+  constructor(feature: PeerFeature, drawback: string, deps: UpgradeGateDeps) {
+    this.#feature = feature;
+    this.#drawback = drawback;
+    this.#deps = deps;
+  }
+
+  onApplied({ index }: EntryHeader): void {
+    if (index === FIRST_TERM_ENTRY && this.#deps.epochs.configuration.epoch === 0)
+      this.#isClusterNew = true;
+  }
+
+  /** Whether the first entry may be appended. `isNeeded` is true if such an entry waits; a long wait is then logged. */
+  isOpen(isNeeded: boolean): boolean {
+    const { self, epochs, clock } = this.#deps;
+    const nowMs = clock.now().monotonicMs;
+    const upgraded = new Set([self, ...peersWithFeature(this.#feature, this.#deps)]);
+    const hasQuorum = isQuorum(epochs.configuration.voters, upgraded);
+    if (hasQuorum) this.#upgradedMs = Math.min(this.#upgradedMs, nowMs);
+    const outdated = this.#outdated();
+    if (hasQuorum && (outdated.length === 0 || nowMs - this.#upgradedMs >= GRACE_MS)) return true;
+    const isWaiting = isNeeded && outdated.length > 0;
+    this.#waitingSinceMs = isWaiting ? Math.min(this.#waitingSinceMs, nowMs) : Infinity;
+    if (nowMs - this.#waitingSinceMs >= WARN_AFTER_MS) this.#warn(outdated);
+    return false;
+  }
+
+  /**
+   * The peers that have not announced the feature. Disconnected peers count too, so that an outage does not open the
+   * gate. So do those that this process has never heard, because they may have been down since before its upgrade.
+   */
+  #outdated(): readonly NodeId[] {
+    return [...this.#deps.links.peers()].flatMap(([id, { connected, lastHeardMs, knows }]) => {
+      const isAwaited = connected || lastHeardMs !== null || !this.#isClusterNew;
+      return isAwaited && knows?.has(this.#feature) === false ? [id] : [];
+    });
+  }
+
+  #warn(peers: readonly NodeId[]): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const text = `${this.#drawback}: start or upgrade ${formatList(peers)}. An hour after a quorum is upgraded, it proceeds without nodes of earlier releases`;
+    this.#deps.log('warn', 'upgrade-needed', text, { peers });
+  }
+}
+
+/** A9: decides when this node begins to propose metered entries, and when it accepts no others. */
+export class MeteringGate extends UpgradeGate {
+  readonly #machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries' | 'applied'>;
+  readonly #clock: Pick<Clock, 'now'>;
+  #openedMs: number | null = null;
+
+  constructor(
+    deps: UpgradeGateDeps & {
+      readonly machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries' | 'applied'>;
+    },
+  ) {
+    super('metering', 'the cluster does not yet limit the bytes that an entry reads', deps);
+    this.#machine = deps.machine;
+    this.#clock = deps.clock;
+  }
+
+  stage(): MeteringStage {
+    if (this.#machine.hasMeteredEntries) return 'required';
+    const nowMs = this.#clock.now().monotonicMs;
+    if (this.#openedMs === null && !this.isOpen(this.#machine.applied.index >= FIRST_TERM_ENTRY))
+      return 'off';
+    this.#openedMs ??= nowMs;
+    // An honest leader's gate opens within this time of ours, even if a faulty node poses as an earlier release to it.
+    return nowMs - this.#openedMs > GRACE_MS ? 'required' : 'allowed';
+  }
+}
