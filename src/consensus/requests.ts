@@ -21,6 +21,11 @@ export function onClientRequest<M>(s: CoreState<M>, request: ClientRequest): voi
   if (s.pool.wasExecuted(request)) s.effects.push({ type: 'repeated', request });
   else if (s.pool.add(request, s.self, s.now.monotonicMs)) s.forwarding = true;
   else s.effects.push({ type: 'overloaded', request });
+  admitDeferredRequests(s);
+}
+
+function admitDeferredRequests<M>(s: CoreState<M>): void {
+  if (s.pool.admitDeferred(s.now.monotonicMs)) s.forwarding = true;
 }
 
 /**
@@ -36,6 +41,7 @@ export function lookUpForwardedRequests<M>(s: CoreState<M>): void {
 export function onRequestFound<M>(s: CoreState<M>, request: ClientRequest): void {
   if (s.pool.discard(request.digest, s.now.monotonicMs))
     s.effects.push({ type: 'repeated', request });
+  admitDeferredRequests(s);
 }
 
 /** S4: a leader accepts requests that voters forward within their shares. */
@@ -54,6 +60,7 @@ export function onEntryApplied<M>(
 ): void {
   s.applied = index;
   for (const done of executed) s.pool.executed(done, index, s.now.monotonicMs);
+  admitDeferredRequests(s);
   const [first] = executed;
   if (first !== undefined) s.batches.executed(first.requestDigest, s.now.monotonicMs);
 }

@@ -13,6 +13,7 @@ import {
   type ForwardBatchLimits,
   type PendingRequest,
 } from './queues.ts';
+import { DeferredRequests } from './deferred.ts';
 import { ExecutedSequenceNumbers } from './executed-numbers.ts';
 import { VoidForwardLimiter } from './void-forwards.ts';
 
@@ -41,6 +42,7 @@ export class RequestPool {
   /** Own requests that were forwarded, and not yet looked up in this node's state. */
   readonly #unchecked = new Map<Hash, ClientRequest>();
   readonly #voidForwards = new VoidForwardLimiter();
+  readonly #deferred = new DeferredRequests();
   #bytes = 0;
 
   constructor(self: NodeId, capacityBytes: number, voters: number) {
@@ -72,6 +74,7 @@ export class RequestPool {
       unordered: this.#unordered.size,
       unchecked: this.#unchecked.size,
       waiting: this.#voidForwards.size,
+      deferred: this.#deferred.size,
       ...this.#executedNumbers.sizes,
     };
   }
@@ -100,7 +103,7 @@ export class RequestPool {
   #fits(size: number, used: number, ofClient: Readonly<PoolUsage>): boolean {
     if (used + size > this.#shareBytes) return false;
     if (ofClient.requests >= limits.pendingPerClientMax) return false;
-    // One client takes at most half of a share, so that space always remains for another.
+    // One client takes at most half of a share, so that it cannot make others wait on its own.
     const clientBytes = Math.max(limits.requestBytesMax, this.#shareBytes / 2);
     return ofClient.bytes === 0 || ofClient.bytes + size <= clientBytes;
   }
@@ -121,17 +124,40 @@ export class RequestPool {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
   }
 
-  /** Keeps a request unless it was executed. Returns false if a share is full, or its client must wait (S4). */
+  /** Keeps or defers a request, unless it was executed. Returns false if it can do neither (S4). */
   add(request: ClientRequest, origin: NodeId, nowMs: number): boolean {
     if (this.wasExecuted(request)) return true;
     const known = this.#byDigest.get(request.digest);
     if (known !== undefined && (known.origin === origin || origin !== this.#self)) return true;
     const client = request.statement.client;
-    if (origin === this.#self && this.#voidForwards.mustWait(client, nowMs)) return false;
+    const isOwn = origin === this.#self;
+    if (isOwn && this.#voidForwards.mustWait(client, nowMs)) return false;
     const ofClient = this.#usageOf(`${origin} ${client}`);
-    if (!this.#fits(request.bytes.length, this.#usageOf(origin).bytes, ofClient)) return false;
-    // Another voter forwarded this request, and now its client has sent it to this node directly. From now on this node
-    // must answer it.
+    const fits = this.#fits(request.bytes.length, this.#usageOf(origin).bytes, ofClient);
+    if (fits && !(isOwn && this.#deferred.size > 0)) {
+      this.#insert(request, origin, nowMs);
+      return true;
+    }
+    // A client that has a request in the share is timed already.
+    return isOwn && ofClient.requests === 0 && this.#deferred.add(request);
+  }
+
+  /** S4: moves deferred requests into this node's share, as far as it has space. Returns whether it moved any. */
+  admitDeferred(nowMs: number): boolean {
+    const waiting = this.#deferred.size;
+    while (this.#deferred.size > 0) {
+      const request = this.#deferred.take(this.#shareBytes - this.#usageOf(this.#self).bytes);
+      if (request === null) break;
+      if (!this.wasExecuted(request)) this.#insert(request, this.#self, nowMs);
+    }
+    return this.#deferred.size < waiting;
+  }
+
+  #insert(request: ClientRequest, origin: NodeId, nowMs: number): void {
+    const { client } = request.statement;
+    // Another voter may have forwarded the request, before its client sent it to this node directly. From now on this
+    // node must answer it.
+    const known = this.#byDigest.get(request.digest);
     if (known !== undefined) this.#remove(known);
     const pending: PendingRequest = { request, origin, arrivedAtMs: nowMs, orderedIn: null };
     this.#byDigest.set(request.digest, pending);
@@ -143,7 +169,6 @@ export class RequestPool {
       this.#forwards.add(request);
     }
     this.#count(pending, 1);
-    return true;
   }
 
   #count({ origin, request }: PendingRequest, requests: 1 | -1): void {
@@ -186,6 +211,7 @@ export class RequestPool {
    */
   executed(done: FinishedRequest, index: LogIndex, nowMs: number): void {
     this.#executedNumbers.executed(done);
+    this.#deferred.delete(done.client, done.requestDigest);
     const own = this.#byDigest.get(done.requestDigest);
     if (done.index !== index) this.discard(done.requestDigest, nowMs);
     else if (own !== undefined) this.#remove(own);

@@ -7,23 +7,20 @@ import type { ClientId } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
 
 export class VoidForwardLimiter {
-  /** When the rate limit will have made up for all such requests so far. All clients share it. */
-  #paidAtMs = -Infinity;
-  readonly #waitsUntilMs = new Map<ClientId, number>();
+  /** When each client has paid off its debt. With a shared debt, one client could have another one refused. */
+  readonly #paidAtMs = new Map<ClientId, number>();
 
   get size(): number {
-    return this.#waitsUntilMs.size;
+    return this.#paidAtMs.size;
   }
 
-  charge({ statement, bytes }: ClientRequest, nowMs: number): void {
+  charge({ statement: { client }, bytes }: ClientRequest, nowMs: number): void {
     const chargedBytes = Math.max(bytes.length, limits.voidForwardBytesMin);
     const costMs = (1_000 * chargedBytes) / limits.voidForwardBytesPerSecond;
-    this.#paidAtMs = Math.max(this.#paidAtMs, nowMs) + costMs;
-    this.#waitsUntilMs.set(statement.client, this.#paidAtMs);
+    this.#paidAtMs.set(client, Math.max(this.#paidAtMs.get(client) ?? nowMs, nowMs) + costMs);
   }
 
-  /** Only a client that has sent such a request ever has to wait. */
   mustWait(client: ClientId, nowMs: number): boolean {
-    return nowMs < (this.#waitsUntilMs.get(client) ?? -Infinity);
+    return nowMs < (this.#paidAtMs.get(client) ?? -Infinity);
   }
 }

@@ -159,11 +159,12 @@ test('a successful election follows one without a winner', () => {
   }
 });
 
-test('without a leader, a node keeps requests up to its quota, and refuses further ones', () => {
+test('without a leader, a node keeps requests up to its quota, defers some, and refuses further ones', () => {
   const cluster = new RaftTestCluster();
   const each = 1_000_000;
   const fit = Math.floor(cluster.configuration.parameters.capacityBytes / 3 / each);
-  for (let i = 0; i <= fit; i++) {
+  const deferred = Math.floor(limits.deferredBytesMax / each);
+  for (let i = 0; i <= fit + deferred; i++) {
     expect(cluster.node(1).overloaded).toEqual([]);
     cluster.propose(1, nextRequest(each));
   }

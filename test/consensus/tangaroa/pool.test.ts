@@ -223,6 +223,34 @@ describe('C2, L2: an executed request', () => {
   });
 });
 
+test('S4: when other keys keep the share full, a small request waits, and enters the share first', () => {
+  const pool = new RequestPool(SELF, 4 * limits.requestBytesMax, 4);
+  const large = (client: string, first = 1) => requestOf(client, first, limits.requestBytesMax);
+  const [held, small] = [large('a'), requestOf('honest', 1)];
+  for (const request of [held, large('b'), large('c'), small])
+    expect(pool.add(request, SELF, 0)).toBe(true);
+  // Each client has at most one request that waits, and none if it has one in the share.
+  expect([large('a', 2), large('b', 2)].map((one) => pool.add(one, SELF, 0))).toEqual([
+    false,
+    false,
+  ]);
+  expect(pool.admitDeferred(0)).toBe(false);
+  pool.discard(held.digest, 0);
+  expect(pool.admitDeferred(0)).toBe(true);
+  expect(pool.nextBatch(TERM)).toEqual([small]);
+});
+
+test("S4: a client never waits for another client's void requests", () => {
+  const pool = poolOf();
+  for (const request of [requestOf('accomplice', 1, 1_000_000), requestOf('honest', 1)]) {
+    pool.add(request, SELF, 0);
+    pool.nextForward(0, 0);
+    pool.discard(request.digest, 0);
+  }
+  const accepts = (client: string) => pool.add(requestOf(client, 2), SELF, 100);
+  expect([accepts('accomplice'), accepts('honest')]).toEqual([false, true]);
+});
+
 test('S4: a share holds the largest request, however small the capacity is', () => {
   const pool = new RequestPool(SELF, limits.requestBytesMax, 5);
   expect(pool.add(requestOf('a', 1, limits.requestBytesMax), SELF, 0)).toBe(true);

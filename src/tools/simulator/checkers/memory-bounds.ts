@@ -88,6 +88,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
     'pool.unchecked': capacityBytes / REQUEST_BYTES_MIN,
     'pool.waiting': clients,
+    'pool.deferred': clients,
     'pool.sessions': limits.sessionsInMemoryMax,
     'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
   };

@@ -47,6 +47,7 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
       'pool.unchecked': capacityBytes / REQUEST_BYTES_MIN,
       'pool.waiting': clients,
+      'pool.deferred': clients,
       'pool.sessions': limits.sessionsInMemoryMax,
       'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
       loads: voters,
