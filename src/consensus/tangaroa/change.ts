@@ -64,7 +64,7 @@ export function nextConfigurationEntryContent(
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
   if (s.configuration.target === null) return findVoterReplacement(s, at);
   const ready = [...s.readies.values()]
-    .filter((each) => isStatementFresh(s, each))
+    .filter((each) => isStatementFresh(s, each) && each.isLagging !== true)
     .map(({ signed }) => signed)
     .sort(compareBySigner);
   if (whyNextVotersNotReady(s.configuration, ready, at) !== null) return null;
@@ -130,5 +130,7 @@ export function isRelevantReadyToVote(s: TangaroaState, signer: NodeId): boolean
 }
 
 export function onReadyToVote(s: TangaroaState, { signed }: Verified<ReadyToVoteMessage>): void {
-  s.readies.set(signed.signer, { signed, receivedAtMs: s.now.monotonicMs });
+  // G7: the lag counts at the arrival, because under load every Ready is soon outdated.
+  const isLagging = signed.statement.committed < s.recentBytes.requiredIndex;
+  s.readies.set(signed.signer, { signed, receivedAtMs: s.now.monotonicMs, isLagging });
 }

@@ -32,6 +32,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     leaderOrder: voters,
     peers: voters - 1,
     readies: voters,
+    'recentBytes.entries': limits.readyLagMax,
     'dueCheckpoint.checkpoints': voters,
     silent: voters,
     activity: voters,

@@ -164,6 +164,7 @@ test.for([
       'deferred',
     ],
   ],
+  ['tangaroa/recent-bytes', ['entries']],
   ['tangaroa/equivocation', ['claims']],
   ['raft/log', ['slots']],
   ['raft/progress', ['inFlight']],
