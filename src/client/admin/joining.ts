@@ -14,7 +14,7 @@ import { STATUS_TIMEOUT_MS } from '../status.ts';
 /** A node that will vote, but does not yet. */
 export interface Joining {
   readonly node: NodeId;
-  /** How much of the log the node has, in percent; null if it does not answer. */
+  /** How many of the entries in the cluster's logs the node has applied, in percent; null if it does not answer. */
   readonly caughtUp: number | null;
   /** Why the node is not ready, according to the reports; null if unknown. */
   readonly lacks: string | null;
@@ -37,17 +37,16 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
     return { node, caughtUp: null, lacks };
   }
   const { index } = report.applied;
-  const highest = Math.max(
-    1,
-    index,
-    highestConfirmedValue(view, ({ applied }) => applied.index),
-  );
-  const behind = highest - index;
+  const highest = highestConfirmedValue(view, ({ applied }) => applied.index);
+  const behind = Math.max(0, highest - index);
+  // A snapshot replaces all earlier entries at once. If they counted, an old cluster would always show 99 %.
+  const logFrom = highestConfirmedValue(view, ({ snapshots }) => snapshots?.logFrom ?? 1);
+  const entries = Math.max(1, behind, highest - logFrom + 1);
   const lacks =
     behind > limits.readyLagMax
       ? `it is ${behind} log entries behind`
       : (keyFault(report) ?? linkFault(node, report, view) ?? clockFault(report, view));
-  return { node, caughtUp: Math.floor((100 * index) / highest), lacks };
+  return { node, caughtUp: Math.floor((100 * (entries - behind)) / entries), lacks };
 }
 
 function keyFault({ keys }: StatusReport): string | null {
