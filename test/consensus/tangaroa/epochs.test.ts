@@ -64,6 +64,33 @@ test('G5, M5: a node that was offline catches up through every epoch', () => {
   expect(cluster.node(4).ordered).toHaveLength(3);
 });
 
+test('M5: a node that is still fetching its epoch gets the proof of the next one ever more rarely', () => {
+  const cluster = startedCluster();
+  cluster.crash(4);
+  for (const first of [2, 3]) {
+    cluster.change(1, makeChange(cluster.node(1).configuration, { first: idOf(first) }));
+    cluster.run(200);
+  }
+  cluster.passes = ({ message }) => message.kind !== 'entries';
+  const proofsWithin = (ms: number): number => {
+    const before = cluster.history.length;
+    cluster.run(ms);
+    return cluster.history
+      .slice(before)
+      .filter(({ from, message }) => from === 'n1' && message.kind === 'succession').length;
+  };
+  cluster.restart(4);
+  // Pauses of 1, 2, 4, 8 and then always 16 heartbeat intervals.
+  expect([proofsWithin(2_500), proofsWithin(8_000)]).toEqual([5, 5]);
+  // A new link may lead to a new process, which has lost the proof.
+  cluster.connect(1, 4);
+  expect(proofsWithin(2_500)).toBe(5);
+  cluster.passes = () => true;
+  // F1: the timeout of the node's fetches has doubled up to 12.8 s.
+  cluster.run(15_000);
+  expect(epochsOf(cluster)).toEqual([2, 2, 2, 2]);
+});
+
 test('S1, G3: voters suspect a leader that ignores a change as `stalled`', () => {
   const cluster = startedCluster();
   cluster.passes = ({ to, message }) => !(to === 'n1' && message.kind === 'forward-change');

@@ -51,6 +51,7 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     // remaining headers of the answer, and those of an epoch's proof (G5).
     'committable[].headers': limits.fetchEntriesMax + 2 * limits.fetchHeadersMax,
     lastActionMs: 5 * voters,
+    epochProofsSent: voters,
     'history.named': 64,
     'history.highestBySigner': voters,
     'history.linkedAtMs': voters,
