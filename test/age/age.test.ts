@@ -62,9 +62,8 @@ const KEY_VALUE_PHASES: Phases = {
   'commands that keep running': follow,
   'changes of clients and settings': changeClients,
   'changes of nodes': changeNodes,
-  'backups and their restore': backUpAndRestore,
-  // The backups have truncated the log. Fetching all its entries would take a new node more than ten minutes.
   'a new node': replaceNode,
+  'backups and their restore': backUpAndRestore,
 };
 const ETCD_PHASES: Phases = {
   'repair, rebuild, leases and revisions': useEtcd,
@@ -138,12 +137,14 @@ async function recover({ operator }: Scene): Promise<void> {
 }
 
 /** Starts the voters that do not run yet. The first has a dashboard, whose port is returned. */
-async function runVoters({ operator, old }: Scene): Promise<string> {
+async function runVoters({ operator, old }: Scene, count = old.voters.length): Promise<string> {
   const admin = await freePort();
   const [first] = await Promise.all(
-    old.voters.map((id, at) =>
-      operator.start('all that follows', operator.path('old', id), at === 0 ? { admin } : {}),
-    ),
+    old.voters
+      .slice(0, count)
+      .map((id, at) =>
+        operator.start('all that follows', operator.path('old', id), at === 0 ? { admin } : {}),
+      ),
   );
   return first!.admin!;
 }
@@ -283,7 +284,8 @@ async function replaceNode(scene: Scene): Promise<void> {
 
 async function backUpAndRestore(scene: Scene): Promise<void> {
   const { operator, age } = scene;
-  await runVoters(scene);
+  // The fourth voter has been replaced.
+  await runVoters(scene, 3);
   const backup = operator.path('backup');
   await operator.do('backup', backup, '--key', 'admin');
   await operator.do('put', 'after', 'backup');
