@@ -37,7 +37,7 @@ async function flood(isMetered: boolean) {
       client: ALICE,
       first: 1n << 40n,
       acknowledged: (1n << 40n) - 1n,
-      commands: Array(40).fill(COMPARE),
+      commands: Array<KeyValueCommand>(40).fill(COMPARE),
     }),
     request({ client: BOB, first: 1n, commands: [COMPARE] }),
   ];
@@ -52,7 +52,10 @@ async function flood(isMetered: boolean) {
 test('A7, A8: commands beyond the bytes of a metered entry are busy, but another client has its reserve', async () => {
   const fitting = limits.entryReadBytesMax / limits.valueBytesMax;
   expect(await flood(true)).toEqual({
-    alice: [...Array(fitting).fill('transaction'), ...Array(40 - fitting).fill('busy')],
+    alice: [
+      ...Array<string>(fitting).fill('transaction'),
+      ...Array<string>(40 - fitting).fill('busy'),
+    ],
     bob: ['transaction'],
     hasMeteredEntries: true,
   });
@@ -60,7 +63,7 @@ test('A7, A8: commands beyond the bytes of a metered entry are busy, but another
 
 test('A9: an entry that is not metered counts no bytes', async () => {
   expect(await flood(false)).toEqual({
-    alice: Array(40).fill('transaction'),
+    alice: Array<string>(40).fill('transaction'),
     bob: ['transaction'],
     hasMeteredEntries: false,
   });
