@@ -1,4 +1,4 @@
-/** Chains of headers and entries, in which one hash identifies a whole prefix of the log (section 1). */
+/** The hash chain of headers and entries, in which one hash identifies a whole prefix of the log (section 1). */
 import { positionOf, type HashedHeader } from '../consensus/model/entry.ts';
 import { hashHeader, type EntryHeader } from '../consensus/model/header.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';

@@ -1,4 +1,4 @@
-/** Signers. Cores and clients get these functions instead of secret keys. */
+/** Makes Ed25519 signatures (M1). Cores and clients get these functions instead of secret keys. */
 import { ByteWriter } from '../base/writer.ts';
 import type { CoreDeps } from '../consensus/core.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';

@@ -1,4 +1,4 @@
-/** This node's side of handshakes (L1), for links that it dials and links that it accepts. */
+/** This node's side of handshakes (L1), for WebSocket links that it dials and links that it accepts. */
 import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { chainHasher } from '../consensus/model/entry.ts';

@@ -1,4 +1,7 @@
-/** Section 3: what a node does with AppendEntries (N2, M2) and Responses (N4), and when it sends a Response (N3). */
+/**
+ * Section 3: broadcast AppendEntries responses. Decides what a node does with AppendEntries (N2, M2) and Responses (N4),
+ * and when it sends a Response to all nodes (N3).
+ */
 import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import type { LogIndex } from '../model/ids.ts';

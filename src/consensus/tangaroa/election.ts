@@ -1,6 +1,7 @@
 /**
  * Section 5: elections. Each term has one designated candidate. A voter votes for it only if the candidate's base ranks
- * at least as high as the voter's own certificate.
+ * at least as high as the voter's own certificate. The votes of a quorum form the vote bundle, which proves the
+ * election (E4).
  */
 import { electionBaseOf, compareBySigner, type ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';

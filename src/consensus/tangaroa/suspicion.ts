@@ -1,4 +1,4 @@
-/** Section 4: suspicion. Voters sign requests for a new term with another leader, and nodes count them. */
+/** Section 4: lazy voting. Voters that suspect the leader sign requests for a new term, and vote only once a quorum has. */
 import { limits } from '../../base/limits.ts';
 import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import { compareBySigner } from '../model/certificate.ts';
