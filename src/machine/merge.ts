@@ -10,19 +10,24 @@ export type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array];
 export function* mergeRowsWithWrites(
   stored: readonly DatabaseRow[],
   own: PendingWrite[],
-): Generator<PendingWrite> {
+): Generator<MergedRow> {
   for (const [key, value] of stored) {
-    let row: PendingWrite = { key, value };
+    let row: MergedRow = { key, value };
     for (let next = own.at(-1); next !== undefined; next = own.at(-1)) {
       const order = compareBytes(next.key, key);
       if (order > 0) break;
       own.pop();
-      if (order === 0) row = next;
+      if (order === 0) row = { ...next, hiddenBytes: value.length };
       else yield next;
     }
     yield row;
   }
   if (stored.length === 0) yield* own.splice(0).reverse();
+}
+
+export interface MergedRow extends PendingWrite {
+  /** A7: the size of the stored record that a write hides. The database has read it all the same. */
+  readonly hiddenBytes?: number;
 }
 
 export interface PendingWrite {

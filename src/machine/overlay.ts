@@ -7,7 +7,8 @@ import type {
   DatabaseKeyRange,
   MachineDatabase,
 } from './database.ts';
-import { mergeRowsWithWrites, type PendingWrite } from './merge.ts';
+import { mergeRowsWithWrites, type DatabaseRow, type PendingWrite } from './merge.ts';
+import { ReadBytesExceeded } from './raw.ts';
 
 /** A change to the node-local index; see `RawStore.mark`. */
 interface Mark {
@@ -30,6 +31,8 @@ export class WriteOverlay implements DatabaseReader {
   /** One buffer for all records of the entry, to save allocations. */
   readonly arena: ByteWriter;
   readonly index: number;
+  /** A7: iterators fail once they have read more bytes of records that this entry's writes hide. */
+  hiddenBytesLeft: number = Infinity;
   #below: DatabaseReader;
   readonly #writes: PendingWrite[] = [];
   readonly #marks: Mark[] = [];
@@ -116,9 +119,12 @@ export class WriteOverlay implements DatabaseReader {
       nextv: async (size) => {
         for (;;) {
           const next = await stored.nextv(size);
-          const rows = [...mergeRowsWithWrites(next, writes)].flatMap(({ key, value }) =>
-            value === null ? [] : [[key, value] as const],
-          );
+          const rows: DatabaseRow[] = [];
+          for (const { key, value, hiddenBytes = 0 } of mergeRowsWithWrites(next, writes)) {
+            this.hiddenBytesLeft -= hiddenBytes;
+            if (value !== null) rows.push([key, value]);
+          }
+          if (this.hiddenBytesLeft < 0) throw new ReadBytesExceeded('busy');
           if (rows.length > 0 || next.length === 0) return rows;
         }
       },

@@ -99,9 +99,9 @@ export class MachineRecordStore implements RawStore {
       const own = state.range(itemDbKeyRange(range.start, range.end));
       let stored = await first;
       for (let rows = PREFETCH_ROWS; ; stored = await iterator.nextv(rows)) {
-        for (const { key, value } of mergeRowsWithWrites(stored, own)) {
+        for (const { key, value, hiddenBytes = 0 } of mergeRowsWithWrites(stored, own)) {
           if (!this.#budget.readOne()) throw new ReadBudgetError(fromItemDbKey(key));
-          this.#budget.countBytes(key.length + (value?.length ?? 0));
+          this.#budget.countBytes(key.length + (value?.length ?? 0) + hiddenBytes);
           if (value !== null) yield [fromItemDbKey(key), value];
         }
         if (stored.length === 0) return;

@@ -16,6 +16,7 @@ import {
   resultKind,
   resultsOf,
   runCommands,
+  scan,
 } from './support.ts';
 
 const LARGE = 'x'.repeat(limits.valueBytesMax);
@@ -87,3 +88,34 @@ test.for([
     expect((await etcd.ask({ type: 'state' })).swept).toBe(swept);
   },
 );
+
+/** A state machine with 20 large values, and the next two entries: the first begins by replacing them all. */
+async function replacing(first: readonly KeyValueCommand[], second: readonly KeyValueCommand[]) {
+  const machine = await open(memoryDatabase());
+  const names = Array.from({ length: 20 }, (_, n) => `${n}`);
+  for (const name of names) await runCommands(machine, put(name, LARGE));
+  const entries = [[...names.map((name) => put(name, 'v')), ...first], second].map(
+    (commands, n) => ({
+      ...entryAt(machine.applied.index + 1 + n, [
+        request({ client: BOB, first: 1n + 99n * BigInt(n), commands }),
+      ]),
+      isMetered: true,
+    }),
+  );
+  return { machine, first: entries[0]!, second: entries[1]! };
+}
+
+test('A7: a scan counts the stored records that its entry has replaced', async () => {
+  const { machine, first } = await replacing([scan('', null, 100), scan('', null, 100)], [COMPARE]);
+  const [outcome] = await machine.apply(first);
+  expect(resultsOf(outcome).map(resultKind).slice(-2)).toEqual(['scan', 'busy']);
+});
+
+test('A7, C7: an entry that scans what a speculative one has replaced is executed only after that is applied', async () => {
+  const { machine, first, second } = await replacing([], [scan('', null, 100)]);
+  await machine.execute(first);
+  expect(await machine.execute(second)).toBe(null);
+  await machine.apply(first);
+  const [outcome] = await machine.apply(second);
+  expect(resultsOf(outcome)).toMatchObject([{ type: 'scan', items: { length: 20 } }]);
+});

@@ -57,7 +57,7 @@ test('C7: queries, lookups and a restart do not see entries that were only execu
   const machine = await open(database);
   await machine.apply(entryAt(1, [request({ first: 1n, commands: [put('k', 'old')] })]));
   const late = request({ first: 2n, acknowledged: 1n, commands: [put('k', 'new'), get('k')] });
-  const [outcome] = await machine.execute(entryAt(2, [late]));
+  const [outcome] = (await machine.execute(entryAt(2, [late]))) ?? [];
   expect(resultsOf(outcome)).toMatchObject([{ type: 'put' }, { type: 'get' }]);
 
   const id = { client: ALICE, session: undefined, count: 2 };
