@@ -3,10 +3,12 @@
  *
  * @module-tag long
  */
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
@@ -83,7 +85,12 @@ class Workload {
     const expected = summaryOf(await this.#put(key, limits.valueBytesMax));
     const batched = () => client.get(key, PATIENT);
     // A read with a receipt is ordered in the log.
-    const ordered = () => client.get(key, { ...PATIENT, receipt: true });
+    // R2: a voter that lags by seconds no longer has the result. Only then is the read repeated.
+    const ordered = (): Promise<{ readonly value: Value | null }> =>
+      client.get(key, { timeoutMs: 30_000, receipt: true }).catch((error: Error) => {
+        if (!error.message.includes('have signed the receipt')) throw error;
+        return ordered();
+      });
     const transacted = async () => {
       const { results } = await client.transaction(
         { if: [{ key, relation: 'not-equal', value: '' }], then: [{ type: 'get', key }] },
@@ -184,6 +191,11 @@ test(
     for (const id of cluster.nodes) {
       const { code, out } = await cluster.run(['audit', cluster.dataDirectory(id)]);
       expect([code, out]).toEqual([0, expect.stringContaining('matches a replay of the log')]);
+      // A9: the upgrade alone has begun the metering, so the last release refuses the log.
+      const old = spawnSync(process.execPath, [last.program, 'audit', cluster.dataDirectory(id)], {
+        encoding: 'utf8',
+      });
+      expect(old.stdout + old.stderr).toContain('format 5');
     }
   },
 );

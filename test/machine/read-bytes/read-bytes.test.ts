@@ -26,10 +26,12 @@ const MIB = 1_048_576;
 const UPKEEP_BYTES = 3 * (limits.entryReadBytesMax + limits.valueBytesMax);
 const ALONE_BYTES = limits.commandReadBytesMax + UPKEEP_BYTES;
 /**
- * What any number of further commands may add to the most expensive one: the entry's budget, the scans that were begun
- * ahead, and the reserves (A8). The last read of a reserve may exceed it by one record.
+ * What any number of further commands may add to the most expensive one: the upkeep, which grows with the writes, the
+ * entry's budget, the scans that were begun ahead, and the reserves (A8).
+ * The last read of a reserve may exceed it by one record.
  */
 const FURTHER_BYTES =
+  UPKEEP_BYTES +
   2 * limits.entryReadBytesMax +
   limits.reservesPerEntryMax * (limits.reserveReadBytes + limits.valueBytesMax);
 const SPACE_LIMIT = [{ prefix: '', bytes: 2 ** 40 }];
