@@ -64,6 +64,8 @@ const LONG = [
   script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
   // test/tools/simulator/load.test.ts has the seeds 1, 11 and 15.
   script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
+  // test/tools/simulator/censorship.test.ts has the seed 2.
+  script('censorship seeds', 'sim', '--censorship', '--from', '3', '--seeds', '20'),
   script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
   script('mutants', 'mutants'),
   // A shorter run would not detect memory leaks.

@@ -40,6 +40,7 @@ const USAGE = `npm run sim -- [options]
   --watches        every seed has clients that watch expiring values (default: an eighth of them)
   --calm           every seed has only honest nodes and a good network, and fails at the first election
   --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
+  --censorship     in every seed, the leader and several faulty clients work together against one honest client
   --without A,B    leave out these attacks, or other features that --list names
   --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
@@ -68,6 +69,7 @@ const OPTIONS = {
   watches: { type: 'boolean' },
   calm: { type: 'boolean' },
   load: { type: 'boolean' },
+  censorship: { type: 'boolean' },
   without: { type: 'string' },
   json: { type: 'string' },
   shrink: { type: 'boolean' },
@@ -138,16 +140,21 @@ function readFixed(values: Values): SimPlanOverrides {
   const stormMs = storm === null ? null : storm * 1000;
   const healedDelayMs = readNumber(values, 'delay');
   const { changes = false, snapshots = false, etcd = false, watches = false } = values;
-  const { calm = false, load = false } = values;
+  const { calm = false, load = false, censorship = false } = values;
   if (
-    (calm || load) &&
+    (calm || load || censorship) &&
     (protocol !== 'tangaroa' ||
       (load && (calm || changes || watches)) ||
+      (censorship && (calm || load || changes || snapshots || watches)) ||
       etcd ||
       [traitors, attacks, storm, healedDelayMs].some((each) => each !== null))
   )
-    fail('--calm and --load draw their own faults and features: omit the options that set these');
-  const features = { changes, snapshots, etcd, watches, calm, load, without };
+    fail(
+      '--calm, --load and --censorship draw their own faults and features: omit the options that set these',
+    );
+  if (censorship && nodes !== null && nodes < 4)
+    fail(`--censorship needs at least 4 nodes to tolerate its faulty leader, not ${nodes}`);
+  const features = { changes, snapshots, etcd, watches, calm, load, censorship, without };
   return { protocol, nodes, traitors, attacks, stormMs, healedDelayMs, ...features };
 }
 

@@ -78,6 +78,21 @@ export interface SimPlan {
   readonly calm?: { readonly parameters: ProtocolParameters };
   /** Set in a load seed, which has no fault phase either. */
   readonly load?: SimLoadPlan;
+  /** Set in a censorship seed, which has no fault phase either. */
+  readonly censorship?: SimCensorshipPlan;
+}
+
+export interface SimCensorshipPlan {
+  /** The delay of frames between the honest client and the nodes. */
+  readonly distanceMs: number;
+  /** The size of the values that the honest client writes. */
+  readonly valueBytes: number;
+  /** How many small void requests each faulty client sends, besides its large ones. */
+  readonly smallVoidRequests: number;
+  /** Whether the faulty clients displace the honest client's session from the memory of the pools. */
+  readonly displacesSessions: boolean;
+  /** Whether they fill the followers' shares while the leader ignores the honest client. */
+  readonly fillsShares: boolean;
 }
 
 export interface SimLoadPlan {
@@ -108,6 +123,8 @@ export interface SimPlanOverrides {
   readonly calm: boolean;
   /** Whether every seed tests the bound on the log (`load-run.ts`). Otherwise none does. */
   readonly load: boolean;
+  /** Whether in every seed a leader and faulty clients censor a client (`censorship/run.ts`). Otherwise in none. */
+  readonly censorship: boolean;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }
@@ -125,6 +142,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   watches: false,
   calm: false,
   load: false,
+  censorship: false,
   without: [],
 };
 

@@ -10,6 +10,7 @@ import {
   type TraitorPlan,
 } from './adversary/random-plans.ts';
 import { toCalmPlan } from './calm/plan.ts';
+import { toCensorshipPlan } from './censorship/plan.ts';
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import { randomEtcdPlan } from './etcd-plan.ts';
 import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
@@ -29,6 +30,11 @@ export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
     const honest = { ...fixed, load: false, nodes: fixed.nodes ?? 4, traitors: 0 };
     const load = toLoadPlan(randomSimPlan(seed, honest), generatorsOf(seed)('load'));
     return fixed.without.reduce(leaveOut, load);
+  }
+  if (fixed.censorship) {
+    const honest = { ...fixed, censorship: false, nodes: fixed.nodes ?? 4, traitors: 0 };
+    const plan = toCensorshipPlan(randomSimPlan(seed, honest), generatorsOf(seed)('censorship'));
+    return fixed.without.reduce(leaveOut, plan);
   }
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');

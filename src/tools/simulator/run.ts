@@ -17,6 +17,7 @@ import { randomSimPlan } from './random-plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
 import { SimCluster } from './cluster.ts';
 import { runCalmCluster } from './calm/run.ts';
+import { runCensorship } from './censorship/run.ts';
 import { runUnderLoad } from './load-run.ts';
 
 export interface SimRunResult {
@@ -115,6 +116,7 @@ function formatOptions({
   watches,
   calm,
   load,
+  censorship,
   without,
 }: SimPlanOverrides): string {
   const options = [
@@ -130,6 +132,7 @@ function formatOptions({
     watches ? ' --watches' : '',
     calm ? ' --calm' : '',
     load ? ' --load' : '',
+    censorship ? ' --censorship' : '',
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];
   return options.join('');
@@ -145,7 +148,7 @@ export async function runSeed(
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   try {
-    const { calm, load } = world.plan;
+    const { calm, load, censorship } = world.plan;
     const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
     if (calm)
       return resultOf(world, seed, await runCalmCluster(world, world.random.fork()), unhealed);
@@ -154,6 +157,7 @@ export async function runSeed(
         ...unhealed,
         answered: await runUnderLoad(world, load),
       });
+    if (censorship) return resultOf(world, seed, new Map(), await runCensorship(world, censorship));
     return await runWorld(world, seed, runtime.openPrograms(world));
   } catch (error) {
     throw new SimFailure(seed, fixed, error, world);

@@ -7,6 +7,7 @@ import { encodeCommand } from '../../../key-value/command.ts';
 import { encodeQuery } from '../queries.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { makeRequest } from '../../../wire/request.ts';
+import type { SimPlan } from '../plan.ts';
 import type { FaultyClient, FaultyClientAttack } from './faulty-client.ts';
 
 const WINDOW = BigInt(limits.sessionWindow);
@@ -214,7 +215,7 @@ function overtaken(faulty: FaultyClient): void {
   });
 }
 
-export const FAULTY_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
+const FAULTY_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
   { name: 'client: any-numbers', play: anyNumbers },
   { name: 'client: any-numbers', play: anyNumbers },
   { name: 'client: other-session', play: otherSession },
@@ -227,10 +228,19 @@ export const FAULTY_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
 ];
 
 /** Calm seeds add the attacks whose only possible harm is an election, which other seeds would not notice. */
-export const CALM_SEED_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
+const CALM_SEED_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
   ...FAULTY_CLIENT_ATTACKS,
   { name: 'client: replay', play: replay },
   { name: 'client: replay', play: replay },
   { name: 'client: large-void', play: largeVoid },
   { name: 'client: overtaken', play: overtaken },
 ];
+
+/** The attacks that faulty clients make on their own. In a censorship seed, they act only together with the leader. */
+export function faultyClientAttacksOf({
+  calm,
+  censorship,
+}: SimPlan): readonly FaultyClientAttack[] {
+  if (censorship !== undefined) return [];
+  return calm === undefined ? FAULTY_CLIENT_ATTACKS : CALM_SEED_CLIENT_ATTACKS;
+}

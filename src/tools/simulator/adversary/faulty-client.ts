@@ -65,7 +65,7 @@ export class FaultyClient {
     this.#deps = deps;
     const drawn = deps.attacks.filter(() => deps.random.chance(1, 2));
     this.#attacks = drawn.length === 0 ? deps.attacks : drawn;
-    this.#scheduleNext();
+    if (this.#attacks.length > 0) this.#scheduleNext();
   }
 
   #scheduleNext(): void {

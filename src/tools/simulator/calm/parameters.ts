@@ -12,7 +12,7 @@ import type { ConfigurationChanger } from '../changes/next-change.ts';
 const HOUR_MS = 3_600_000;
 
 /** Each order of magnitude is equally likely. */
-function logUniform(random: Random, low: number, high: number): number {
+export function logUniform(random: Random, low: number, high: number): number {
   return Math.round(low * (high / low) ** (random.below(1_000) / 1_000));
 }
 

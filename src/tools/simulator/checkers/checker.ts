@@ -56,6 +56,8 @@ export const CHECKER_DESCRIPTIONS = {
   links: 'no honest node closes its link to an honest node or client',
   running: 'no honest node stops, except after a disk failure',
   calm: 'with --calm: a cluster without a faulty node holds no election, whatever clients and administrators do',
+  censorship:
+    'with --censorship: a client that the leader singles out is answered within 5 election timeouts, whatever other clients do',
   liveness:
     'after the faults every request is answered, and all honest nodes reach the same state, within the bound',
   promises: 'plain Raft: a vote and a term are durable before a message reveals them',

@@ -15,10 +15,7 @@ import type { SimClientEnvironment } from './environment.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
 import { randomWorkloadProfile } from './workload.ts';
-import {
-  CALM_SEED_CLIENT_ATTACKS,
-  FAULTY_CLIENT_ATTACKS,
-} from '../adversary/faulty-client-attacks.ts';
+import { faultyClientAttacksOf } from '../adversary/faulty-client-attacks.ts';
 
 /** The first of the consecutive seeds from which clients' secret keys are derived. */
 const FIRST_CLIENT_KEY = 1_000;
@@ -36,7 +33,7 @@ export class SimClients {
   /** The honest clients, even if no configuration lists them any more. */
   readonly honest: HonestSimClient[];
   readonly administrator: SimAdministrator | null;
-  readonly #faulty: readonly FaultyClient[];
+  readonly faulty: readonly FaultyClient[];
   /** For each connection that was closed: when it can be used again. */
   readonly #closed = new Map<string, number>();
   /** The clients whose handshake with a node is in progress. */
@@ -54,7 +51,7 @@ export class SimClients {
       ...ofKind('honest').flatMap((id) => this.#makeAll(id)),
       ...ofKind('program').map((id) => new LibraryWorkloadClient(id, world, counters)),
     ];
-    this.#faulty = ofKind('faulty').map((id) =>
+    this.faulty = ofKind('faulty').map((id) =>
       this.#makeFaultyClient(id, world.random.pick(this.honest).id),
     );
     this.administrator = this.#makeAdministrator();
@@ -95,7 +92,7 @@ export class SimClients {
 
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
-    for (const { exercised } of this.#faulty)
+    for (const { exercised } of this.faulty)
       for (const [name, count] of exercised) sums.set(name, (sums.get(name) ?? 0) + count);
     return sums;
   }
@@ -227,7 +224,7 @@ export class SimClients {
       send: (to, frame) => this.send(id, to, frame),
       requests: checkers.requests,
       trace: (what) => trace.add(scheduler.nowMs, 'rogue', what),
-      attacks: world.plan.calm === undefined ? FAULTY_CLIENT_ATTACKS : CALM_SEED_CLIENT_ATTACKS,
+      attacks: faultyClientAttacksOf(world.plan),
       pauseMsMax: Math.min(FAULTY_CLIENT_PAUSE_MS_MAX, 30 * heartbeatIntervalMs),
     });
   }
@@ -260,7 +257,7 @@ export class SimClients {
         return this.administrator?.receive(from, client, decoded.value);
       const receiver = this.#receivers.get(client);
       if (receiver !== undefined) return receiver.receive(from, decoded.value);
-      for (const each of [...this.honest, ...this.#faulty])
+      for (const each of [...this.honest, ...this.faulty])
         if (each.id === client) each.receive(from, decoded.value);
     });
   }

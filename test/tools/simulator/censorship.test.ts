@@ -1,0 +1,32 @@
+/** S1, S4: a leader and faulty clients cannot delay another client for long. Censorship seeds search for more cases. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
+import { VoidForwardLimiter } from '../../../src/consensus/pool/void-forwards.ts';
+import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
+import { runSeed } from '../../../src/tools/simulator/run.ts';
+
+const run = () => runSeed(2, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, censorship: true });
+
+test('S4: the debts of other clients do not keep a censoring leader in office', async () => {
+  await expect(run()).resolves.toMatchObject({ elections: 2, boundMs: 4_000 });
+});
+
+test(
+  'negative control: a censorship seed fails if a throttled client waits for a long time',
+  { tags: 'long' },
+  async () => {
+    const throttled = new Set<string>();
+    const spies = [
+      vi
+        .spyOn(VoidForwardLimiter.prototype, 'charge')
+        .mockImplementation(({ statement }) => void throttled.add(statement.client)),
+      vi
+        .spyOn(VoidForwardLimiter.prototype, 'mustWait')
+        .mockImplementation((id) => throttled.has(id)),
+    ];
+    onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+    await expect(run()).rejects.toMatchObject({
+      broken: "censorship: the honest client's write has waited for 4000 ms",
+    });
+  },
+);
