@@ -38,7 +38,7 @@ const USAGE = `npm run sim -- [options]
   --snapshots      every seed makes snapshots and deletes old entries (default: half of them do)
   --etcd           every seed has etcd clients (default: a quarter of them)
   --watches        every seed has clients that watch expiring values (default: an eighth of them)
-  --calm           every seed has only honest nodes and a good network, and fails at the first election
+  --calm           every seed has only honest nodes and a good network, and fails at the first election or stall
   --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
   --censorship     in every seed, the leader and several faulty clients work together against one honest client
   --without A,B    leave out these attacks, or other features that --list names

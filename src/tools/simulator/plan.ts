@@ -74,8 +74,8 @@ export interface SimPlan {
   readonly expiry: boolean;
   /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
   readonly watches: readonly AttackPlan[] | null;
-  /** Set in a calm seed, which has no fault phase: the parameters of its genesis. */
-  readonly calm?: { readonly parameters: ProtocolParameters };
+  /** Set in a calm seed, which has no fault phase: the parameters of its genesis, and the size of its largest values. */
+  readonly calm?: { readonly parameters: ProtocolParameters; readonly valueBytesMax: number };
   /** Set in a load seed, which has no fault phase either. */
   readonly load?: SimLoadPlan;
   /** Set in a censorship seed, which has no fault phase either. */

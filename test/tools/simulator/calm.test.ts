@@ -1,8 +1,9 @@
 /** S1, S4, G7: a cluster without a faulty node neither crashes nor holds elections. Calm seeds search for more cases. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { Random } from '../../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../../src/consensus/model/ids.ts';
+import { MeteringGate } from '../../../src/replica/upgrade-gate.ts';
 import type { ConfigurationChanger } from '../../../src/tools/simulator/changes/next-change.ts';
 import { replaceVoters } from '../../../src/tools/simulator/changes/next-node-change.ts';
 import { InvariantViolation } from '../../../src/tools/simulator/checkers/checker.ts';
@@ -101,6 +102,13 @@ test('negative control: a calm seed fails if its leader crashes', async () => {
     world.scheduler.after(1_000, () => leaderOf(world).crash(new Random(1))),
   );
   await expect(running).rejects.toMatchObject({ checker: 'calm' });
+});
+
+test('negative control: a calm seed fails if entries are not metered', async () => {
+  const stage = vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
+  onTestFinished(() => stage.mockRestore());
+  const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true });
+  await expect(running).rejects.toThrow('calm: one entry or query stalls');
 });
 
 test(

@@ -7,6 +7,7 @@ import { encodeCommand } from '../../../key-value/command.ts';
 import { encodeQuery } from '../queries.ts';
 import { encodeClientMessage } from '../../../wire/client.ts';
 import { makeRequest } from '../../../wire/request.ts';
+import { logUniform, randomSize } from '../calm/parameters.ts';
 import type { SimPlan } from '../plan.ts';
 import type { FaultyClient, FaultyClientAttack } from './faulty-client.ts';
 
@@ -18,6 +19,9 @@ const FLOOD = 200;
  * fast.
  */
 const COSTLY_ONCE_IN = 3;
+const READ_REQUESTS_MAX = 4;
+/** With so many comparisons in each transaction, one request asks for 896 MiB of the largest value. */
+const COMPARES = 7;
 const BURST = 16;
 const BURST_INTERVAL_MS = 20;
 
@@ -215,6 +219,40 @@ function overtaken(faulty: FaultyClient): void {
   });
 }
 
+/**
+ * A7: stores a value of `valueBytes`, and then reads it many times at once: in ordered gets and transactions, in
+ * single queries, and in a batch of queries. It acknowledges earlier results, which would make the state large.
+ */
+function readLargeValue(faulty: FaultyClient, valueBytes: number): void {
+  const { random, nodes } = faulty;
+  if (!random.chance(1, COSTLY_ONCE_IN)) return;
+  const key = utf8(`rogue ${faulty.id.slice(0, 8)} large`);
+  const get = encodeCommand({ type: 'get', key });
+  const gets = Array.from({ length: limits.commandsPerRequestMax }, () => get);
+  const compares = Array.from(
+    { length: COMPARES },
+    () => ({ type: 'exists', key, exists: true }) as const,
+  );
+  const transaction = encodeCommand({ type: 'transaction', compares, then: [], else: [] });
+  const transactions = Array.from(
+    { length: limits.operationsPerRequestMax / (COMPARES + 1) },
+    () => transaction,
+  );
+  const node = random.pick(nodes);
+  const overrides = { session: 'ee'.repeat(8), acknowledged: faulty.next - 1n };
+  const send = (commands: readonly Uint8Array[]): void =>
+    faulty.send(node, faulty.request(commands, overrides));
+  const ask = (query: Uint8Array): void =>
+    faulty.sendRead(node, random.u32().toString(16).padStart(32, '0'), query);
+  send([encodeCommand({ type: 'put', key, value: new Uint8Array(valueBytes) })]);
+  faulty.later(random.below(BURST_INTERVAL_MS), () => {
+    for (let left = randomSize(random, READ_REQUESTS_MAX); left > 0; left--)
+      send(random.pick([gets, transactions]));
+    for (let left = logUniform(random, 1, limits.readsPerClientMax); left > 0; left--) ask(get);
+    ask(encodeQuery({ type: 'all', queries: gets }));
+  });
+}
+
 const FAULTY_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
   { name: 'client: any-numbers', play: anyNumbers },
   { name: 'client: any-numbers', play: anyNumbers },
@@ -242,5 +280,7 @@ export function faultyClientAttacksOf({
   censorship,
 }: SimPlan): readonly FaultyClientAttack[] {
   if (censorship !== undefined) return [];
-  return calm === undefined ? FAULTY_CLIENT_ATTACKS : CALM_SEED_CLIENT_ATTACKS;
+  if (calm === undefined) return FAULTY_CLIENT_ATTACKS;
+  const play = (faulty: FaultyClient): void => readLargeValue(faulty, calm.valueBytesMax);
+  return [...CALM_SEED_CLIENT_ATTACKS, { name: 'client: large-reads', play }];
 }

@@ -16,6 +16,11 @@ export function logUniform(random: Random, low: number, high: number): number {
   return Math.round(low * (high / low) ** (random.below(1_000) / 1_000));
 }
 
+/** A size of up to `bytesMax`. A third of the sizes are the largest, and most others are small. */
+export function randomSize(random: Random, bytesMax: number): number {
+  return random.chance(1, 3) ? bytesMax : logUniform(random, 1, bytesMax);
+}
+
 /** Half of the values are within a factor of four of `usual`, so that most runs see many timeouts pass. */
 function drawBetween(random: Random, low: number, high: number, usual: number): number {
   const near = Math.min(high, Math.max(low, logUniform(random, usual / 4, usual * 4)));
@@ -50,6 +55,12 @@ export const changeRandomParameter: ConfigurationChanger = (present, { random })
   const problem = checkConfiguration(next) ?? configurationChangeProblem(present, next);
   return problem === null ? { parameters: next.parameters } : null;
 };
+
+/** Scales the time of a node's work. A cluster with shorter times than the default ones needs faster machines. */
+export function timeScale(parameters: ProtocolParameters): number {
+  const times = ['heartbeatIntervalMs', 'electionTimeoutMs', 'requestTimeoutMs'] as const;
+  return Math.min(1, ...times.map((name) => parameters[name] / DEFAULT_PARAMETERS[name]));
+}
 
 /** The longest delay of a frame or a sync that is still short, compared with every time among the parameters. */
 export function goodDelayMs({ heartbeatIntervalMs, clockDriftMs }: ProtocolParameters): number {

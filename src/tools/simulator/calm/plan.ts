@@ -1,8 +1,9 @@
 /** The plan of a calm seed: all nodes are honest, and network, disks and clocks are good. */
+import { limits } from '../../../base/limits.ts';
 import type { Random } from '../../../base/random.ts';
 import { NO_NETWORK_FAULTS } from '../network.ts';
 import type { SimPlan } from '../plan.ts';
-import { randomParameters } from './parameters.ts';
+import { randomParameters, randomSize } from './parameters.ts';
 import type { SnapshotSizeSettings } from '../../../replica/snapshots/ports.ts';
 
 /** The administrator of a calm seed changes nothing on its own, because `runCalmCluster` decides when it acts. */
@@ -21,7 +22,7 @@ export function toCalmPlan(plan: SimPlan, random: Random): SimPlan {
   const parameters = randomParameters(random, plan.nodes);
   return {
     ...plan,
-    calm: { parameters },
+    calm: { parameters, valueBytesMax: randomSize(random, limits.valueBytesMax) },
     thinkMsMax: Math.min(1_500, 10 * parameters.heartbeatIntervalMs),
     clients: 1,
     programs: Math.min(1, plan.programs),

@@ -3,7 +3,10 @@
  * administrator changes the configuration, one step at a time. No node may stop, and no election may happen.
  */
 import type { Random } from '../../../base/random.ts';
-import type { ProtocolParameters } from '../../../consensus/model/configuration.ts';
+import {
+  DEFAULT_PARAMETERS,
+  type ProtocolParameters,
+} from '../../../consensus/model/configuration.ts';
 import { quorumSize } from '../../../consensus/model/quorum.ts';
 import { isAwaitingRollbackCheck } from '../../../consensus/tangaroa/rollback.ts';
 import { randomConfigurationChange, type ConfigurationChanger } from '../changes/next-change.ts';
@@ -12,7 +15,7 @@ import { InvariantViolation } from '../checkers/checker.ts';
 import type { SimCluster } from '../cluster.ts';
 import { NO_NETWORK_FAULTS } from '../network.ts';
 import type { SimNode } from '../node/node.ts';
-import { changeRandomParameter, goodDelayMs } from './parameters.ts';
+import { changeRandomParameter, goodDelayMs, timeScale } from './parameters.ts';
 
 export type CalmStep = 'follower restarts' | 'follower pauses' | 'changes';
 
@@ -29,7 +32,10 @@ export async function runCalmCluster(
   random: Random,
 ): Promise<ReadonlyMap<CalmStep, number>> {
   const taken = new Map<CalmStep, number>();
-  world.checkers.add(new CalmChecker());
+  const stallMsMax = (): number =>
+    DEFAULT_PARAMETERS.electionTimeoutMs * timeScale(world.history.configuration.parameters);
+  world.checkers.add(new CalmChecker(stallMsMax));
+  world.checkers.requests.allowsBudgetErrors = true;
   setDelays(world, goodDelayMs(world.history.configuration.parameters));
   for (const node of world.nodes) node.start();
   world.clients.resume();

@@ -55,7 +55,7 @@ export const CHECKER_DESCRIPTIONS = {
   'etcd leases': 'no lease expires early, and every lease eventually expires',
   links: 'no honest node closes its link to an honest node or client',
   running: 'no honest node stops, except after a disk failure',
-  calm: 'with --calm: a cluster without a faulty node holds no election, whatever clients and administrators do',
+  calm: 'with --calm: a cluster without a faulty node holds no election, and no entry or query stalls a node, whatever clients and administrators do',
   censorship:
     'with --censorship: a client that the leader singles out is answered within 5 election timeouts, whatever other clients do',
   liveness:
@@ -168,6 +168,8 @@ export interface InvariantChecker<M = never, S = never> {
   prepared?(node: NodeId, entry: EntryToExecute): void;
   /** The state machine has executed a committed entry, with these outcomes of its requests. */
   executed?(node: NodeId, entry: EntryToExecute, outcomes: readonly RequestOutcome[]): void;
+  /** In a calm seed: an entry or a batch of queries has read a record. Its reads have taken `tookMs` so far. */
+  readState?(node: NodeId, tookMs: number): void;
   applied?(node: NodeId, applied: AppliedEntry): void;
   /** The core is about to take a step. `now` is the time on the node's own clock. */
   stepped?(node: NodeId, now: ClockReadings): void;

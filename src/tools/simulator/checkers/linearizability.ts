@@ -10,6 +10,7 @@ import type { ClientReply } from '../../../consensus/model/message.ts';
 import { decodeCommand } from '../../../key-value/command.ts';
 import { decodeResult, encodeResult } from '../../../key-value/result.ts';
 import { isCustomMachineCommand } from '../../../machine/custom-encoding.ts';
+import { encodeError } from '../../../machine/error-result.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../machine/machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
 import { KeyValueModel } from './model.ts';
@@ -35,6 +36,11 @@ export class LinearizabilityChecker implements InvariantChecker {
   /** The executed requests by their digests, in the order of the log. */
   readonly #executed = new Map<string, RequestResult>();
   readonly #asked = new Map<string, SignedRequest>();
+  /**
+   * A7: whether a command may fail because a budget is used up. The model has no budgets, so it then checks only that
+   * the command had no effect.
+   */
+  allowsBudgetErrors = false;
   #highest = 0;
   #moments = 0;
 
@@ -61,9 +67,12 @@ export class LinearizabilityChecker implements InvariantChecker {
     const { index, forgotten, timestamp } = entry;
     if (index <= this.#highest) return;
     this.#highest = index;
-    const requests = entry.requests.map((request) => ({
+    const isRefused = (request: number, position: number): boolean =>
+      this.allowsBudgetErrors && isBudgetError(outcomes[request]?.results?.[position]);
+    const requests = entry.requests.map((request, i) => ({
       ...request,
-      commands: request.commands.map((bytes) => {
+      commands: request.commands.map((bytes, position) => {
+        if (isRefused(i, position)) return null;
         const command = decodeCommand(bytes);
         return command.ok ? command.value : null;
       }),
@@ -77,8 +86,9 @@ export class LinearizabilityChecker implements InvariantChecker {
           'exactly once',
           `${node} executes ${name} in entry ${at} instead of entry ${right.index}`,
         );
-      // The model only knows the key-value service.
+      // The model only knows the key-value service, and no budgets.
       const isForeign = (position: number): boolean =>
+        isRefused(i, position) ||
         isCustomMachineCommand(entry.requests[i]?.commands[position] ?? new Uint8Array());
       const made = {
         index,
@@ -147,6 +157,12 @@ export class LinearizabilityChecker implements InvariantChecker {
       );
     }
   }
+}
+
+const BUDGET_ERRORS: readonly Uint8Array[] = [encodeError('busy'), encodeError('result-too-large')];
+
+function isBudgetError(result: Uint8Array | undefined): boolean {
+  return result !== undefined && BUDGET_ERRORS.some((error) => equalBytes(error, result));
 }
 
 function isSame(a: RequestResult, b: RequestResult): boolean {

@@ -119,7 +119,10 @@ export class SimClients {
       scheduler: world.scheduler,
       random,
       thinkMsMax: world.plan.thinkMsMax,
-      profile: randomWorkloadProfile(random.fork(), world.plan.expiry),
+      profile: {
+        ...randomWorkloadProfile(random.fork(), world.plan.expiry),
+        valueBytesMax: world.plan.calm?.valueBytesMax,
+      },
       isProcess,
       repliesEarly: world.plan.repliesEarly,
       cluster,

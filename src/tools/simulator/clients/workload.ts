@@ -10,9 +10,11 @@ import type {
 } from '../../../key-value/command.ts';
 import type { KeyValueResult } from '../../../key-value/result.ts';
 import { COUNTER_MAX, type Revision, type Value } from '../../../key-value/value.ts';
+import { randomSize } from '../calm/parameters.ts';
 
 const COUNTERS = 4;
 const SHARED_KEYS = 3;
+const LARGE_KEY = 'large';
 /** The TTLs of expiring values. The shortest ones can pass between two consecutive entries. */
 const TTLS_MS = [1, 30, 300, 3_000];
 const RELATIONS: readonly Relation[] = ['equal', 'equal', 'equal', 'not-equal', 'less', 'greater'];
@@ -32,6 +34,8 @@ export interface WorkloadProfile {
   readonly leapsOfHundred: number;
   /** X1: whether some of the client's values expire. */
   readonly usesExpiry: boolean;
+  /** If set, the client also writes and reads values of up to this size. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 export function randomWorkloadProfile(random: Random, usesExpiry: boolean): WorkloadProfile {
@@ -62,11 +66,25 @@ export class KeyValueWorkload {
   }
 
   drawRequest(): readonly KeyedCommand[] {
-    const { countersOfEight, commandsMax } = this.#profile;
+    const { countersOfEight, commandsMax, valueBytesMax } = this.#profile;
     const count = this.#random.between(1, commandsMax);
+    if (valueBytesMax !== undefined && this.#random.chance(1, 8))
+      return this.#large(count, valueBytesMax);
     return Array.from({ length: count }, () =>
       this.#random.chance(countersOfEight, 8) ? this.#counter() : this.#shared(),
     );
+  }
+
+  /** One put of a value of any size, or several gets of it. */
+  #large(gets: number, valueBytesMax: number): readonly KeyedCommand[] {
+    const key = utf8(LARGE_KEY);
+    if (this.#random.chance(1, 2))
+      return Array.from({ length: gets }, () => ({
+        key: LARGE_KEY,
+        command: { type: 'get', key },
+      }));
+    const value = new Uint8Array(randomSize(this.#random, valueBytesMax));
+    return [{ key: LARGE_KEY, command: { type: 'put', key, value } }];
   }
 
   #counter(): KeyedCommand {
@@ -138,6 +156,8 @@ export class KeyValueWorkload {
   }
 
   someKey(): Uint8Array {
+    if (this.#profile.valueBytesMax !== undefined && this.#random.chance(1, 2))
+      return utf8(LARGE_KEY);
     return utf8(`shared ${this.#random.below(SHARED_KEYS)}`);
   }
 

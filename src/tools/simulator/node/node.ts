@@ -254,12 +254,12 @@ export class SimNode {
   /** Stops the process until `resume`. Its links stay up. */
   pause(): void {
     this.trace('pauses');
-    this.#process?.pause.begin();
+    this.#process?.pause.begin('stopped');
   }
 
   resume(): void {
     this.trace('resumes');
-    for (const held of this.#process?.pause.end() ?? []) this.#world.scheduler.after(0, held);
+    this.#process?.pause.end('stopped', this.#world.scheduler);
   }
 
   resign(): void {

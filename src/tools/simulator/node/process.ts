@@ -39,6 +39,7 @@ import {
 } from './observed.ts';
 import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
 import { ProcessPause } from './pause.ts';
+import { withReadTime } from './read-time.ts';
 
 export interface SimProcessDeps extends SimProcessIoDeps {
   readonly keys: SimNodeKeys;
@@ -120,7 +121,7 @@ export class SimProcess {
     const executor = await openExecutor({
       database: state,
       digest: context.digest,
-      machine: service,
+      machine: plan.calm === undefined ? service : withReadTime(service, this.#deps, this.pause),
       wallMs: () => clock.now().wallMs,
       onWrite: (key) => layout.written(key),
     });
