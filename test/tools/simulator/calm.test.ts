@@ -1,5 +1,5 @@
 /** S1, S4, G7: a cluster without a faulty node neither crashes nor holds elections. Calm seeds search for more cases. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { Random } from '../../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../../src/consensus/model/ids.ts';
@@ -105,8 +105,7 @@ test('negative control: a calm seed fails if its leader crashes', async () => {
 });
 
 test('negative control: a calm seed fails if entries are not metered', async () => {
-  const stage = vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
-  onTestFinished(() => stage.mockRestore());
+  vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
   const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true });
   await expect(running).rejects.toThrow('calm: one entry or query stalls');
 });

@@ -1,5 +1,5 @@
 /** S1, S4: a leader and faulty clients cannot delay another client for long. Censorship seeds search for more cases. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
 import { VoidForwardLimiter } from '../../../src/consensus/pool/void-forwards.ts';
 import { NO_PLAN_OVERRIDES } from '../../../src/tools/simulator/plan.ts';
@@ -12,19 +12,17 @@ test('S4: the debts of other clients do not keep a censoring leader in office', 
 });
 
 test(
-  'negative control: a censorship seed fails if a throttled client waits for a long time',
+  'negative control: a censorship seed fails if a throttled client waits forever',
   { tags: 'long' },
   async () => {
-    const throttled = new Set<string>();
-    const spies = [
-      vi
-        .spyOn(VoidForwardLimiter.prototype, 'charge')
-        .mockImplementation(({ statement }) => void throttled.add(statement.client)),
-      vi
-        .spyOn(VoidForwardLimiter.prototype, 'mustWait')
-        .mockImplementation((id) => throttled.has(id)),
-    ];
-    onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+    // A client that was ever charged has a debt at the beginning of time.
+    const { mustWait } = VoidForwardLimiter.prototype;
+    vi.spyOn(VoidForwardLimiter.prototype, 'mustWait').mockImplementation(function (
+      this: VoidForwardLimiter,
+      client,
+    ) {
+      return mustWait.call(this, client, 0);
+    });
     await expect(run()).rejects.toMatchObject({
       broken: "censorship: the honest client's write has waited for 4000 ms",
     });
