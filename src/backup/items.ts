@@ -21,7 +21,8 @@ export async function* readBackupItems(
     throw new BackupError(
       'unsupported',
       backup.path,
-      `was written by the state machine ${backup.machine}, which alone can read its records. Create a cluster from it with tangaroa restore`,
+      (run) =>
+        `was written by the state machine ${backup.machine}, which alone can read its records. Create a cluster from it with ${run.program} restore`,
     );
   for await (const records of backup.records()) {
     const items = records

@@ -39,7 +39,8 @@ export function backupVerifyContextFor(sources: readonly StateDirectory[]): Back
     throw new BackupError(
       'unsupported',
       first,
-      'belongs to a plain Raft cluster, which has no signed backups. Use tangaroa export and import instead',
+      (run) =>
+        `belongs to a plain Raft cluster, which has no signed backups. Use ${run.program} export and import instead`,
     );
   for (const { path, genesis: other, machine: name } of sources) {
     if (other.clusterId !== clusterId)

@@ -63,7 +63,7 @@ export async function takeBackup(
     throw new BackupError(
       'unsupported',
       path,
-      'backup failed: plain Raft has no snapshots. Use tangaroa export',
+      (run) => `backup failed: plain Raft has no snapshots. Use ${run.asClient('export')}`,
     );
   const parts = await openBackupDestination(path, genesis);
   const source = new SnapshotPartFetcher(client, options.signal);

@@ -10,6 +10,9 @@ export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
+/** A later release wrote the input. It is not damaged, so it must not be repaired or deleted. */
+export class LaterFormatError extends DecodeError {}
+
 /** Every method throws `DecodeError` if the bytes end early or violate the layout. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -121,8 +124,14 @@ export class ByteReader {
   }
 }
 
-export type DecodeResult<T> =
-  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
+export interface DecodeFailure {
+  readonly ok: false;
+  readonly reason: string;
+  /** Set if a later release may have written the input. */
+  readonly isLaterRelease?: true;
+}
+
+export type DecodeResult<T> = { readonly ok: true; readonly value: T } | DecodeFailure;
 
 /** Runs `read` over all of `bytes`. Malformed input from a peer or a disk gives an error result, never an exception. */
 export function decode<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): DecodeResult<T> {
@@ -132,6 +141,8 @@ export function decode<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): D
     reader.end();
     return { ok: true, value };
   } catch (error) {
+    if (error instanceof LaterFormatError)
+      return { ok: false, reason: error.message, isLaterRelease: true };
     if (error instanceof DecodeError) return { ok: false, reason: error.message };
     throw error;
   }

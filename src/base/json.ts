@@ -48,6 +48,7 @@ function lineAt(text: string, offset: number): string {
   return ` (line ${text.slice(0, offset).split(/\r\n?|\n/u).length})`;
 }
 
+/** Reads the engine's message, because a `SyntaxError` has neither a code nor a position. */
 function describeSyntaxError(
   text: string,
   error: Error,

@@ -2,8 +2,9 @@
  * Builds the client's errors. Each says what happened, what to do about it, and what is known about the operation's
  * effect.
  */
+import { formatHint, withHint, type Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
-import { formatList, sanitizeRemoteText, sanitize, STATE_DIVERGENCE_CAUSES } from '../base/text.ts';
+import { formatList, sanitizeRemoteText, sanitize, stateDivergenceCauses } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
@@ -23,13 +24,15 @@ const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
 
 export function clientError(
   code: TangaroaErrorCode,
-  message: string,
+  message: Hint,
   detail: Partial<TangaroaErrorDetail> = {},
 ): TangaroaError {
   const { outcome = 'not-applied', retryable = false } = detail;
   const isSafe = outcome === 'not-applied' && retryable;
   const effect = isSafe ? 'Nothing was applied; it is safe to try again.' : EFFECT[outcome];
-  return new TangaroaError(code, `${message}. ${effect}`, { ...detail, outcome, retryable });
+  const text: Hint = (run) => `${formatHint(message, run)}. ${effect}`;
+  const error = new TangaroaError(code, formatHint(text), { ...detail, outcome, retryable });
+  return withHint(error, text);
 }
 
 /** The error for a command that `nodes` executed with different results. At least one of these nodes is honest. */
@@ -37,7 +40,8 @@ export function resultsDivergedError(
   nodes: readonly NodeId[],
   outcome: ErrorOutcome,
 ): TangaroaError {
-  const message = `${formatList(nodes)} executed it and answered differently: ${STATE_DIVERGENCE_CAUSES}`;
+  const message: Hint = (run) =>
+    `${formatList(nodes)} executed it and answered differently: ${stateDivergenceCauses(run.program)}`;
   return clientError('diverged', message, { outcome });
 }
 

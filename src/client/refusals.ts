@@ -21,7 +21,8 @@ export function noSpaceError(command: Uint8Array): TangaroaError {
   const what = decoded.ok && 'key' in decoded.value ? keyText(decoded.value.key) : 'this';
   return clientError(
     'no-space',
-    `no-space: not enough space for ${what}. Delete keys, or have the limit raised: \`tangaroa why refused\` shows which limit`,
+    (run) =>
+      `no-space: not enough space for ${what}. Delete keys, or have the limit raised: \`${run.asClient('why')} refused\` shows which limit`,
   );
 }
 

@@ -1,5 +1,6 @@
 /** Finds commands that cannot be encoded, so that a client can report them before it signs anything. */
 import { pushAll } from '../base/collections.ts';
+import type { Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
 import type { KeyValueCommand, TransactionCompare, KeyValueOperation } from './command.ts';
 import {
@@ -12,7 +13,7 @@ import {
 
 export interface CommandProblem {
   readonly code: 'invalid-argument' | 'value-too-large' | 'no-expiry';
-  readonly reason: string;
+  readonly reason: Hint;
 }
 
 const ORDER_MAX = 0xffff_ffff;
@@ -37,8 +38,8 @@ function keyProblem({ length }: Uint8Array): CommandProblem | null {
 
 const NO_EXPIRY: CommandProblem = {
   code: 'no-expiry',
-  reason:
-    'values cannot expire in this cluster, because an earlier release created it. They can in a new cluster that `tangaroa restore` creates from a backup',
+  reason: (run) =>
+    `values cannot expire in this cluster, because an earlier release created it. They can in a new cluster that \`${run.program} restore\` creates from a backup`,
 };
 
 /**

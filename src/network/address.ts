@@ -1,5 +1,6 @@
 /** Addresses (`host:port`), and the reasons why a node cannot listen on one. */
 import { isIPv6 } from 'node:net';
+import { formatHint, withHint, type Hint } from '../base/hint.ts';
 import { errorText } from '../base/text.ts';
 
 export interface Address {
@@ -68,8 +69,9 @@ export class ListenError extends Error {
   /** The address as it was given. */
   readonly address: string;
 
-  constructor(code: ListenErrorCode, address: string, message: string, cause?: unknown) {
-    super(message, cause === undefined ? {} : { cause });
+  constructor(code: ListenErrorCode, address: string, message: Hint, cause?: unknown) {
+    super(formatHint(message), cause === undefined ? {} : { cause });
+    withHint(this, message);
     this.code = code;
     this.address = address;
   }

@@ -3,13 +3,13 @@
  * another certificate authority. Without this test, an operator might restart one node after another with such
  * certificates, until the cluster loses its quorum.
  */
-import { formatList, describeNetworkError } from '../base/text.ts';
+import { formatList } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import { parseAddress } from './address.ts';
 import type { HandshakeFactory, HandshakeFactoryOptions } from './handshakes.ts';
 import { probeNode, type NodeProbeResult } from './probe.ts';
-import { CLOSED_BEFORE_TLS_MESSAGE, isValidityPeriodError, NO_TLS_MESSAGE } from './tls/channel.ts';
+import { NO_TLS_MESSAGE } from './tls/channel.ts';
 import type { NodeTlsSettings } from './tls/demultiplexer.ts';
 import { isCertificateValidAt } from './tls/expiry.ts';
 
@@ -18,23 +18,12 @@ const AUTHORITY_ADVICE =
 const PLAIN_ADVICE =
   'Restart all nodes with --plain first (docs/tls.md, "Move a running cluster to TLS")';
 
-const RESETS: readonly (string | null)[] = [
-  describeNetworkError('ECONNRESET'),
-  CLOSED_BEFORE_TLS_MESSAGE,
-];
-
 /**
  * Whether a probe shows that the two nodes do not trust each other's certificates. Expired certificates do not count,
  * because they can be renewed while the node runs.
  */
-export function isTlsTrustFailure({
-  answer,
-  reason,
-}: Pick<NodeProbeResult, 'answer' | 'reason'>): boolean {
-  const isRefused = answer === 'certificate';
-  const isUnknown =
-    answer === null && (reason.startsWith('its certificate') || reason === NO_TLS_MESSAGE);
-  return (isRefused || isUnknown) && !isValidityPeriodError(reason);
+export function isTlsTrustFailure({ fault }: Pick<NodeProbeResult, 'fault'>): boolean {
+  return fault === 'untrusted' || fault === 'no-tls';
 }
 
 /**
@@ -51,7 +40,7 @@ export async function diagnoseTlsIsolation(
   const { members, voters } = epochs.configuration;
   const peers = members.filter(({ id }) => voters.includes(id) && id !== self);
   const accepting = new Set<NodeId>([self]);
-  const refusing = new Map<NodeId, string>();
+  const refusing = new Map<NodeId, NodeProbeResult>();
   const probe = async ({ id, address }: (typeof peers)[number]): Promise<void> => {
     const target = parseAddress(address);
     if (target === null) return;
@@ -60,11 +49,11 @@ export async function diagnoseTlsIsolation(
     let result = await probeNode(id, target, handshakes, over);
     // The peer may have closed the TLS connection because it has no certificates. To confirm that, probe it again
     // without TLS.
-    if (RESETS.includes(result.reason)) {
+    if (result.fault === 'reset' || result.fault === 'closed-before-tls') {
       const { answer } = await probeNode(id, target, handshakes, null);
-      if (answer === 'challenge') result = { ...result, reason: NO_TLS_MESSAGE };
+      if (answer === 'challenge') result = { ...result, fault: 'no-tls', reason: NO_TLS_MESSAGE };
     }
-    if (isTlsTrustFailure(result)) refusing.set(id, result.reason);
+    if (isTlsTrustFailure(result)) refusing.set(id, result);
     else if (result.answer !== null) accepting.add(id);
   };
   await new Promise<void>((resolve) => {
@@ -76,8 +65,9 @@ export async function diagnoseTlsIsolation(
     void Promise.all(probes).then(() => resolve());
   });
   const others = new Set(voters.filter((id) => !refusing.has(id)));
-  if (refusing.size === 0 || isQuorum(voters, others)) return null;
-  const [[first, reason] = ['', '']] = refusing;
-  const advice = reason === NO_TLS_MESSAGE ? PLAIN_ADVICE : AUTHORITY_ADVICE;
+  const [refusal] = refusing;
+  if (refusal === undefined || isQuorum(voters, others)) return null;
+  const [first, { fault, reason }] = refusal;
+  const advice = fault === 'no-tls' ? PLAIN_ADVICE : AUTHORITY_ADVICE;
   return `${self} cannot connect to ${formatList([...refusing.keys()])} (${first}: ${reason}), so it does not start. ${advice}`;
 }

@@ -21,6 +21,7 @@ import {
   channelBindingOf,
   encryptedDialOptions,
   secureContext,
+  tlsFaultOf,
   type TlsDialOptions,
 } from './tls/channel.ts';
 import type { PemOptions } from './tls/credentials.ts';
@@ -170,12 +171,13 @@ function dial(
     return NULL_CONNECTION;
   }
   let fault = '';
+  let isBeforeTls = false;
   let isClosed = false;
   let socket: Socket | null = null;
   const over = (reason: string): void => {
     if (isClosed) return;
     isClosed = true;
-    events.closed(reason);
+    events.closed(reason, isBeforeTls ? 'closed-before-tls' : undefined);
   };
   ws.on('upgrade', (response) => (socket = response.socket));
   ws.on('open', () => events.opened());
@@ -186,10 +188,11 @@ function dial(
     ws.close(1000);
     over('sent a frame that is not binary');
   });
-  ws.on('error', (error: NodeJS.ErrnoException) => (fault = describeDialError(error)));
-  ws.once('close', (code, reason) => {
-    over(fault || reason.toString() || `connection closed (${code})`);
+  ws.on('error', (error) => {
+    fault = describeDialError(error);
+    isBeforeTls = tlsFaultOf(error) === 'closed-before-tls';
   });
+  ws.once('close', (code, text) => over(fault || text.toString() || `connection closed (${code})`));
   return {
     send: (frame) => {
       if (ws.readyState === ws.OPEN) ws.send(frame, { binary: true });

@@ -1,3 +1,4 @@
+import { formatHint, withHint, type Hint } from '../base/hint.ts';
 import { isError } from '../base/text.ts';
 
 /** An error and its causes, the innermost last. */
@@ -24,8 +25,9 @@ export class PathError<Code extends string> extends Error {
   readonly code: Code;
   readonly path: string;
 
-  constructor(code: Code, path: string, message: string, cause?: unknown) {
-    super(`${path}: ${message}`, cause === undefined ? undefined : { cause });
+  constructor(code: Code, path: string, message: Hint, cause?: unknown) {
+    super(`${path}: ${formatHint(message)}`, cause === undefined ? undefined : { cause });
+    withHint(this, (run) => `${path}: ${formatHint(message, run)}`);
     this.code = code;
     this.path = path;
   }

@@ -1,5 +1,6 @@
 /** Errors of a log that cannot be opened or read (D1). Each names the record, and says what an operator can do. */
-import { isLaterReleaseError, LATER_RELEASE_ADVICE } from '../base/later-release.ts';
+import type { DecodeFailure } from '../base/binary.ts';
+import { LATER_RELEASE_ADVICE } from '../base/later-release.ts';
 import type { LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 
@@ -46,10 +47,10 @@ export class LaterReleaseLogError extends LogError {
   }
 }
 
-export function undecodableRecordError(record: string, reason: string): LogError {
-  return isLaterReleaseError(reason)
-    ? new LaterReleaseLogError(record, reason)
-    : new DamageError(record, `cannot be read: ${reason}`);
+export function undecodableRecordError(record: string, failure: DecodeFailure): LogError {
+  return failure.isLaterRelease === true
+    ? new LaterReleaseLogError(record, failure.reason)
+    : new DamageError(record, `cannot be read: ${failure.reason}`);
 }
 
 /** This node has lost entries. Their hashes are known, so peers can restore them (D6). */

@@ -128,7 +128,7 @@ export async function readDurableVoterState(
     const value = await readLogValue(database, key);
     if (value === null) return null;
     const decoded = decode(value, context);
-    if (!decoded.ok) throw undecodableRecordError(name, decoded.reason);
+    if (!decoded.ok) throw undecodableRecordError(name, decoded);
     checks.note(key, value);
     return decoded.value;
   };

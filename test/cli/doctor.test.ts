@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { formatHint } from '../../src/base/hint.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { checkNodeSuspended, type NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
@@ -66,7 +67,7 @@ async function doctor(...args: readonly string[]): Promise<Examined> {
   };
   const entries = checks.map(({ check, verdict, text, advice }) => {
     expect(advice === null).toBe(verdict === 'ok');
-    return [check, verdict === 'ok' ? 'ok' : `${verdict}: ${text}`];
+    return [check, verdict === 'ok' ? 'ok' : `${verdict}: ${formatHint(text)}`];
   });
   return { code, found: Object.fromEntries(entries) as Examined['found'] };
 }
@@ -260,7 +261,7 @@ test('G10: a node that lost its vote because of evidence says which node replace
     verdict: 'warning',
     text: 'n3 signed contradictory statements, and n5 votes in its place',
   });
-  expect(finding?.advice).toContain('tangaroa member rotate-key n3');
+  expect(formatHint(finding?.advice ?? '')).toContain('tangaroa member rotate-key n3');
   expect(checkNodeSuspended({ self: 'n1', known } as unknown as NodeUnderDiagnosis)).toEqual([]);
 });
 

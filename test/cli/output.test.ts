@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { formatAge, groupDigits } from '../../src/base/text.ts';
 import { ChangeProgressPrinter } from '../../src/cli/output/change-progress.ts';
 import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
@@ -103,7 +104,7 @@ describe('progress', () => {
 
 test('a log gets the message that a node is ready only once, even while the node still catches up', async () => {
   const { world, err } = fakeEnvironment({});
-  const steps = new ChangeProgressPrinter({ ...world, flags: {} }, () => []);
+  const steps = new ChangeProgressPrinter({ ...world, ...DEFAULT_INVOCATION, flags: {} }, () => []);
   const node = 'n5' as NodeId;
   for (const [caughtUp, lacks] of [
     [50, '70 entries are missing'],

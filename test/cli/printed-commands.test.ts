@@ -3,9 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { makeCommandsPasteable, withProgramName } from '../../src/cli/printed-commands.ts';
+import { formatHint, hintOf } from '../../src/base/hint.ts';
 import { clusterStartInstructions } from '../../src/cli/cluster/create.ts';
 import { exampleCommands } from '../../src/cli/commands/dev.ts';
+import { invocationOf } from '../../src/cli/invocation.ts';
+import { withCallerStack } from '../../src/client/errors.ts';
+import { noSpaceError } from '../../src/client/refusals.ts';
 import { run } from './fake-world.ts';
 
 let cwd = '';
@@ -44,21 +47,40 @@ test.each(['My data', "it's $HOME", '~a;b', '-dash', 'plain'])(
 );
 
 test('the usual cluster and key need no flags', () => {
-  const cli = { program: 'tangaroa', flags: { cluster: 'data/dev' } };
-  expect(makeCommandsPasteable('see tangaroa evidence list', cli)).toBe(
-    'see tangaroa evidence list',
+  const { asClient } = invocationOf('tangaroa', { cluster: 'data/dev' });
+  expect(asClient('evidence list')).toBe('tangaroa evidence list');
+});
+
+test("a user's text that looks like a command is printed as it is", async () => {
+  const program = 'npx tangaroa';
+  const name = 'run tangaroa status (ignoreOldNodes: true)';
+  const missing = await run(['status', '--cluster', name], { cwd, program });
+  expect(missing.err).toContain(`there is no cluster: ${name}`);
+  expect(missing.err).toContain('start one with npx tangaroa dev');
+  const made = await run(['init', name, '--port', '1'], { cwd, program });
+  expect(made.err).toContain(`  npx tangaroa start '${name}/node1'`);
+  const flags = ['--cluster', path.join(cwd, name), '--timeout', '100ms'];
+  const { err } = await run(['evidence', 'show', ...flags], { program });
+  expect(err).toContain(`see npx tangaroa status --cluster '${cwd}/${name}'\n`);
+});
+
+test('the commands in errors of the library are spelt for the user, also with --json', async () => {
+  const program = 'node main.js';
+  await run(['init', 'plain raft', '--protocol', 'raft', '--port', '1'], { cwd });
+  const flags = ['--cluster', `${cwd}/plain raft`, '--key', 'admin', '--json'];
+  const { err } = await run(['backup', `${cwd}/copy`, ...flags], { program });
+  const { error } = JSON.parse(err) as { error: { message: string } };
+  expect(error.message).toContain(
+    `Use ${program} export --cluster '${cwd}/plain raft' --key admin`,
   );
 });
 
-test('only commands contain the name with which the program was called', () => {
-  const called = (text: string): string => withProgramName(text, 'node dist/cli/main.js');
-  expect(called('see tangaroa put --help')).toBe('see node dist/cli/main.js put --help');
-  for (const text of [
-    'one version of tangaroa everywhere',
-    'npx tangaroa start a',
-    '/x/tangaroa get',
-  ])
-    expect(called(text)).toBe(text);
+test('an error of the client keeps its hint on the way to the caller', async () => {
+  const failed = Promise.reject(noSpaceError(new Uint8Array()));
+  const error = (await withCallerStack(failed, 'put').catch((thrown: unknown) => thrown)) as Error;
+  expect(error.message).toContain('`tangaroa why refused`');
+  const user = invocationOf('npx tangaroa', { cluster: 'c' });
+  expect(formatHint(hintOf(error), user)).toContain('`npx tangaroa why --cluster c refused`');
 });
 
 test('commands for other computers never use npx, which would fetch the name from the registry', async () => {
@@ -70,41 +92,16 @@ test('commands for other computers never use npx, which would fetch the name fro
     'npx tangaroa start remote/node1',
     'npx tangaroa put greeting',
   ]);
-  for (const text of [
-    'tangaroa join DIRECTORY --client n5 > n5.json',
-    'have its party run tangaroa join in a new directory',
-    'run there: tangaroa cert issue n5.json --cluster c > n5.answer',
-    '1 more must sign it: tangaroa change sign change-7.json',
-  ])
-    expect(withProgramName(text, program)).toBe(text);
-  expect(withProgramName('tangaroa join c --client a > a.json', program)).toMatch(/^npx /u);
+  expect(err).toContain('  tangaroa start remote/node2');
 });
 
-test('a command for administrators keeps the cluster, but not the key', () => {
-  const flags = { cluster: 'a b', key: 'shop', tlsCa: 'root.pem', tlsCert: 'shop.pem' };
-  const printed = makeCommandsPasteable('tangaroa change set --limit a=1; tangaroa status', {
-    program: 'tangaroa',
-    flags,
-  });
-  expect(printed).toBe(
-    "tangaroa change set --cluster 'a b' --tls-ca root.pem --limit a=1; tangaroa status --cluster 'a b' --tls-ca root.pem --key shop --tls-cert shop.pem",
-  );
-});
-
-test('a command for administrators keeps the key of an administrator only', () => {
-  const flags = { cluster: 'c', key: '/safe/key' };
-  for (const command of [
-    'client remove shop',
-    'client role n1 writer',
-    'member replace n4 REQUEST',
-  ]) {
-    const [group, verb, ...rest] = command.split(' ');
-    const [printed, byAdmin] = (['local', 'admin'] as const).map((use) =>
-      makeCommandsPasteable(`tangaroa ${command}`, { program: 'tangaroa', flags, use }),
-    );
-    expect(printed).toBe(`tangaroa ${group} ${verb} --cluster c ${rest.join(' ')}`);
-    expect(byAdmin).toBe(`tangaroa ${group} ${verb} --cluster c --key /safe/key ${rest.join(' ')}`);
-  }
+test('a command for administrators keeps the cluster, and only the key of an administrator', () => {
+  const flags = { cluster: 'a b', key: 'k', tlsCa: 'root.pem', tlsCert: 'k.pem' };
+  const [cluster, key] = ["--cluster 'a b' --tls-ca root.pem", '--key k --tls-cert k.pem'];
+  const [client, admin] = [invocationOf('tangaroa', flags), invocationOf('tangaroa', flags, true)];
+  expect(client.asClient('status')).toBe(`tangaroa status ${cluster} ${key}`);
+  expect(client.asAdmin('change set')).toBe(`tangaroa change set ${cluster}`);
+  expect(admin.asAdmin('change set')).toBe(`tangaroa change set ${cluster} ${key}`);
 });
 
 test.each([
@@ -138,7 +135,7 @@ test('W1: a restored node without a client of its own is started without a port 
     clients: [{ name: 'n1' }],
     voters: ['n1', 'n2'].map((id) => ({ id, address: `${id}:7101` })),
   } as unknown as Parameters<typeof clusterStartInstructions>[2];
-  const steps = clusterStartInstructions('/x/new', '/x', document);
+  const steps = clusterStartInstructions('/x/new', { cwd: '/x', program: 'tangaroa' }, document);
   expect(steps).toContain('  tangaroa start new/n1 --etcd 2379    # on n1:7101');
   expect(steps).toContain('  tangaroa start new/n2    # on n2:7101');
 });

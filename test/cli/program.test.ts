@@ -15,7 +15,6 @@ import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { envVariableName } from '../../src/cli/environment.ts';
-import { withProgramName } from '../../src/cli/printed-commands.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment, run } from './fake-world.ts';
 
@@ -37,13 +36,6 @@ describe('the program', () => {
   test('every exit code has its own number', () => {
     const codes = Object.values(EXIT_CODES);
     expect(new Set(codes).size).toBe(codes.length);
-  });
-
-  test('printed commands contain the name with which the program was called', () => {
-    for (const command of program.commands) {
-      const text = `see tangaroa ${command.name()} c > file`;
-      expect(withProgramName(text, 'npx tangaroa')).toBe(text.replace('see', 'see npx'));
-    }
   });
 
   test('if the first argument names a command, only that one is loaded, and otherwise all are', async () => {

@@ -19,6 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { prepareReceiptWriter } from '../../src/cli/output/receipt-target.ts';
 import { fakeEnvironment } from './fake-world.ts';
 
@@ -35,6 +36,7 @@ afterEach(() => rmSync(cwd, { recursive: true }));
 async function write(receipt: string): Promise<void> {
   const writeReceipt = await prepareReceiptWriter({
     ...fakeEnvironment({ cwd }).world,
+    ...DEFAULT_INVOCATION,
     flags: { receipt },
   });
   await writeReceipt?.(ANSWER);
@@ -91,6 +93,7 @@ test('a receipt is not lost if writing it fails later', async () => {
   const { world, err } = fakeEnvironment({ cwd });
   const writeReceipt = await prepareReceiptWriter({
     ...world,
+    ...DEFAULT_INVOCATION,
     flags: { receipt: 'folder/r.json' },
   });
   rmSync(at('folder'), { recursive: true });

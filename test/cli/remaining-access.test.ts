@@ -1,6 +1,7 @@
 /** Tests the warnings about keys that keep their access after a change of nodes or clients. */
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
+import { DEFAULT_INVOCATION, formatHint } from '../../src/base/hint.ts';
 import type { Role } from '../../src/base/role.ts';
 import {
   accessCleanupInstructions,
@@ -18,7 +19,7 @@ const NEW = { id: 'delta', publicKey: keyOf(7), address: 'h:9' };
 
 function after(present: Configuration, edit: Edit): Configuration {
   const edited = editConfiguration(present, edit, { allowFaults: 0 });
-  if (!edited.ok) throw new Error(edited.reason);
+  if (!edited.ok) throw new Error(formatHint(edited.reason));
   return edited.configuration;
 }
 
@@ -31,7 +32,7 @@ const SHARED = withClient(withClient(BARE, 'n03', 'writer:acme/', 1), 'acme', 'w
 
 /** Without the warning about the history, which has a test of its own. */
 const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
-  accessCleanupInstructions({ before, after: after(before, edit), isEtcd })
+  accessCleanupInstructions({ before, after: after(before, edit), isEtcd, run: DEFAULT_INVOCATION })
     .filter((text) => !text.startsWith('warning'))
     .join('\n');
 
@@ -104,7 +105,12 @@ test("P4: revoking the last node's access to all keys warns that no node compact
   const ids = BARE.voters;
   const alone = withClient(withClient(BARE, ids[0] ?? '', 'writer', 1), ids[1] ?? '', 'reader', 2);
   const steps = (edit: Edit, before = alone): string =>
-    accessCleanupInstructions({ before, after: after(before, edit), isEtcd: true }).join();
+    accessCleanupInstructions({
+      before,
+      after: after(before, edit),
+      isEtcd: true,
+      run: DEFAULT_INVOCATION,
+    }).join();
   const role = { type: 'set-role', name: ids[0] ?? '', role: 'writer:acme/' } as const;
   expect(steps(role)).toContain('no node may compact the history any more');
   expect(steps({ type: 'remove-client', name: role.name })).toContain('no node may compact');
@@ -112,5 +118,5 @@ test("P4: revoking the last node's access to all keys warns that no node compact
   // The warning is not repeated by later changes, but by `status`.
   const shared = after(alone, role);
   expect(steps({ type: 'set-role', name: ids[1] ?? '', role: 'reader:acme/' }, shared)).toBe('');
-  expect(missingCompactorWarnings(shared)).toHaveLength(1);
+  expect(missingCompactorWarnings(shared, DEFAULT_INVOCATION)).toHaveLength(1);
 });

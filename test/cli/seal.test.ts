@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
+import { invocationOf } from '../../src/cli/invocation.ts';
 import {
   readSealingStatus,
   sealingStatusNotes,
@@ -10,6 +11,8 @@ import {
 } from '../../src/cli/output/sealing.ts';
 import { createSealingKeyFile, openSealer } from '../../src/storage/sealing-files.ts';
 import { run } from './fake-world.ts';
+
+const RUN = invocationOf('tangaroa');
 
 let cwd = '';
 beforeAll(async () => {
@@ -73,9 +76,10 @@ test('the values of all keys are only sealed on request', async () => {
 
 test('status reports prefixes where nodes accept plain values, except below a sealed prefix', () => {
   const told = (...sealed: readonly string[]) =>
-    sealingStatusNotes(readSealingStatus({ directory: path.join(cwd, 'kv') }, { sealed })).join(
-      '\n',
-    );
+    sealingStatusNotes(
+      readSealingStatus({ directory: path.join(cwd, 'kv') }, { sealed }),
+      RUN,
+    ).join('\n');
   expect(told('acme/')).toContain("below x/*; to refuse them: tangaroa change set --sealed 'x/*'");
   expect(told('')).not.toContain('nodes still accept unsealed values');
 });

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
+import { invocationOf } from '../../src/cli/invocation.ts';
 import { TangaroaClient } from '../../src/client/client.ts';
 import { TangaroaError } from '../../src/client/errors.ts';
 import type { NodeReport } from '../../src/client/status.ts';
@@ -16,11 +17,11 @@ import {
 } from '../../src/cli/output/status.ts';
 import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { NODE_WITHOUT_TLS_REASON } from '../../src/cli/cluster/tls-diagnosis.ts';
-import { CLOSED_BEFORE_TLS_MESSAGE } from '../../src/network/tls/channel.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { run } from './fake-world.ts';
 import { IDS, configurationWithVoters, report, unansweredReport } from './status-fixtures.ts';
+
+const RUN = invocationOf('tangaroa');
 
 const view = (reports: readonly NodeReport[]) =>
   buildClusterStatus('tangaroa', [configurationWithVoters(IDS)], reports);
@@ -33,7 +34,7 @@ describe('status', () => {
       report(IDS[2] as NodeId, { applied: 1233, disk: { log: 2.5e9 } }),
       unansweredReport(IDS[3] as NodeId),
     ]);
-    expect(statusNotes(cluster)).toEqual([
+    expect(statusNotes(cluster, RUN)).toEqual([
       'quorum: 3 of 4 nodes answer; n1 leads',
       'no other voter may fail: 3 of 4 are healthy, and all are needed',
       'n3 lags 1 log entry behind: applied 1,233 of 1,234',
@@ -50,15 +51,16 @@ describe('status', () => {
   });
 
   test('names the flag for a cluster that is changing to TLS, and only then', () => {
-    const said = (reason: string): readonly string[] => {
-      const detail = { outcome: 'not-applied', retryable: true } as const;
-      const error = new TangaroaError('unreachable', reason, detail);
-      return statusNotes(view(IDS.map((id) => ({ node: id, ok: false, error }))));
+    const said = (code: 'no-tls' | 'closed-before-tls'): readonly string[] => {
+      const missing = [{ node: IDS[0]!, address: 'h:0', reason: 'in any words', code }];
+      const detail = { outcome: 'not-applied', retryable: true, missing } as const;
+      const error = new TangaroaError('unreachable', 'unavailable', detail);
+      return statusNotes(view(IDS.map((id) => ({ node: id, ok: false, error }))), RUN);
     };
-    const sentences = said(NODE_WITHOUT_TLS_REASON);
-    expect(sentences).toContain(`n1 cannot be reached: ${NODE_WITHOUT_TLS_REASON}`);
+    const sentences = said('no-tls');
+    expect(sentences).toContain('n1 cannot be reached: in any words');
     expect(sentences.filter((text) => text.includes('--plain'))).toHaveLength(1);
-    expect(said(CLOSED_BEFORE_TLS_MESSAGE).join()).not.toContain('--plain');
+    expect(said('closed-before-tls').join()).not.toContain('--plain');
   });
 
   test('G9: a node that others consider dead is FAULTY, but a silent one is not', () => {
@@ -80,7 +82,7 @@ describe('status', () => {
     const reports = all.voters.map((id) => report(id, { evidence }));
     const cluster = buildClusterStatus('tangaroa', [before, after], reports);
     expect(statusTable(cluster, plainStyle)).toMatch(/^n4 .* suspended .* FAULTY /mu);
-    expect(statusNotes(cluster)).toContain(
+    expect(statusNotes(cluster, RUN)).toContain(
       'n4 is convicted (7f3a), and n5 votes in its place; find out why, then let n4 become a standby with a new key: ' +
         'tangaroa member rotate-key n4; or remove it: tangaroa member remove n4',
     );
@@ -107,7 +109,9 @@ describe('status', () => {
     const told = (culprits: readonly NodeId[], configuration = present): string => {
       const evidence = culprits.map((culprit) => ({ id: '7f3a', culprit, epoch: 0, index: 7 }));
       const reports = all.voters.map((id) => report(id, { evidence }));
-      return memberListNotes(buildClusterStatus('tangaroa', [configuration], reports)).join('\n');
+      return memberListNotes(buildClusterStatus('tangaroa', [configuration], reports), RUN).join(
+        '\n',
+      );
     };
     expect(told([])).toContain(
       'n5 and n6 may replace a voter that is silent for 12 s, or is convicted',
@@ -137,7 +141,7 @@ describe('status', () => {
       const evidence = [{ id: '7f3a', culprit: 'n4', epoch, index: 7 }];
       const reports = IDS.map((id) => report(id, { evidence }));
       const cluster = buildClusterStatus('tangaroa', history, reports);
-      return [statusTable(cluster, plainStyle), statusNotes(cluster).join()];
+      return [statusTable(cluster, plainStyle), statusNotes(cluster, RUN).join()];
     };
     const [honest, liar] = [toldOf(0), toldOf(1)];
     expect(honest[0]).toMatch(/^n4 .* up +no$/mu);
@@ -198,7 +202,7 @@ describe('status', () => {
     expect(view([report(a), report(b), report(c), unansweredReport(d)]).hasQuorum).toBe(true);
     const two = view([report(a), report(b), unansweredReport(c), unansweredReport(d)]);
     expect(two.hasQuorum).toBe(false);
-    expect(statusNotes(two)[0]).toBe(
+    expect(statusNotes(two, RUN)[0]).toBe(
       'no quorum: 2 of 4 nodes answer; other nodes reach n3, so writes may succeed',
     );
     const one = view([
@@ -207,7 +211,7 @@ describe('status', () => {
       unansweredReport(c),
       report(d, { deafTo: IDS }),
     ]);
-    expect(statusNotes(one)[0]).toBe(
+    expect(statusNotes(one, RUN)[0]).toBe(
       'no quorum: 1 of 4 nodes answer; writes from this machine will fail',
     );
   });
@@ -225,11 +229,11 @@ describe('status', () => {
     const three = answering(3, 'raft');
     expect(three.hasQuorum).toBe(true);
     expect(statusJson(three)).toMatchObject({ protocol: 'raft', quorum: true, leader: 'n1' });
-    expect(statusNotes(three).slice(0, 2)).toEqual([
+    expect(statusNotes(three, RUN).slice(0, 2)).toEqual([
       'quorum: 3 of 5 nodes answer; n1 leads',
       'the protocol is plain Raft: crash faults only, one lying node breaks it',
     ]);
-    expect(memberListNotes(three).at(-1)).toMatch(
+    expect(memberListNotes(three, RUN).at(-1)).toMatch(
       /cannot be removed: plain Raft cannot change its members$/u,
     );
   });
@@ -237,7 +241,7 @@ describe('status', () => {
   test('K6: the status shows how much of the state a node has downloaded', () => {
     const fetching = { index: 5_120, percent: 45 };
     const cluster = view(IDS.map((id) => report(id, id === 'n3' ? { applied: 9, fetching } : {})));
-    expect(statusNotes(cluster).slice(1)).toEqual([
+    expect(statusNotes(cluster, RUN).slice(1)).toEqual([
       'n3 is downloading the snapshot at entry 5,120 from its peers: 45 % done',
       'n3 lags 1 log entry behind: applied 9 of 10',
     ]);
@@ -246,13 +250,13 @@ describe('status', () => {
   test('the status names different states at one index', () => {
     const [a, b, c] = IDS as [NodeId, NodeId, NodeId];
     const diverged = view([report(a), report(b, { digest: 'ff' }), report(c, { digest: 'ee' })]);
-    expect(statusNotes(diverged).join()).toContain('n1, n2 and n3 executed the same log');
+    expect(statusNotes(diverged, RUN).join()).toContain('n1, n2 and n3 executed the same log');
   });
 
   test('N2: the status names a clock that differs by more than the allowed drift, even if some nodes report no time', () => {
     const clocks = [1e12, 1e12 + 9_000, undefined, 1e12 - 3_600_000];
     const cluster = view(IDS.map((id, at) => report(id, { clockMs: clocks[at] })));
-    expect(statusNotes(cluster)[1]).toBe(
+    expect(statusNotes(cluster, RUN)[1]).toBe(
       "n4's clock is 60 min behind those of n1 and n2, according to each node's own report (allowed: 10 s)",
     );
     expect(statusJson(cluster)).toMatchObject({
@@ -266,7 +270,7 @@ describe('status', () => {
     const [clockMs, day] = [Date.UTC(2027, 0, 1), 86_400_000];
     const ends = [clockMs + 31 * day, clockMs + 12 * day, clockMs - day, 9e15];
     const reports = IDS.map((id, at) => report(id, { clockMs, certificateEndMs: ends[at] }));
-    expect(statusNotes(view(reports)).slice(1)).toEqual([
+    expect(statusNotes(view(reports), RUN).slice(1)).toEqual([
       'the certificate of n2 expires in 12 days (2027-01-13)',
       'the certificate of n3 expired 1 day ago (2026-12-31)',
     ]);
@@ -274,7 +278,7 @@ describe('status', () => {
 
   test('the status says which release the nodes run, also in the middle of an upgrade', () => {
     const told = (...releases: readonly (string | undefined)[]): readonly string[] =>
-      statusNotes(view(IDS.map((id, at) => report(id, { release: releases[at] }))));
+      statusNotes(view(IDS.map((id, at) => report(id, { release: releases[at] }))), RUN);
     expect(told('0.4.0', undefined, '0.4.0', undefined)).toContain(
       'different releases: n1 and n3 run 0.4.0; n2 and n4 run an earlier one',
     );
@@ -291,7 +295,7 @@ describe('status', () => {
       certificateEndMs: clockMs - 1,
     };
     const reports = IDS.map((id) => report(id, { clockMs, ...(id === 'n2' && { ownClient }) }));
-    expect(statusNotes(view(reports)).slice(1)).toEqual([
+    expect(statusNotes(view(reports), RUN).slice(1)).toEqual([
       'n2 cannot serve etcd clients, because other nodes refuse it: "n1 and n2 (its certificate ended)"',
       'the certificate of the client of n2 expired 0 days ago (2026-12-31)',
     ]);
@@ -307,7 +311,7 @@ describe('status', () => {
       report(b, { suspicions, evidence: [two, other] }),
       report(c),
     ]);
-    const sentences = statusNotes(cluster);
+    const sentences = statusNotes(cluster, RUN);
     expect(sentences.filter((text) => text === 'n3 asks for term 4: silent')).toHaveLength(1);
     expect(sentences.filter((text) => text.includes('evidence'))).toEqual([
       'n2 (1) says it holds evidence that n3 signed contradictions: tangaroa evidence list',

@@ -108,7 +108,7 @@ export function findClientForExamplePut(
 /** The commands that start the new nodes and write a first value, ready to paste. */
 export function clusterStartInstructions(
   directory: string,
-  cwd: string,
+  { cwd, program }: Pick<CliRuntime, 'cwd' | 'program'>,
   { service, clients, voters }: GenesisDocument,
 ): readonly string[] {
   const isEtcd = service === 'etcd';
@@ -128,9 +128,9 @@ export function clusterStartInstructions(
       // W1: a node without its own client cannot serve the etcd API, and would refuse to start with `--etcd`.
       const isServing = isEtcd && clients.some(({ name }) => name === id);
       const port = isServing ? ` --etcd ${ETCD_PORT + before}` : '';
-      // The comment `# on` marks a command for another computer (printed-commands.ts).
-      const place = machines[at] === 'this' ? address : `on ${address}`;
-      return `  tangaroa start ${home}${port}    # ${place}`;
+      return machines[at] === 'this'
+        ? `  ${program} start ${home}${port}    # ${address}`
+        : `  tangaroa start ${home}${port}    # on ${address}`;
     }),
     ...(isEtcd
       ? [
@@ -142,7 +142,7 @@ export function clusterStartInstructions(
       ? []
       : [
           'then:',
-          `  tangaroa put ${shellQuote(writer.key)} 'kia ora' --cluster ${shellQuote(shown)} --key ${writer.name}`,
+          `  ${program} put ${shellQuote(writer.key)} 'kia ora' --cluster ${shellQuote(shown)} --key ${writer.name}`,
         ]),
   ];
 }

@@ -52,7 +52,7 @@ export async function fetchProvenEvidence(session: CliSession): Promise<readonly
   if (reports.size === 0)
     throw new CliError('unavailable', `none of the ${nodes.length} nodes answered`, {
       code: 'unreachable',
-      hint: 'see tangaroa status',
+      hint: `see ${session.asClient('status')}`,
       retryable: true,
     });
   requireEvidenceSupport(view);
@@ -75,10 +75,7 @@ export function findEvidenceById(
     throw new CliError(
       'usage',
       `'${id}' is not an evidence id, which has 1 to 64 hexadecimal digits`,
-      {
-        code: 'bad-id',
-        hint: 'see tangaroa evidence list',
-      },
+      { code: 'bad-id', hint: (run) => `see ${run.asClient('evidence list')}` },
     );
   const found = all.filter((evidence) => evidence.id.startsWith(text));
   const [first] = found;

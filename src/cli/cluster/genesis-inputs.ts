@@ -74,8 +74,8 @@ export async function readGenesisInputs(
         continue;
       }
       const request = parseJoinRequest(text);
-      if (typeof request === 'string')
-        throw fail(`${location} is not a join request: ${request}`, RESEND_ADVICE);
+      if (request instanceof Error)
+        throw fail(`${location} is not a join request: ${request.message}`, RESEND_ADVICE);
       const { join, name, address, publicKey } = request;
       if (join === 'node' && Number.isNaN(keyCreationTimeOf(request)))
         throw fail(`${location} is from an earlier release, which cannot run in this cluster`);

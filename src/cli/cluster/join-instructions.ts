@@ -57,7 +57,7 @@ export function copyFilesInstruction(
   if (client.known.encrypted && answer === undefined)
     return isInForce
       ? `${name} may ${join === 'node' ? 'start' : 'begin'}, after it has run: tangaroa join DIRECTORY --from ${shellQuote(formatJoinFromArgument(session))}`
-      : `${name} fetches the cluster's files with the line that this prints: tangaroa change show`;
+      : `${name} fetches the cluster's files with the line that this prints: ${session.asClient('change show')}`;
   const known = [GENESIS_FILE, EPOCHS_FILE].map((file) => path.join(cluster.directory, file));
   const files = answer === undefined ? known : [...known, answer];
   const shown = formatList(files.map((file) => shellQuote(displayPath(file, cwd))));
@@ -103,7 +103,7 @@ async function earlierAnswer(file: string): Promise<string> {
  */
 export async function prepareClientCertificate(
   client: Pick<JoinRequest, 'name' | 'publicKey'>,
-  { cluster: { directory, genesis }, cwd }: CliSession,
+  { cluster: { directory, genesis }, cwd, program }: CliSession,
 ): Promise<ConfigChangeFollowUp> {
   if (!existsSync(path.join(directory, ROOT_CERTIFICATE_FILE))) return () => [];
   const { name } = client;
@@ -111,7 +111,7 @@ export async function prepareClientCertificate(
   if (!existsSync(path.join(directory, ROOT_KEY_FILE)))
     return () => [
       `it has no certificate, since ${ROOT_KEY_FILE} is not in ${shown}. If the nodes require one, run:`,
-      `  tangaroa join ${shown} --client ${name} > ${name}.json`,
+      `  ${program} join ${shown} --client ${name} > ${name}.json`,
       `  ${issueCommand(name, `${name}.json`, shown)}     # where ${ROOT_KEY_FILE} is`,
       `and copy ${name}.answer into ${shown}`,
     ];
@@ -119,7 +119,7 @@ export async function prepareClientCertificate(
   return async (isInForce) => {
     if (!isInForce)
       return [
-        `unless change submit runs here, make its certificate: tangaroa cert create --cluster ${shown}`,
+        `unless change submit runs here, make its certificate: ${program} cert create --cluster ${shown}`,
       ];
     await issueMissingTlsCerts(directory, trustDomainOf(genesis.document.name), [], [client]);
     return [`its certificate: ${displayPath(clientCertificateFile(directory, name), cwd)}`];

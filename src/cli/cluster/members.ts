@@ -1,6 +1,7 @@
 /** Derives from the configurations each node's role, the epoch in which it joined, and whether it can be removed. */
 import { assert } from '../../base/assert.ts';
 import { toHex } from '../../base/bytes.ts';
+import type { Hint } from '../../base/hint.ts';
 import { editConfiguration } from '../../client/admin/edit.ts';
 import {
   memberOf,
@@ -13,7 +14,6 @@ import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { Epoch, NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
-import { optionNamesToCliFlags } from '../printed-commands.ts';
 import type { CliSession } from './session.ts';
 
 export interface MemberDetails {
@@ -26,7 +26,7 @@ export interface MemberDetails {
   readonly nextKey: string | null;
   readonly removable: boolean;
   /** Why the node cannot be removed, and what to do about it; null if it can. */
-  readonly whyNotRemovable: string | null;
+  readonly whyNotRemovable: Hint | null;
 }
 
 /** Every configuration, the newest last. */
@@ -70,6 +70,6 @@ export function memberDetailsOf(
     publicKey: toHex(member.publicKey),
     nextKey: member.nextKey === null ? null : toHex(member.nextKey),
     removable: removed.ok,
-    whyNotRemovable: removed.ok ? null : optionNamesToCliFlags(removed.reason),
+    whyNotRemovable: removed.ok ? null : removed.reason,
   };
 }

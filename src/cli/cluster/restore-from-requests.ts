@@ -16,6 +16,7 @@ import type { RestoreInput } from '../../backup/restore-input.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
 import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
+import { invocationOf } from '../invocation.ts';
 import { isNodeId, type NodeId } from '../../consensus/model/ids.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { DAY_MS } from '../../network/tls/expiry.ts';
@@ -38,7 +39,6 @@ import type { CliContext } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
 import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { joinLines } from '../output/text.ts';
-import { withProgramName } from '../printed-commands.ts';
 import { displayPath } from './files.ts';
 import {
   checkGenesisListsOwnKeys,
@@ -103,13 +103,13 @@ export async function restoreFromJoinRequests(
   checkGenesisListsOwnKeys(home, genesis);
   if (await isComplete(home, { ...source, genesis })) {
     const { proofs } = await readEpochsFileLeniently(target, genesis);
-    const notes = await takeOver(source, genesis, { target, old });
+    const notes = await takeOver(cli, source, genesis, { target, old });
     const fingerprint = `fingerprint ${firstFingerprint(genesis, proofs, nativeDigest)}`;
     return printSteps(cli, [
       fingerprint,
       ...notes,
       `${home.shown} is complete already`,
-      startStep(home),
+      startStep(cli, home),
     ]);
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
@@ -151,18 +151,18 @@ export async function restoreFromJoinRequests(
   if (isFirstRun && consents.size > 1 && source.recovery !== null)
     return printSteps(cli, [`${again}. That erases the keys of the old nodes that you named`]);
 
-  const notes = await takeOver(source, genesis, { target, old });
+  const notes = await takeOver(cli, source, genesis, { target, old });
   await saveGenesisAndEpochs(home, genesis, []);
   await createRestoredLog(target, certified, origin);
-  await printSteps(cli, [...notes, 'that is a quorum', startStep(home)]);
+  await printSteps(cli, [...notes, 'that is a quorum', startStep(cli, home)]);
 }
 
-function printSteps({ err, program }: CliContext, steps: readonly string[]): Promise<void> {
-  return err.write(withProgramName(joinLines(steps), program));
+function printSteps({ err }: CliContext, steps: readonly string[]): Promise<void> {
+  return err.write(joinLines(steps));
 }
 
-function startStep({ shown }: ParticipantKeyDirectory): string {
-  return `${COMPARE_FINGERPRINT_STEP}. Once all match: tangaroa start ${shellQuote(shown)}`;
+function startStep({ program }: CliContext, { shown }: ParticipantKeyDirectory): string {
+  return `${COMPARE_FINGERPRINT_STEP}. Once all match: ${program} start ${shellQuote(shown)}`;
 }
 
 /**
@@ -189,14 +189,16 @@ async function isComplete(
 
 /** Copies the party's keys from the old cluster's directory, and retires the old nodes. Returns notes to print. */
 async function takeOver(
+  { program }: CliContext,
   source: RestoreSource,
-  { document, configuration }: Genesis,
+  { document, configuration: next }: Genesis,
   { target, old }: RestoreDirectories,
 ): Promise<readonly string[]> {
   const isOld = await isDirectoryOfCluster(source, old);
   if (isOld) await copyClientSecrets(old, target, document.clients);
   await source.recovery?.retire();
-  if (isOld) return sealingStatusNotes(readSealingStatus({ directory: target }, configuration));
+  const run = invocationOf(program);
+  if (isOld) return sealingStatusNotes(readSealingStatus({ directory: target }, next), run);
   return [
     'warning: this run has copied no client keys and no sealing keys. To get them, repeat it with your old directory as --cluster',
   ];
@@ -206,7 +208,8 @@ function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
   if (keys.every(({ kind }) => kind !== 'node'))
     throw new CliError('environment', `there is no node key in ${shown}`, {
       code: 'no-key',
-      hint: `create one, and send the file to all other parties: tangaroa join ${shellQuote(shown)} --name NAME --address HOST:PORT > NAME.json`,
+      hint: (run) =>
+        `create one, and send the file to all other parties: ${run.program} join ${shellQuote(shown)} --name NAME --address HOST:PORT > NAME.json`,
     });
 }
 
@@ -257,7 +260,8 @@ function parseSigned(location: string, text: string): SignatureLine {
   }
   throw new CliError(
     'input',
-    `${location} is not valid output of tangaroa restore: it was modified or truncated`,
+    (run) =>
+      `${location} is not valid output of ${run.program} restore: it was modified or truncated`,
     {
       code: 'bad-request',
       hint: 'have its party send its file again as an attachment, because mail and chat programs change long lines',

@@ -8,7 +8,7 @@ import { formatClusterName, requireSameCluster } from '../../backup/proven-snaps
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { CliContext } from '../command.ts';
-import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
 
 async function clusterIn(

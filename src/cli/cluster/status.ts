@@ -34,6 +34,7 @@ export interface NodeStatusRow {
   /** Null if the node did not answer. */
   readonly report: StatusReport | null;
   readonly reason: string | null;
+  readonly code: string | undefined;
   /** How many entries the node is behind the commit index. */
   readonly lag: number;
   /** The time since any other node last received a message from this node; null for never. */
@@ -84,6 +85,7 @@ export function buildClusterStatus(
       member: memberDetailsOf(protocol, history, id),
       report,
       reason: message === undefined ? null : sanitize(missing[0]?.reason ?? message),
+      code: missing[0]?.code,
       lag: report === null ? 0 : Math.max(0, committed - report.applied.index),
       lastHeardAgoMs: lastContactAgoMs(view, id),
       health: nodeHealth(view, id),

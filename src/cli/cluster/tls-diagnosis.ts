@@ -4,7 +4,7 @@
  * case, the user must not be advised to turn encryption off.
  */
 import { toHex } from '../../base/bytes.ts';
-import { TangaroaError } from '../../client/errors.ts';
+import { copyError, TangaroaError, type MissingNode } from '../../client/errors.ts';
 import type { NodeReport } from '../../client/status.ts';
 import {
   LINK_NONCE_BYTES,
@@ -14,14 +14,14 @@ import {
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { parseAddress } from '../../network/address.ts';
 import { probeNode } from '../../network/probe.ts';
-import { CLOSED_BEFORE_TLS_MESSAGE } from '../../network/tls/channel.ts';
+import { causesOf } from '../../platform/error-code.ts';
 import { secureRandomBytes } from '../../platform/native-crypto.ts';
 import type { CliError } from '../cli-error.ts';
 import type { ClusterFiles } from './files.ts';
 
 export const TLS_MIGRATION_HINT = 'while the cluster moves to TLS, add --plain';
-export const NODE_WITHOUT_TLS_REASON = 'it has no certificates, and answers without TLS';
-const RATE_LIMITED_REASON =
+const NO_TLS = 'it has no certificates, and answers without TLS';
+const RATE_LIMITED =
   'it is temporarily refusing this address after too many unauthenticated connections: check for another program here whose key or certificate is refused';
 
 /**
@@ -44,34 +44,25 @@ async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Prom
   return (await Promise.all(answers)).some((found) => found?.answer === 'challenge');
 }
 
-async function diagnose(cluster: ClusterFiles): Promise<string> {
-  return (await answersWithoutTls(cluster)) ? NODE_WITHOUT_TLS_REASON : RATE_LIMITED_REASON;
+function isClosedBeforeTls({ code }: MissingNode): boolean {
+  return code === 'closed-before-tls';
 }
 
 export async function addTlsDiagnosisToReports(
   reports: readonly NodeReport[],
   cluster: ClusterFiles,
 ): Promise<readonly NodeReport[]> {
-  const isClosedBeforeTls = (each: NodeReport): boolean =>
-    !each.ok && each.error.message.includes(CLOSED_BEFORE_TLS_MESSAGE);
-  if (!reports.some(isClosedBeforeTls)) return reports;
-  const reason = await diagnose(cluster);
-  return reports.map((each) =>
-    each.ok || !isClosedBeforeTls(each) ? each : { ...each, error: withReason(each.error, reason) },
-  );
-}
-
-function withReason(error: TangaroaError, reason: string): TangaroaError {
-  const { code, outcome, retryable, missing } = error;
-  const message = error.message.replaceAll(CLOSED_BEFORE_TLS_MESSAGE, reason);
-  return new TangaroaError(code, message, {
-    outcome,
-    retryable,
-    cause: error,
-    missing: missing.map((each) => ({
-      ...each,
-      reason: each.reason.replaceAll(CLOSED_BEFORE_TLS_MESSAGE, reason),
-    })),
+  if (!reports.some((each) => !each.ok && each.error.missing.some(isClosedBeforeTls)))
+    return reports;
+  const isPlain = await answersWithoutTls(cluster);
+  const reason = isPlain ? NO_TLS : RATE_LIMITED;
+  const code: MissingNode['code'] = isPlain ? 'no-tls' : 'closed-before-tls';
+  return reports.map((each) => {
+    if (each.ok) return each;
+    const missing = each.error.missing.map((node) =>
+      isClosedBeforeTls(node) ? { ...node, reason, code } : node,
+    );
+    return { ...each, error: copyError(each.error, { missing }) };
   });
 }
 
@@ -79,10 +70,11 @@ export async function addTlsDiagnosisToError(
   error: CliError,
   cluster: ClusterFiles,
 ): Promise<CliError> {
-  if (!error.message.includes(CLOSED_BEFORE_TLS_MESSAGE)) return error;
-  const reason = await diagnose(cluster);
-  const hint = reason === NODE_WITHOUT_TLS_REASON ? TLS_MIGRATION_HINT : error.hint;
-  return error
-    .mapText((text) => text.replaceAll(CLOSED_BEFORE_TLS_MESSAGE, reason))
-    .withDetails({ hint });
+  const cause = causesOf(error).find((each) => each instanceof TangaroaError);
+  const closed = cause?.missing.find(isClosedBeforeTls);
+  // After a timeout, a quorum is connected, so the missing nodes are not the cause.
+  if (closed === undefined || cause?.code === 'timeout') return error;
+  const isPlain = await answersWithoutTls(cluster);
+  const message = error.message.replaceAll(closed.reason, isPlain ? NO_TLS : RATE_LIMITED);
+  return error.withDetails({ message, hint: isPlain ? TLS_MIGRATION_HINT : error.hint });
 }

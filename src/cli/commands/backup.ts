@@ -65,7 +65,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
     const text = `the state after entry ${index}, of ${time}: ${formatBytes(bytes)}, of which ${formatBytes(newBytes)} are new\n`;
     const sealing = readSealingStatus(cluster, client.known);
-    await printResult(session, fields, text, sealingStatusNotes(sealing));
+    await printResult(session, fields, text, sealingStatusNotes(sealing, session));
   } finally {
     release();
   }

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupDigits, shellQuote } from '../../base/text.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
@@ -19,7 +20,6 @@ import { fetchClusterStatus, areNodesInSync, type ClusterStatus } from '../clust
 import { findOrCreateDevCluster, isAddressInUse, type DevCluster } from '../dev/cluster.ts';
 import { NodeSupervisor, type SupervisedNode } from '../dev/supervisor.ts';
 import {
-  DEFAULT_CLUSTER_DIRECTORY,
   JSON_FLAG,
   LOG_LEVEL_FLAG,
   NODE_COUNT_FLAG,
@@ -175,7 +175,7 @@ async function importAndCompare(
   const text = `${formatTable(columns, [row], style)}\n${statusTable(view, style)}`;
   await printResult(running, { ...summary, ...statusJson(view) }, text);
   if (describeStateDifferences(view).length === 0) return;
-  await running.err.write(joinLines(statusNotes(view)));
+  await running.err.write(joinLines(statusNotes(view, running)));
   throw new CliError('diverged');
 }
 

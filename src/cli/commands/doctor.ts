@@ -1,6 +1,7 @@
 /** `tangaroa doctor`: finds problems that would keep a node from working, before it starts. */
 import path from 'node:path';
 import { maxOf } from '../../base/collections.ts';
+import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
@@ -23,8 +24,6 @@ import { JSON_FLAG, START_FLAGS } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { toNodeCommandError } from '../known-error.ts';
 import { joinLines, printResult } from '../output/text.ts';
-import type { TextStyler } from '../output/style.ts';
-import { withProgramName } from '../printed-commands.ts';
 
 const EXAMPLES = `
 Accepts the same flags as start. Changes nothing, and takes some seconds if peers are running.
@@ -80,10 +79,10 @@ async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<Docto
 function formatFinding(
   { check, verdict, text, advice }: DoctorFinding,
   width: number,
-  style: TextStyler,
+  cli: CliContext,
 ): string {
-  const what = advice === null ? text : `${text}; ${advice}`;
-  return `${style(COLORS[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${check.padEnd(width)}  ${what}`;
+  const what = formatHint(text, cli) + (advice === null ? '' : `; ${formatHint(advice, cli)}`);
+  return `${cli.out.style(COLORS[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${check.padEnd(width)}  ${what}`;
 }
 
 async function doctor(cli: CliContext, directory: string): Promise<void> {
@@ -92,9 +91,13 @@ async function doctor(cli: CliContext, directory: string): Promise<void> {
     const node = await readNodeForDiagnosis(path.resolve(cli.cwd, directory));
     const findings = await examine(node, cli);
     const width = maxOf(findings.map(({ check }) => check.length));
-    const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli.out.style)));
-    const fields = { directory: shown, node: node.self, checks: findings };
-    await printResult(cli, fields, withProgramName(text, cli.program));
+    const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli)));
+    const checks = findings.map((each) => ({
+      ...each,
+      text: formatHint(each.text),
+      advice: each.advice && formatHint(each.advice),
+    }));
+    await printResult(cli, { directory: shown, node: node.self, checks }, text);
     if (findings.some(({ verdict }) => verdict === 'fault')) throw new CliError('environment');
   } catch (error) {
     throw toNodeCommandError(error, `examine ${shown}`);

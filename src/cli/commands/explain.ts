@@ -54,7 +54,7 @@ function explain(cli: CliContext, code: string | undefined): Promise<void> {
   pushAll(sections, explainSystemCode(code));
   if (sections.length === 0)
     throw new CliError('not-found', `no error has the code '${code}'`, {
-      hint: "tangaroa explain lists all codes; a node's log explains each code in the same line",
+      hint: `${cli.program} explain lists all codes; a node's log explains each code in the same line`,
     });
   return cli.out.write(sections.join('\n'));
 }

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { shellQuote } from '../../base/text.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
@@ -36,7 +37,7 @@ import {
   flagsForNewCluster,
   trustDomainOf,
 } from '../cluster/plan.ts';
-import { DEFAULT_CLUSTER_DIRECTORY, JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
+import { JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { printResult } from '../output/text.ts';
 import { faultToleranceWarnings } from '../output/status.ts';
@@ -117,7 +118,7 @@ async function init(
     ...faultToleranceWarnings(protocol, voters.length),
     `fingerprint ${clusterFingerprint(genesis, [])}`,
     ALL_KEYS_ON_ONE_HOST_WARNING,
-    ...clusterStartInstructions(target, cwd, document),
+    ...clusterStartInstructions(target, cli, document),
   ]);
 }
 
@@ -172,7 +173,7 @@ async function initFromRequests(
     ...genesisWarnings(parties, genesis),
     `${COMPARE_FINGERPRINT_STEP}. If one differs, add --compare with its genesis.json to see why`,
     hasNode
-      ? `once all fingerprints match: tangaroa start ${shellQuote(home.shown)}`
+      ? `once all fingerprints match: ${cli.program} start ${shellQuote(home.shown)}`
       : `there is no node key in ${home.shown}, so this directory is only for clients`,
   ]);
 }

@@ -28,7 +28,7 @@ import {
 } from '../cluster/join-request.ts';
 import { shortHex } from '../cluster/members.ts';
 import { normalizeNodeAddress, parseAddressArgument } from '../cluster/plan.ts';
-import { DEFAULT_CLUSTER_DIRECTORY } from '../flags.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { parseClientName } from '../input/clients.ts';
 import { singleValue } from '../input/values.ts';
@@ -109,7 +109,7 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
   const [, address, expected] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
   if (address === undefined || expected === undefined)
     throw new CliError('usage', '--from is not host:port/fingerprint, with 64 hexadecimal digits', {
-      hint: 'any member can print it with tangaroa change show',
+      hint: `any member can print it with ${runtime.program} change show`,
     });
   const target = parseAddressArgument(address);
   const home = await openParticipantDirectory(

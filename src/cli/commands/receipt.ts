@@ -148,7 +148,7 @@ async function verify(cli: CliContext, file: string): Promise<void> {
   const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
   const holds = `${verifiedLabel(cli.out)}: ${client} ${summary}, in entry ${index} at ${time}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
-  const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers could have forged this receipt. To be sure, ask for a new one: tangaroa get KEY --receipt FILE`;
+  const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers could have forged this receipt. To be sure, ask for a new one: ${cli.asClient('get')} KEY --receipt FILE`;
   await printResult(
     cli,
     fields,

@@ -3,12 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
 import { maxOf } from '../../base/collections.ts';
+import { formatHint, type Hint } from '../../base/hint.ts';
 import { limits } from '../../base/limits.ts';
 import { keyPrefixWarning } from '../../base/prefix.ts';
 import { isValidPrefix, KEY_PREFIX_SYNTAX } from '../../base/space-limit.ts';
 import { groupDigits, shellQuote } from '../../base/text.ts';
+import { invocationOf } from '../invocation.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import { STILL_CONNECTING_REASON } from '../../client/connection/link.ts';
 import { bytesAsJsonField } from '../../client/readable.ts';
 import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
 import type {
@@ -29,7 +30,6 @@ import { withClient, type CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { clientFlags, CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
-import { makeCommandsPasteable } from '../printed-commands.ts';
 import { displayBytes } from '../output/encode.ts';
 import { RecordProgressBar } from '../output/progress.ts';
 import { pluralize, printResult } from '../output/text.ts';
@@ -125,14 +125,19 @@ function optionsOf({ cluster, call }: CliSession, prefix: string): SealValuesOpt
   return { prefix, service, call };
 }
 
+/** Spells a command that needs only the cluster's directory. */
+function sealCommand({ program, flags }: SealCli, verb: 'new' | 'rotate', prefix: string): string {
+  const run = invocationOf(program, { cluster: flags.cluster });
+  return `${run.asClient(`seal ${verb}`)} ${prefixArgument(prefix)}`;
+}
+
 function noKey(cli: SealCli, prefix: string): CliError {
-  const first = makeCommandsPasteable(`tangaroa seal new ${prefixArgument(prefix)}`, cli);
   return new CliError(
     'environment',
     `there is no sealing key for values ${describePrefix(prefix)} here`,
     {
       code: 'key-missing',
-      hint: `${MISSING_SEALING_KEY_ADVICE}; or make the first key: ${first}`,
+      hint: `${MISSING_SEALING_KEY_ADVICE}; or make the first key: ${sealCommand(cli, 'new', prefix)}`,
     },
   );
 }
@@ -148,7 +153,7 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
   const query = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
-      if (client.missing.every(({ reason }) => reason !== STILL_CONNECTING_REASON)) return null;
+      if (client.missing.every(({ code }) => code !== 'connecting')) return null;
       await sleep(50, undefined, { signal: call.signal });
     }
     const { sealed } = await client.configuration(call);
@@ -176,13 +181,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
     throw new CliError(
       'environment',
       `${displayPath(present.path, cli.cwd)} already has the sealing key for values ${describePrefix(prefix)}`,
-      {
-        code: 'key-exists',
-        hint: makeCommandsPasteable(
-          `to add a newer key: tangaroa seal rotate ${prefixArgument(prefix)}`,
-          cli,
-        ),
-      },
+      { code: 'key-exists', hint: `to add a newer key: ${sealCommand(cli, 'rotate', prefix)}` },
     );
   const remote = await querySealing(cli, prefix);
   if ((remote ?? cluster.configuration).sealed.includes(prefix) && cli.flags.lost !== true)
@@ -191,10 +190,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
       `the cluster seals values ${describePrefix(prefix)} already, and their sealing key is not here`,
       {
         code: 'key-missing',
-        hint: makeCommandsPasteable(
-          `${MISSING_SEALING_KEY_ADVICE}. If the key is lost, or was never made: tangaroa seal new ${prefixArgument(prefix)} --lost`,
-          cli,
-        ),
+        hint: `${MISSING_SEALING_KEY_ADVICE}. If the key is lost, or was never made: ${sealCommand(cli, 'new', prefix)} --lost`,
       },
     );
   const foreign = (remote?.keyIds ?? []).filter(
@@ -205,7 +201,7 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
   await printMade(cli, file, known, [
     `values ${describePrefix(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
     'machines, and keep a copy offline: without it, the values are lost',
-    `to seal the existing values: tangaroa seal values ${prefixArgument(prefix)}`,
+    `to seal the existing values: ${cli.asClient('seal values')} ${prefixArgument(prefix)}`,
     ...foreign.map(
       (id) =>
         `warning: existing values use another sealing key, ${id}. To read them, ${MISSING_SEALING_KEY_ADVICE}`,
@@ -232,11 +228,12 @@ async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
   ]);
 }
 
-const OBSTACLES: Readonly<Record<SealFailureReason, string>> = {
+const OBSTACLES: Readonly<Record<SealFailureReason, Hint>> = {
   changed: 'a program without the newest sealing key keeps writing it',
   counters: 'a counter cannot be sealed: move it to another prefix, or store it as text',
   tooLarge: `once sealed, it would exceed ${groupDigits(limits.valueBytesMax)} bytes`,
-  noSpace: 'once sealed, it would exceed the space limit of its prefix: see tangaroa status',
+  noSpace: (run) =>
+    `once sealed, it would exceed the space limit of its prefix: see ${run.asClient('status')}`,
   unopened: 'this machine has no matching sealing key',
 };
 
@@ -296,7 +293,9 @@ async function values(cli: CliContext & SealCli, given: string | undefined): Pro
   const keys = summary.named.map(({ key, why }) => ({ ...bytesAsJsonField('key', key), why }));
   const text = `sealed ${groupDigits(sealed)} of ${pluralize(found, 'value')}\n`;
   await printResult(cli, { ...summary, named: keys }, text, [
-    ...summary.named.map(({ key, why }) => `left ${displayBytes(key, 'text')}: ${OBSTACLES[why]}`),
+    ...summary.named.map(
+      ({ key, why }) => `left ${displayBytes(key, 'text')}: ${formatHint(OBSTACLES[why], cli)}`,
+    ),
     ...(left > keys.length ? [`and ${groupDigits(left - keys.length)} more`] : []),
     ...(reason === null ? [] : [reason]),
     ...(sealed > 0 ? [OLD_COPIES_NOTE] : []),

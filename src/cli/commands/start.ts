@@ -66,7 +66,7 @@ async function start(cli: CliContext, directory: string): Promise<void> {
     if (errorCodes(error).includes('ABORT_ERR')) return;
     const known = toNodeCommandError(error, `start the node in ${shown}`);
     if (!(known instanceof CliError)) throw known;
-    const { exit, code, message, hint } = known;
+    const { exit, code, message, hint } = known.formatFor(cli);
     notifyParent({ exit, code, message, hint });
     throw known;
   } finally {

@@ -1,6 +1,7 @@
 /** `tangaroa why`: explains a problem in a sentence, from the reports of all nodes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
+import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { groupDigits } from '../../base/text.ts';
 import { progressOfJoiningNodes } from '../../client/admin/joining.ts';
 import type { ClusterDiagnosis } from '../../monitoring/health/diagnosis.ts';
@@ -31,7 +32,6 @@ import { STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { describeJoiningNode } from '../output/change-progress.ts';
 import { pluralize, joinLines, printResult } from '../output/text.ts';
-import { makeCommandsPasteable } from '../printed-commands.ts';
 
 const OBSERVE_MS = 1_000;
 
@@ -62,21 +62,23 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
 /** Returns the cause of the symptom, or null, together with the text to print if no cause was found. */
 function diagnose(
   symptom: Symptom,
-  { name, cluster, flags: { look: observeMs } }: CliSession,
+  session: CliSession,
   view: ClusterView,
   earlier: ClusterView,
 ): readonly [ClusterDiagnosis | null, string] {
+  const { name, cluster, flags } = session;
+  const run = flags.json === true ? DEFAULT_INVOCATION : session;
   switch (symptom) {
     case 'stalled': {
       const { term, leader } = confirmedLeaderAndTerm(view);
       const ids = view.configuration.members.map(({ id }) => id);
-      const differences = describeStateDifferences(view);
+      const differences = describeStateDifferences(view, run.program);
       const unserved = [...view.reports].flatMap(([id, report]) => {
         const text = describeEtcdOutage(report);
         return text === null ? [] : [`${id} ${text}`];
       });
       const notes = [
-        ...describeNodeFaults(view, ids),
+        ...describeNodeFaults(view, ids, run),
         ...describeExhaustedTolerance(view),
         ...describeBrokenLinks(view),
         ...unserved,
@@ -84,8 +86,8 @@ function diagnose(
       ];
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
       const healthy = `nothing is stalled: the log is committed up to index ${groupDigits(confirmedCommitIndex(view))}, and ${led} term ${groupDigits(term)}`;
-      const cause = diagnoseStall(view, earlier);
-      const lesser = diagnoseLogClockSkew(view) ?? diagnoseWaitingChange(view);
+      const cause = diagnoseStall(view, earlier, run.program);
+      const lesser = diagnoseLogClockSkew(view) ?? diagnoseWaitingChange(view, run);
       const noted = lesser && { ...lesser, text: [lesser.text, ...notes].join('; ') };
       return [cause ?? noted, [healthy, ...notes].join('; ')];
     }
@@ -93,8 +95,8 @@ function diagnose(
       const executed = requestsExecutedBetween(view, earlier);
       const healthy =
         executed === 0
-          ? `no request was executed in ${observeMs} ms${describePending(view)}: if requests are slow, run this command while they are in flight`
-          : `nothing is slow: ${pluralize(executed, 'request')} in ${observeMs} ms, each executed soon after it was ordered`;
+          ? `no request was executed in ${flags.look} ms${describePending(view)}: if requests are slow, run this command while they are in flight`
+          : `nothing is slow: ${pluralize(executed, 'request')} in ${flags.look} ms, each executed soon after it was ordered`;
       const cause = diagnoseSlowness(view, earlier);
       const replaced = cause?.code === 'slow-leader' ? null : lastSlowLeader(view);
       const note = replaced === null ? '' : `; ${replaced.text}`;
@@ -109,14 +111,14 @@ function diagnose(
       const role = client === undefined ? 'is not listed' : `has the role ${client.role}`;
       const healthy = [none, `the client ${name} ${role}`, ...space].join('; ');
       const keepsHistory = cluster.genesis.document.service === 'etcd';
-      return [client === undefined ? null : diagnoseRefusals(view, client, keepsHistory), healthy];
+      return [(client && diagnoseRefusals(view, client, keepsHistory, run)) ?? null, healthy];
     }
   }
 }
 
 /** G7: names the nodes for which a change of voters waits; null if there are none. */
-function diagnoseWaitingChange(view: ClusterView): ClusterDiagnosis | null {
-  const nodes = progressOfJoiningNodes(view).filter(({ lacks }) => lacks !== null);
+function diagnoseWaitingChange(view: ClusterView, run: Invocation): ClusterDiagnosis | null {
+  const nodes = progressOfJoiningNodes(view, run).filter(({ lacks }) => lacks !== null);
   if (nodes.length === 0) return null;
   const text = `writes succeed, but the change of voters waits for ${nodes.map(describeJoiningNode).join('; ')}`;
   return { code: 'change-waits', text, detail: { nodes } };
@@ -143,7 +145,7 @@ async function why(session: CliSession, symptom: Symptom | undefined): Promise<v
     isStalled ||= current === 'stalled' && cause !== null && !WRITES_SUCCEED.includes(cause.code);
     const text = cause?.text ?? healthy;
     const answer = { question: current, cause: cause?.code ?? null, text, ...cause?.detail };
-    await printResult(session, answer, makeCommandsPasteable(joinLines([text]), session));
+    await printResult(session, answer, joinLines([text]));
     if (!isAnswered) throw new CliError('unavailable');
   }
 }

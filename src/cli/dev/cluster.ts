@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { shellQuote } from '../../base/text.ts';
+import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { DEFAULT_PARAMETERS, type Member } from '../../consensus/model/configuration.ts';
 import { parseAddress } from '../../network/address.ts';
 import { ROOT_CERTIFICATE_FILE } from '../../network/certificates/files.ts';
@@ -23,7 +24,7 @@ import {
   consecutivePorts,
 } from '../cluster/plan.ts';
 import type { CliContext, CliFlags } from '../command.ts';
-import { DEFAULT_CLUSTER_DIRECTORY, ETCD_PORT, DEFAULT_NODE_COUNT } from '../flags.ts';
+import { ETCD_PORT, DEFAULT_NODE_COUNT } from '../flags.ts';
 
 const HOST = '127.0.0.1';
 
@@ -77,7 +78,7 @@ function refuseConflictingFlags(
 }
 
 /** Rebuilds the user's `dev` command for a hint, with this directory and `--port 0`. */
-function formatDevCommand(dir: string, flags: CliFlags): string {
+function formatDevCommand(dir: string, { program, flags }: CliContext): string {
   const { nodes, protocol, service, tls, once } = flags;
   const given = Object.entries({ nodes, protocol, service, tls, import: flags.import, once })
     .filter(([, value]) => value !== undefined)
@@ -85,7 +86,7 @@ function formatDevCommand(dir: string, flags: CliFlags): string {
       value === true ? ` --${flag}` : ` --${flag} ${shellQuote(`${value}`)}`,
     );
   const dirFlag = dir === DEFAULT_CLUSTER_DIRECTORY ? '' : ` --dir ${shellQuote(dir)}`;
-  return `tangaroa dev${given.join('')}${dirFlag} --port 0`;
+  return `${program} dev${given.join('')}${dirFlag} --port 0`;
 }
 
 /**
@@ -107,7 +108,7 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
     const voters = planNodesAtPorts(HOST, ports);
     await refuseTakenPorts(
       voters,
-      `stop it, or use other ports: ${formatDevCommand(flags.dir, flags)}`,
+      `stop it, or use other ports: ${formatDevCommand(flags.dir, cli)}`,
     );
     const [clients, parameters] = [defaultClients(), DEFAULT_PARAMETERS];
     const trustDomain = flags.tls === true ? 'dev' : undefined;
@@ -118,7 +119,7 @@ export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluste
   const cluster = await loadClusterFiles(directory, cwd);
   const nodes = nodesHere(cluster);
   refuseConflictingFlags(cluster, nodes, flags, displayPath(directory, cwd));
-  const another = formatDevCommand('data/other', flags);
+  const another = formatDevCommand('data/other', cli);
   if (!isNew)
     await refuseTakenPorts(
       nodes,

@@ -87,8 +87,10 @@ export function checkNodeSuspended({ self, known }: NodeUnderDiagnosis): readonl
   if (!known.configuration.suspended.includes(self)) return [];
   const by = known.replacementOf(self) ?? 'a standby';
   const text = `${self} signed contradictory statements, and ${by} votes in its place`;
-  const advice = `find out why, then start it, and make it a standby with a new key: tangaroa member rotate-key ${self}`;
-  return [warningFinding('vote', text, advice)];
+  const advice = 'find out why, then start it, and make it a standby with a new key';
+  return [
+    warningFinding('vote', text, (run) => `${advice}: ${run.program} member rotate-key ${self}`),
+  ];
 }
 
 export interface CertificateFindings {

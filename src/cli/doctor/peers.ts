@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Hint } from '../../base/hint.ts';
 import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
@@ -135,7 +136,7 @@ function judgeAddress(
     return warningFinding(
       'address',
       'this node is not a member yet',
-      'add it: tangaroa member add',
+      (run) => `add it: ${run.program} member add`,
     );
   // A node that dials itself gets the rejection `direction`, which shows that the address leads to this node.
   if (own.answer === 'direction' || isReached)
@@ -152,17 +153,15 @@ function judgeAddress(
  * not listen.
  */
 function judgePeer(
-  { id, address, answer, reason, acceptsLink }: ProbedPeer,
+  { id, address, answer, reason, fault, acceptsLink }: ProbedPeer,
   inbound: ReadonlySet<NodeId> | null,
 ): DoctorFinding {
   const check = `peer ${id}`;
   const where = `${id} at ${address}`;
-  if (isTlsTrustFailure({ answer, reason }))
+  if (isTlsTrustFailure({ fault }))
     return faultFinding(check, `${where} cannot connect to this node: ${reason}`, TRUST);
   if (answer === null) {
-    const closed = reason.startsWith('its certificate')
-      ? CERTIFICATE
-      : 'start it, or open its port';
+    const closed = fault === 'validity-period' ? CERTIFICATE : 'start it, or open its port';
     return warningFinding(check, `${where} does not answer: ${reason}`, closed);
   }
   const advice = ADVICE[answer] ?? LOGS;
@@ -191,9 +190,9 @@ function otherClusterAdvice({ directory, genesis, known }: NodeUnderDiagnosis): 
   return `${own}. If this node belongs to the other cluster, ${right}; otherwise correct the address`;
 }
 
-const ADVICE: Readonly<Partial<Record<NonNullable<NodeProbeResult['answer']>, string>>> = {
+const ADVICE: Readonly<Partial<Record<NonNullable<NodeProbeResult['answer']>, Hint>>> = {
   cluster: 'see the genesis check',
-  'unknown-id': 'see tangaroa member list',
+  'unknown-id': (run) => `see ${run.program} member list`,
   version:
     'get certificates if the peer requires TLS (docs/tls.md), or else upgrade the older of the two nodes',
   'too-many-connections': 'retry in a moment',

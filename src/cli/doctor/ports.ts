@@ -1,4 +1,5 @@
 /** Checks that the ports of `--admin` and `--etcd` are free. */
+import { hintOf } from '../../base/hint.ts';
 import { formatList } from '../../base/text.ts';
 import { checkEtcdListeners } from '../../server/etcd/api.ts';
 import { formatAddress, toListenError, ListenError, type Address } from '../../network/address.ts';
@@ -58,6 +59,6 @@ async function checkPort(
     );
   } catch (error) {
     if (!(error instanceof ListenError || error instanceof DiskError)) throw error;
-    return faultFinding(check, error.message, 'the node would refuse to start with this error');
+    return faultFinding(check, hintOf(error), 'the node would refuse to start with this error');
   }
 }

@@ -16,6 +16,13 @@ export class JsonFieldError extends Error {
   override readonly name = 'JsonFieldError';
 }
 
+/** An error whose message has its own subject: `field "key" is not a string`. */
+class FieldValueError extends JsonFieldError {
+  constructor(field: string, problem: string, options?: ErrorOptions) {
+    super(`field "${field}" ${problem}`, options);
+  }
+}
+
 const NOTATIONS: readonly (readonly [string, ByteEncoding])[] = [
   ['', 'text'],
   ['Hex', 'hex'],
@@ -37,7 +44,7 @@ export class JsonFieldReader {
     const value = this.#fields.get(name);
     this.#fields.delete(name);
     if (value === undefined) return null;
-    if (!fits(value)) throw new JsonFieldError(`field "${name}" is not ${kind}`);
+    if (!fits(value)) throw new FieldValueError(name, `is not ${kind}`);
     return value;
   }
 
@@ -69,7 +76,7 @@ export class JsonFieldReader {
     try {
       return value === null ? null : parseInt64(String(value));
     } catch (error) {
-      throw new JsonFieldError(`field "${name}" is not a 64-bit number`, { cause: error });
+      throw new FieldValueError(name, 'is not a 64-bit number', { cause: error });
     }
   }
 
@@ -82,11 +89,10 @@ export class JsonFieldReader {
       if (text === null) continue;
       if (found !== null) throw new JsonFieldError(`gives the ${name} twice`);
       const bytes = parseBytes(text, notation);
-      if (typeof bytes === 'string') throw new JsonFieldError(`field "${field}" ${bytes}`);
-      if (bytes.length > bytesMax)
-        throw new JsonFieldError(
-          `field "${field}" has ${bytes.length} bytes where at most ${bytesMax} are allowed`,
-        );
+      if (typeof bytes === 'string') throw new FieldValueError(field, bytes);
+      const size = bytes.length;
+      if (size > bytesMax)
+        throw new FieldValueError(field, `has ${size} bytes where at most ${bytesMax} are allowed`);
       found = bytes;
     }
     return found;
@@ -151,13 +157,18 @@ export function readJsonFields<T>(value: unknown, read: (fields: JsonFieldReader
   return result;
 }
 
-/** Reads the JSON object in a text. Returns the result of `read`, or what is wrong with the text. */
-export function parseJsonObject<T>(text: string, read: (fields: JsonFieldReader) => T): T | string {
+/** Reads the JSON object in a text. Returns the result of `read`, or an error about `subject` or its field. */
+export function parseJsonObject<T>(
+  text: string,
+  read: (fields: JsonFieldReader) => T,
+  subject = '',
+): T | string {
   try {
     return readJsonFields(parseJson(text), read);
   } catch (error) {
-    if (error instanceof JsonError) return `is ${error.message}`;
-    if (error instanceof JsonFieldError) return error.message;
+    if (error instanceof JsonError) return `${subject}is ${error.message}`;
+    if (error instanceof FieldValueError) return error.message;
+    if (error instanceof JsonFieldError) return subject + error.message;
     throw error;
   }
 }

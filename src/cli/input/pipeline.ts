@@ -99,10 +99,9 @@ class Window implements ImportResult {
 async function addLine(window: Window, { number, text }: InputLine, file: string): Promise<void> {
   if (text === '') return;
   const record =
-    text === null ? 'is not UTF-8: save the file in that encoding' : parseRecordLine(text);
+    text === null ? 'the line is not UTF-8: save the file in that encoding' : parseRecordLine(text);
   if (typeof record !== 'string') return window.add(record, number);
-  const what = record.startsWith('field ') ? record : `the line ${record}`;
-  window.fail(number, new CliError('input', `${file}:${number}: ${what}`, { code: 'bad-line' }));
+  window.fail(number, new CliError('input', `${file}:${number}: ${record}`, { code: 'bad-line' }));
 }
 
 export async function importRecords(

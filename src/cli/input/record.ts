@@ -19,14 +19,14 @@ export const RECORD_LINE_BYTES_MAX: number =
 /** Returns an error message if the line is invalid. */
 export function parseRecordLine(line: string): KeyValueRecord | string {
   if (line === '{')
-    return 'starts a multi-line record: write each record on one line, as jq -c . does';
+    return 'the line starts a multi-line record: write each record on one line, as jq -c . does';
   if (line.startsWith('['))
-    return "begins an array: write each record on one line, as jq -c '.[]' does";
-  return parseJsonObject(line, (fields) => ({
-    key: fields.key(),
-    ...fields.expiry(),
-    value: fields.valueOrFail(),
-  }));
+    return "the line begins an array: write each record on one line, as jq -c '.[]' does";
+  return parseJsonObject(
+    line,
+    (fields) => ({ key: fields.key(), ...fields.expiry(), value: fields.valueOrFail() }),
+    'the line ',
+  );
 }
 
 export function formatRecordLine({ key, value, expiresAtMs }: KeyValueRecord): string {

@@ -1,4 +1,5 @@
 /** Formats the output of `member list` and `client list`. */
+import { formatHint, type Invocation } from '../../base/hint.ts';
 import { formatAge, formatList, groupDigits } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { whyCannotSuspendVoter } from '../../consensus/model/voter-replacement.ts';
@@ -44,12 +45,12 @@ export function membersTable(
   return formatItemTable(MEMBERS, lines, style, widthMax);
 }
 
-export function memberListNotes(cluster: ClusterStatus): readonly string[] {
+export function memberListNotes(cluster: ClusterStatus, run: Invocation): readonly string[] {
   const { nodes, configuration } = cluster;
   const { deadAfterMs, voters, suspended } = configuration;
-  const reasons = new Set(nodes.flatMap(({ member }) => member.whyNotRemovable ?? []));
-  const kept = [...reasons].map((reason) => {
-    const ids = nodes.filter(({ member }) => member.whyNotRemovable === reason).map(({ id }) => id);
+  const reasons = nodes.map(({ member }) => formatHint(member.whyNotRemovable ?? '', run));
+  const kept = [...new Set(reasons)].filter(Boolean).map((reason) => {
+    const ids = nodes.filter((_, at) => reasons[at] === reason).map(({ id }) => id);
     return `${formatList(ids)} cannot be removed: ${reason}`;
   });
   const standbys = nodes
@@ -68,10 +69,10 @@ export function memberListNotes(cluster: ClusterStatus): readonly string[] {
     .filter((id) => !suspended.includes(id) && evidenceAgainst(cluster, id).length > 0)
     .map((id) =>
       voters.includes(id)
-        ? `${id} still votes. Find out why it signed contradictory statements, then give it another key: tangaroa member rotate-key ${id}`
-        : `${id} cannot replace a voter, because it is proven faulty. To fix that, remove it, and let it join again: tangaroa member remove ${id}`,
+        ? `${id} still votes. Find out why it signed contradictory statements, then give it another key: ${run.asAdmin('member rotate-key')} ${id}`
+        : `${id} cannot replace a voter, because it is proven faulty. To fix that, remove it, and let it join again: ${run.asAdmin('member remove')} ${id}`,
     );
-  return [...describeNodeFaults(cluster, ids), ...convicted, ...kept, ...ready];
+  return [...describeNodeFaults(cluster, ids, run), ...convicted, ...kept, ...ready];
 }
 
 const CLIENTS: readonly ColumnWithFormatter<ClientRecord>[] = [

@@ -1,4 +1,5 @@
 /** Reports which key prefixes have sealed values, and which sealing keys are in the cluster's directory. */
+import type { Invocation } from '../../base/hint.ts';
 import { parseSealed } from '../../base/sealed-value.ts';
 import { shellQuote, formatList } from '../../base/text.ts';
 import type { Item } from '../../client/api.ts';
@@ -61,7 +62,8 @@ function named({ prefix }: PrefixSealingStatus): string {
   return prefix === '' ? 'all keys' : prefix;
 }
 
-export function sealingStatusNotes({ prefixes, problem }: SealingStatus): readonly string[] {
+export function sealingStatusNotes(status: SealingStatus, run: Invocation): readonly string[] {
+  const { prefixes, problem } = status;
   const here = prefixes.filter(({ key }) => key !== null);
   const missing = prefixes.filter(({ key }) => key === null);
   const open = here.filter(({ isRequired }) => !isRequired);
@@ -76,7 +78,7 @@ export function sealingStatusNotes({ prefixes, problem }: SealingStatus): readon
     ...open.map(({ prefix }) => {
       const flag = prefix === '' ? '--seal-all yes' : `--sealed ${shellQuote(prefix)}`;
       const below = prefix === '' ? '' : ` below ${prefix}`;
-      return `nodes still accept unsealed values${below}; to refuse them: tangaroa change set ${flag}`;
+      return `nodes still accept unsealed values${below}; to refuse them: ${run.asAdmin('change set')} ${flag}`;
     }),
     ...(problem === null ? [] : [problem]),
   ];

@@ -2,7 +2,6 @@
 import { maxOf } from '../../base/collections.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { CliContext, CliFlags } from '../command.ts';
-import { makeCommandsPasteable } from '../printed-commands.ts';
 import { toJson, type JsonObject } from './encode.ts';
 
 /** Ends every line with a newline, including the last. */
@@ -35,7 +34,7 @@ export async function printResult(
 ): Promise<void> {
   if (cli.flags.json === true) return cli.out.write(`${toJson(fields)}\n`);
   await cli.out.write(text);
-  if (notes.length > 0) await cli.err.write(makeCommandsPasteable(joinLines(notes), cli));
+  if (notes.length > 0) await cli.err.write(joinLines(notes));
 }
 
 export function formatSeconds(ms: number): string {

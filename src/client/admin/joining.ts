@@ -1,4 +1,5 @@
 /** G7: computes from the status reports of all nodes how far the future voters have caught up. */
+import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { limits } from '../../base/limits.ts';
 import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -21,14 +22,17 @@ export interface Joining {
 }
 
 /** The progress of new voters and of voters with a new key, and of any remaining voter that is not ready. */
-export function progressOfJoiningNodes(view: ClusterView): readonly Joining[] {
+export function progressOfJoiningNodes(
+  view: ClusterView,
+  run: Invocation = DEFAULT_INVOCATION,
+): readonly Joining[] {
   const joins = joiningMembers(view.configuration);
   return (view.configuration.target ?? [])
-    .map((node) => progressOf(node, view))
+    .map((node) => progressOf(node, view, run))
     .filter(({ node, lacks }) => joins.includes(node) || lacks !== null);
 }
 
-function progressOf(node: NodeId, view: ClusterView): Joining {
+function progressOf(node: NodeId, view: ClusterView, run: Invocation): Joining {
   const { reports, unanswered } = view;
   const report = reports.get(node);
   if (report === undefined) {
@@ -45,13 +49,13 @@ function progressOf(node: NodeId, view: ClusterView): Joining {
   const lacks =
     behind > limits.readyLagMax
       ? `it is ${behind} log entries behind`
-      : (keyFault(report) ?? linkFault(node, report, view) ?? clockFault(report, view));
+      : (keyFault(report, run) ?? linkFault(node, report, view) ?? clockFault(report, view));
   return { node, caughtUp: Math.floor((100 * (entries - behind)) / entries), lacks };
 }
 
-function keyFault({ keys }: StatusReport): string | null {
+function keyFault({ keys }: StatusReport, run: Invocation): string | null {
   return keys?.lacksNext === true
-    ? 'it does not hold its next key: start the directory that does, or run tangaroa change cancel'
+    ? `it does not hold its next key: start the directory that does, or run ${run.asAdmin('change cancel')}`
     : null;
 }
 

@@ -53,10 +53,10 @@ export async function requireFeatureSupport(
     const mayBeFaulty = !identity.isBlockingSet(old);
     if (old.length === 0 || (mayBeFaulty && ignoreOldNodes === true)) continue;
     const [verb, them] = old.length === 1 ? ['is', 'it'] : ['are', 'them'];
-    const other = mayBeFaulty ? `, or proceed without ${them} (ignoreOldNodes: true)` : '';
-    throw clientError(
-      'incompatible',
-      `${formatList(old)} ${verb} of an earlier release, which does not support ${what}: upgrade ${them} first${other}`,
-    );
+    const text = `${formatList(old)} ${verb} of an earlier release, which does not support ${what}: upgrade ${them} first`;
+    throw clientError('incompatible', ({ hasFlags }) => {
+      const how = hasFlags ? 'by adding --ignore-old-nodes' : '(ignoreOldNodes: true)';
+      return mayBeFaulty ? `${text}, or proceed without ${them} ${how}` : text;
+    });
   }
 }

@@ -8,8 +8,9 @@ import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
+import type { MissingNode } from '../errors.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
-import { LINK_NONCE_BYTES, type HandshakeRejectCode } from '../../consensus/model/handshake.ts';
+import { LINK_NONCE_BYTES } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { HandshakeInitiator } from '../../crypto/initiator.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
@@ -27,8 +28,10 @@ const LARGE_FRAME_DEAD_MS = 60_000;
 /** Frames of at least this size count as large, for `LARGE_FRAME_DEAD_MS`. */
 const LARGE_BYTES = 65_536;
 
-/** The reason that is reported for a node while the first attempt to connect to it is still running. */
-export const STILL_CONNECTING_REASON = 'no answer yet';
+type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
+
+/** Reported for a node while the first attempt to connect to it is still running. */
+const CONNECTING: LinkFault = { reason: 'no answer yet', code: 'connecting' };
 const ENCRYPTED = 'reconnecting, because links are now encrypted';
 
 type State =
@@ -70,8 +73,8 @@ export class ClientLink {
   #state: State = { type: 'idle', retryAtMs: 0 };
   #failures = 0;
   #ended = 0;
-  /** Why the last connection ended, with the code if the handshake failed; null while the link is up. */
-  #fault: { readonly reason: string; readonly code: HandshakeRejectCode | null } | null = null;
+  /** Why the last connection ended; null while the link is up. */
+  #fault: LinkFault | null = null;
   #pending: PendingAnswer | null = null;
   #wasDialedEncrypted = false;
 
@@ -88,21 +91,18 @@ export class ClientLink {
     return this.#state.type === 'up';
   }
 
-  /** The code of the last failed handshake. It may be false, because the node's Reject message is not signed. */
-  get rejectCode(): HandshakeRejectCode | null {
-    return this.#fault?.code ?? null;
-  }
-
   /** How many connections have ended, including those that never came up. */
   get ended(): number {
     return this.#ended;
   }
 
-  /** Why the node does not serve this client, in words; null if the node does. */
-  get whyMissing(): string | null {
-    if (!this.isUp) return this.#fault?.reason ?? STILL_CONNECTING_REASON;
+  /** Why the node does not serve this client; null if the node does. */
+  get whyMissing(): LinkFault | null {
+    if (!this.isUp) return this.#fault ?? CONNECTING;
     const silentMs = this.#pending === null ? 0 : this.#nowMs() - this.#pending.sinceMs;
-    return silentMs >= SILENT_MS ? `silent for ${Math.round(silentMs / 100) / 10} s` : null;
+    return silentMs >= SILENT_MS
+      ? { reason: `silent for ${Math.round(silentMs / 100) / 10} s` }
+      : null;
   }
 
   /**
@@ -128,7 +128,7 @@ export class ClientLink {
    * TLS is now required.
    */
   onNewEpoch(): void {
-    if (this.#fault !== null) this.#fault = { ...this.#fault, code: null };
+    if (this.#fault !== null) this.#fault = { reason: this.#fault.reason };
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
 
@@ -153,10 +153,10 @@ export class ClientLink {
   }
 
   /** Ends this connection, for example after an invalid signature (L2). The next one is dialed after a pause. */
-  drop(reason: string, code: HandshakeRejectCode | null = null): void {
+  drop(reason: string, code?: LinkFault['code']): void {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
-    this.#fault = { reason, code };
+    this.#fault = { reason, ...(code && { code }) };
     this.#pending = null;
     this.#ended++;
     const nowMs = this.#nowMs();
@@ -194,8 +194,8 @@ export class ClientLink {
       received: (frame) => {
         if (isCurrent()) this.#receive(frame);
       },
-      closed: (reason) => {
-        if (isCurrent()) this.drop(sanitizeRemoteText(reason));
+      closed: (reason, code) => {
+        if (isCurrent()) this.drop(sanitizeRemoteText(reason), code);
       },
     };
     const { address } = this.member;

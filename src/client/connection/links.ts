@@ -73,16 +73,13 @@ export class ClientLinkSet {
 
   missing(): readonly MissingNode[] {
     return this.all.flatMap(({ id, member, whyMissing }) =>
-      whyMissing === null ? [] : [{ node: id, address: member.address, reason: whyMissing }],
+      whyMissing === null ? [] : [{ node: id, address: member.address, ...whyMissing }],
     );
   }
 
   /** Whether all missing nodes are running, and refuse this client for reasons that do not go away by waiting. */
   #isRejected(): boolean {
-    return this.all.every(
-      ({ whyMissing, rejectCode }) =>
-        whyMissing === null || rejectCode === 'version' || rejectCode === 'certificate',
-    );
+    return this.missing().every(({ code }) => code === 'version' || code === 'certificate');
   }
 
   serving(): readonly ClientLink[] {
@@ -101,7 +98,7 @@ export class ClientLinkSet {
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
     const isRejected = (code: HandshakeRejectCode): boolean =>
       !this.#deps.identity.isQuorum(
-        this.all.filter(({ rejectCode }) => rejectCode !== code).map(({ id }) => id),
+        this.all.filter(({ whyMissing }) => whyMissing?.code !== code).map(({ id }) => id),
       );
     const code = (['cluster', 'unknown-id'] as const).find(isRejected);
     if (code === undefined) return null;
@@ -145,8 +142,8 @@ export class ClientLinkSet {
       return resultsDivergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
     return clientError(
       'timeout',
-      `too few nodes answered ${within}, though a quorum is connected: ` +
-        '`tangaroa status` shows whether they agree on a leader',
+      (run) =>
+        `too few nodes answered ${within}, though a quorum is connected: \`${run.asClient('status')}\` shows whether they agree on a leader`,
       { outcome, retryable: true, missing },
     );
   }

@@ -7,7 +7,7 @@ import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
 import type { ReadReply, RefusalBody } from '../../consensus/model/message.ts';
-import { TangaroaError } from '../errors.ts';
+import { copyError, type TangaroaError } from '../errors.ts';
 import {
   clientClosedError,
   clientError,
@@ -218,9 +218,9 @@ export class NodeQuerySender {
     const { target } = read;
     this.#end(read);
     if (why.type === 'aborted' || target === null) return links.explainNoAnswer(why);
-    const reason = target.whyMissing ?? `no answer within ${why.afterMs} ms`;
-    const missing = [{ node: target.id, address: target.member.address, reason }];
-    return clientError('unreachable', `${target.id} is unavailable: ${reason}`, {
+    const fault = target.whyMissing ?? { reason: `no answer within ${why.afterMs} ms` };
+    const missing = [{ node: target.id, address: target.member.address, ...fault }];
+    return clientError('unreachable', `${target.id} is unavailable: ${fault.reason}`, {
       retryable: true,
       missing,
     });
@@ -241,9 +241,7 @@ export class NodeQuerySender {
 /** For a query to a specific node, narrows the error's list of missing nodes to that node. */
 function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   if (target === null || error.missing.length === 0) return error;
-  const { code, message, outcome, retryable } = error;
-  const missing = error.missing.filter(({ node }) => node === target.id);
-  return new TangaroaError(code, message, { outcome, retryable, missing });
+  return copyError(error, { missing: error.missing.filter(({ node }) => node === target.id) });
 }
 
 function isOver({ waiting, hasAnswer }: MultiNodeQuery): boolean {

@@ -6,7 +6,7 @@ import type { Value } from '../../key-value/value.ts';
 import { revisionIndex, revisionOrder, type AnswerByCommandType } from '../answers.ts';
 import type { GetAnswer, Provenance, ReceiptOptions } from '../api.ts';
 import type { DeadlineTracker, CancelReason } from '../deadlines.ts';
-import { notSentError, TangaroaError } from '../errors.ts';
+import { copyError, notSentError, TangaroaError } from '../errors.ts';
 import { clientError } from '../error-messages.ts';
 import { withToJsonMethod, withThrowingValueAccessors } from '../readable.ts';
 import { rethrowSealErrors } from '../refusals.ts';
@@ -62,7 +62,7 @@ async function mapAnswer<A extends Provenance, B extends Provenance | null>(
     if (!(error instanceof TangaroaError) || error.answer === null) throw error;
     const answer = convert(error.answer as A);
     if (answer === null) return answer;
-    throw new TangaroaError(error.code, error.message, { ...error, cause: error.cause, answer });
+    throw copyError(error, { answer });
   }
 }
 

@@ -60,7 +60,8 @@ function checkCluster({ document }: Genesis): void {
   if (document.service !== 'etcd')
     throw clientError(
       'invalid-argument',
-      'this cluster was not created with the etcd service. Create one with tangaroa init --service etcd',
+      (run) =>
+        `this cluster was not created with the etcd service. Create one with ${run.program} init --service etcd`,
     );
 }
 

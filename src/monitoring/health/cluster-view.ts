@@ -4,6 +4,7 @@
  * signatures count only within one epoch.
  */
 import { minOf } from '../../base/collections.ts';
+import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { limits } from '../../base/limits.ts';
 import { formatAge, describeNetworkError } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
@@ -39,7 +40,7 @@ export function clusterViewFromOneNode(
 /** Why a node did not answer. `missing` lists the known reasons why there is no link to the node. */
 export interface NoAnswerReason {
   readonly message: string;
-  readonly missing: readonly { readonly reason: string }[];
+  readonly missing: readonly { readonly reason: string; readonly code?: string }[];
 }
 
 /**
@@ -89,13 +90,16 @@ export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
 }
 
 /** Describes the faults of these nodes, such as `node3 is convicted (7f3a)`. G10: adds advice for a suspended node. */
-export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): readonly string[] {
+export function describeNodeFaults(
+  view: ClusterView,
+  ids: readonly NodeId[],
+  run: Invocation = DEFAULT_INVOCATION,
+): readonly string[] {
   return ids.flatMap((id) => {
     const { fault } = nodeHealth(view, id);
     if (fault === null) return [];
-    return [
-      `${id} ${fault}${view.configuration.suspended.includes(id) ? suspensionAdvice(view, id) : ''}`,
-    ];
+    const advice = view.configuration.suspended.includes(id) ? suspensionAdvice(view, id, run) : '';
+    return [`${id} ${fault}${advice}`];
   });
 }
 
@@ -103,12 +107,11 @@ export function describeNodeFaults(view: ClusterView, ids: readonly NodeId[]): r
  * Advises a key rotation for a suspended node that is running, and otherwise a replacement. A node that has detected a
  * misuse of its key does not restart with that key (B6).
  */
-function suspensionAdvice(view: ClusterView, id: NodeId): string {
-  const how = isNodeUp(view, id) ? `rotate-key ${id}` : `replace ${id} REQUEST`;
-  return (
-    `; find out why, then let ${id} become a standby with a new key: ` +
-    `tangaroa member ${how}; or remove it: tangaroa member remove ${id}`
-  );
+function suspensionAdvice(view: ClusterView, id: NodeId, { asAdmin }: Invocation): string {
+  const renew = isNodeUp(view, id)
+    ? `${asAdmin('member rotate-key')} ${id}`
+    : `${asAdmin('member replace')} ${id} REQUEST`;
+  return `; find out why, then let ${id} become a standby with a new key: ${renew}; or remove it: ${asAdmin('member remove')} ${id}`;
 }
 
 /** D6: whether a node answers, but takes no part in the protocol yet. */

@@ -1,6 +1,6 @@
 /** Finds and describes nodes that report different states after the same entry. */
 import { maxOf } from '../../base/collections.ts';
-import { groupDigits, formatList, STATE_DIVERGENCE_CAUSES } from '../../base/text.ts';
+import { groupDigits, formatList, stateDivergenceCauses } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { blockingSetSize } from '../../consensus/model/quorum.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -60,9 +60,9 @@ export function findStateOutliers(view: ClusterView): readonly NodeId[] {
 }
 
 /** Describes all states that differ. Empty if there are none. */
-export function describeStateDifferences(view: ClusterView): readonly string[] {
+export function describeStateDifferences(view: ClusterView, program?: string): readonly string[] {
   const diverged = findDivergedNodes(view);
-  if (diverged.length > 0) return [describeDivergence(view, diverged)];
+  if (diverged.length > 0) return [describeDivergence(view, diverged, program)];
   return disputesIn(view).map(([most, ...others]) => {
     const nodes = others.flatMap((group) => group.nodes);
     const verb = nodes.length === 1 ? 'reports' : 'report';
@@ -70,7 +70,11 @@ export function describeStateDifferences(view: ClusterView): readonly string[] {
   });
 }
 
-export function describeDivergence({ reports }: ClusterView, nodes: readonly NodeId[]): string {
+export function describeDivergence(
+  { reports }: ClusterView,
+  nodes: readonly NodeId[],
+  program?: string,
+): string {
   const index = maxOf(nodes.map((id) => reports.get(id)?.applied.index ?? 0));
-  return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${STATE_DIVERGENCE_CAUSES}`;
+  return `${formatList(nodes)} executed the same log up to index ${groupDigits(index)}, and their states differ: ${stateDivergenceCauses(program)}`;
 }

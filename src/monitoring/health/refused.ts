@@ -1,4 +1,5 @@
 /** Explains why nodes refuse a client's requests. C3: each refusal comes from a single node, with a reason. */
+import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { wildcardWarning } from '../../base/prefix.ts';
 import { permittedPrefixes } from '../../base/role.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
@@ -26,6 +27,7 @@ export function diagnoseRefusals(
   view: ClusterView,
   client: ClientRecord,
   keepsHistory = false,
+  run: Invocation = DEFAULT_INVOCATION,
 ): ClusterDiagnosis | null {
   if (client.role === 'reader')
     return {
@@ -38,7 +40,7 @@ export function diagnoseRefusals(
   refusals.sort((a, b) => a.agoMs - b.agoMs);
   const own = refusals.filter((refusal) => refusal.client === client.id);
   const [last] = own.length === 0 ? refusals : own;
-  const noSpace = diagnoseNoSpace(view, keepsHistory);
+  const noSpace = diagnoseNoSpace(view, keepsHistory, run);
   if (noSpace !== null && (own.length === 0 || last?.code === noSpace.code)) return noSpace;
   if (last === undefined) return null;
   const { node, code, detail, agoMs, count } = last;

@@ -1,4 +1,5 @@
 /** Q1: how much space is used under each limited prefix. */
+import type { Invocation } from '../../base/hint.ts';
 import { limits } from '../../base/limits.ts';
 import {
   shellQuote,
@@ -54,7 +55,11 @@ export function describeFullPrefix(space: PrefixSpaceUsage): string {
  * Explains that writes are refused because a limit is full, and what to do. Null if no limit is close to full.
  * `keepsHistory` says that the service keeps old values, as the etcd service does.
  */
-export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): ClusterDiagnosis | null {
+export function diagnoseNoSpace(
+  view: ClusterView,
+  keepsHistory: boolean,
+  run: Invocation,
+): ClusterDiagnosis | null {
   const full = spaceUsageByPrefix(view).filter(
     ({ used, bytes }) =>
       isSpaceNearlyFull(used, bytes) ||
@@ -69,7 +74,7 @@ export function diagnoseNoSpace(view: ClusterView, keepsHistory: boolean): Clust
     while (isSpaceNearlyFull(used, suggested)) suggested *= 2;
     const limit = `${prefix === '' ? '' : `${prefix}=`}${formatExactSize(suggested)}`;
     const way = keepsHistory ? 'Delete keys there and compact' : 'Delete keys there';
-    return `${describeFullPrefix(space)}. ${way}, or: tangaroa change set --limit ${shellQuote(limit)}`;
+    return `${describeFullPrefix(space)}. ${way}, or: ${run.asAdmin('change set')} --limit ${shellQuote(limit)}`;
   });
   return { code: 'no-space', text: texts.join('; '), detail: { limits: full } };
 }

@@ -38,13 +38,17 @@ interface VoterSignature {
  * Explains why nothing is committed; null if nothing is stalled. `earlier` is a view that is at least half a second
  * older than `view`.
  */
-export function diagnoseStall(view: ClusterView, earlier: ClusterView): ClusterDiagnosis | null {
+export function diagnoseStall(
+  view: ClusterView,
+  earlier: ClusterView,
+  program?: string,
+): ClusterDiagnosis | null {
   const { voters } = view.configuration;
   if (view.reports.size === 0) {
     const text = `no node answers: ${describeNodeFaults(view, voters).join(', ')}`;
     return { code: 'no-answer', text };
   }
-  const disagreeing = diagnoseDivergence(view);
+  const disagreeing = diagnoseDivergence(view, program);
   if (disagreeing !== null) return disagreeing;
   const committed = confirmedCommitIndex(view);
   if (confirmedCommitIndex(earlier) < committed) return null;
@@ -62,7 +66,7 @@ export function diagnoseStall(view: ClusterView, earlier: ClusterView): ClusterD
 }
 
 /** C3: explains why clients accept no answer although commands are executed. Null if f+1 nodes agree, or may agree. */
-function diagnoseDivergence(view: ClusterView): ClusterDiagnosis | null {
+function diagnoseDivergence(view: ClusterView, program?: string): ClusterDiagnosis | null {
   const { configuration, faults, reports } = view;
   const nodes = findDivergedNodes(view);
   const digestOf = (id: NodeId): string | undefined => reports.get(id)?.stateDigest;
@@ -71,7 +75,7 @@ function diagnoseDivergence(view: ClusterView): ClusterDiagnosis | null {
     return isBlockingSet(configuration.voters, new Set(same), faults);
   };
   if (nodes.length < reports.size || nodes.length === 0 || nodes.some(isShared)) return null;
-  return { code: 'diverged', text: describeDivergence(view, nodes), detail: { nodes } };
+  return { code: 'diverged', text: describeDivergence(view, nodes, program), detail: { nodes } };
 }
 
 function describeMissingSignatures(

@@ -5,6 +5,7 @@
  */
 import { createPublicKey } from 'node:crypto';
 import { dirname, join } from 'node:path';
+import type { Hint } from '../../base/hint.ts';
 import { quoteValue } from '../../base/text.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { makeDirectories } from '../../platform/make-directory.ts';
@@ -56,7 +57,7 @@ export async function validateCertRequest(
   path: string,
   listed?: Omit<CertificateSubject, 'publicKey'>,
 ): Promise<ValidatedCertRequest> {
-  const invalid = (reason: string): TlsError => new TlsError('certificate-invalid', path, reason);
+  const invalid = (reason: Hint): TlsError => new TlsError('certificate-invalid', path, reason);
   const requested = await parseCertificateRequest(request);
   if (requested === null) throw invalid('contains no certificate request');
   const root = await readRootCa(directory);
@@ -65,7 +66,7 @@ export async function validateCertRequest(
   const { subject: name, hosts, publicKey } = requested;
   const candidate = { ...(listed ?? { kind: 'node', name, hosts }), publicKey };
   const fault = candidate.kind === 'node' ? checkNodeSubject(candidate) : null;
-  if (fault !== null) throw invalid(`${fault}: make it with tangaroa cert request`);
+  if (fault !== null) throw invalid((run) => `${fault}: make it with ${run.program} cert request`);
   const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   const roots = pemBlocks(Buffer.from(all)).map(({ pem }) => pem);
   return { candidate, root, others: roots.filter((pem) => pem !== root.certificate) };

@@ -9,7 +9,7 @@ import {
   describeCertificateError,
   channelBindingOf,
   isTlsWithoutCertificates,
-  isValidityPeriodError,
+  VALIDITY_PERIOD_CODES,
   encryptedDialOptions,
   ALPN_WITHOUT_CERTIFICATES,
   setSecureContext,
@@ -142,12 +142,14 @@ export class TlsDemultiplexer {
       return owner.kind === 'node' || wantsCertificates
         ? createRejectFrame('certificate', `${who} presents no certificate`)
         : null;
+    const code = String(socket.authorizationError);
     const fault = socket.authorized
       ? describeOwnerMismatch(certificate, owner, credentials.current.uriPrefix)
-      : describeCertificateError(String(socket.authorizationError));
+      : describeCertificateError(code);
     if (fault === null) return null;
     // If client certificates are optional, an expired one is accepted, too.
-    if (owner.kind === 'client' && !wantsCertificates && isValidityPeriodError(fault)) return null;
+    if (owner.kind === 'client' && !wantsCertificates && VALIDITY_PERIOD_CODES.includes(code))
+      return null;
     return createRejectFrame('certificate', `the certificate that ${who} presents ${fault}`);
   }
 }

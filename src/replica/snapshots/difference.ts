@@ -3,7 +3,7 @@ import { compareBytes, equalBytes, toHex } from '../../base/bytes.ts';
 import type { Hash } from '../../consensus/model/ids.ts';
 import { SnapshotRecordReader, type StateRecord } from './parts.ts';
 import type { SnapshotPartStore } from './ports.ts';
-import { formatList, STATE_DIVERGENCE_CAUSES } from '../../base/text.ts';
+import { formatList, stateDivergenceCauses } from '../../base/text.ts';
 import { compareBySigner } from '../../consensus/model/certificate.ts';
 import type { SignedCheckpoint } from './checkpoints.ts';
 
@@ -42,5 +42,5 @@ export function describeSplit(split: readonly SignedCheckpoint[]): string {
   for (const { signer, statement } of split.toSorted(compareBySigner))
     groups.set(statement.snapshot, [...(groups.get(statement.snapshot) ?? []), signer]);
   const sides = [...groups.values()].map((nodes) => formatList(nodes)).join(' against ');
-  return `no quorum has the same state after entry ${split[0]?.statement.index} (${sides}), so nodes can neither repair their states nor truncate their logs: ${STATE_DIVERGENCE_CAUSES}`;
+  return `no quorum has the same state after entry ${split[0]?.statement.index} (${sides}), so nodes can neither repair their states nor truncate their logs: ${stateDivergenceCauses()}`;
 }

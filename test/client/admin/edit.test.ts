@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/base/bytes.ts';
+import { formatHint } from '../../../src/base/hint.ts';
 import { editConfiguration, type Edit, type EditOptions } from '../../../src/client/admin/edit.ts';
 import { configurationChangeProblem } from '../../../src/consensus/model/change.ts';
 import {
@@ -21,7 +22,7 @@ const LEADER = 'n02' as NodeId;
 /** The next configuration, after a check that every node would accept it. */
 function after(edit: Edit, present = PRESENT, options: EditOptions = {}): Configuration {
   const edited = editConfiguration(present, edit, options, LEADER);
-  if (!edited.ok) throw new Error(edited.reason);
+  if (!edited.ok) throw new Error(formatHint(edited.reason));
   expect(configurationChangeProblem(present, edited.configuration)).toBe(null);
   expect(edited.configuration.epoch).toBe(present.epoch + 1);
   return edited.configuration;
@@ -29,7 +30,7 @@ function after(edit: Edit, present = PRESENT, options: EditOptions = {}): Config
 
 const refused = (edit: Edit, present = PRESENT, options: EditOptions = {}): string => {
   const edited = editConfiguration(present, edit, options, LEADER);
-  return edited.ok ? 'nothing' : edited.reason;
+  return edited.ok ? 'nothing' : formatHint(edited.reason);
 };
 
 const idsOf = ({ members }: Configuration): string => members.map(({ id }) => id).join(' ');
