@@ -4,7 +4,7 @@ import { limits } from '../base/limits.ts';
 import type { CoreEvent, Effect, DiskWriteTicket } from '../consensus/core.ts';
 import { addedGatedFeatures } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
-import type { LogIndex, NodeId } from '../consensus/model/ids.ts';
+import type { ClientId, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RequestOutcome } from '../machine/machine.ts';
 import { ClientResponder } from './clients/client-responder.ts';
 import { EntryApplier } from './applier.ts';
@@ -21,8 +21,8 @@ import { PeerOutbox } from './peers/outbox.ts';
 import { PeerRateLimiter } from './peers/peer-rate-limiter.ts';
 import { PeerHandler } from './peers/peer-handler.ts';
 import type { AnyPeerMessage } from './protocol.ts';
-import { ReceiptHandler } from './clients/receipt-handler.ts';
-import type { ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
+import { ReceiptHandler, type ReceiptHandlerDeps } from './clients/receipt-handler.ts';
+import type { ReplicaComponentDeps, ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
 import { ReplyModeRegistry } from './clients/reply-mode-registry.ts';
 import { SharedReplySender } from './clients/shared-replies.ts';
 import type { LocalNodeStatus } from './clients/status.ts';
@@ -43,11 +43,24 @@ interface ComponentCallbacks<M> {
   readonly status: () => LocalNodeStatus;
 }
 
-export interface ReplicaComponents<M extends AnyPeerMessage> {
-  readonly writer: GroupCommitWriter;
+interface PeerSide<M extends AnyPeerMessage> {
   readonly outbox: PeerOutbox<M>;
-  readonly applier: EntryApplier;
   readonly fetches: FetchServer;
+  readonly peers: PeerHandler<M>;
+}
+
+interface ClientSide {
+  readonly responder: ClientResponder;
+  readonly early: EarlyReplySender;
+  readonly shared: SharedReplySender;
+  readonly receipts: ReceiptHandler;
+  readonly clients: ClientHandler;
+  readonly scheduler: ClientFairScheduler;
+}
+
+export interface ReplicaComponents<M extends AnyPeerMessage> extends PeerSide<M>, ClientSide {
+  readonly writer: GroupCommitWriter;
+  readonly applier: EntryApplier;
   /**
    * Reads entries that a plain Raft leader must send to a follower. It needs no limit, because the core requests only
    * one load per peer at a time.
@@ -55,103 +68,46 @@ export interface ReplicaComponents<M extends AnyPeerMessage> {
   readonly load: (effect: Extract<Effect, { type: 'load' }>) => void;
   /** S4: the pool bounds the number of these lookups. They read only sessions, which are usually in memory. */
   readonly lookUp: (requests: readonly ClientRequest[]) => void;
-  readonly responder: ClientResponder;
-  readonly early: EarlyReplySender;
-  readonly shared: SharedReplySender;
-  readonly receipts: ReceiptHandler;
-  readonly peers: PeerHandler<M>;
-  readonly clients: ClientHandler;
-  readonly scheduler: ClientFairScheduler;
 }
 
+/** What every component may use. The type of each one's dependencies says what it does use. */
+type CommonDeps<M extends AnyPeerMessage> = ReplicaComponentDeps & ReplicaDeps<M> & ReplicaOptions;
+
 export function createReplicaComponents<M extends AnyPeerMessage>(
-  { self, configuration }: ReplicaOptions,
+  options: ReplicaOptions,
   deps: ReplicaDeps<M>,
   metrics: NodeMetrics,
   replica: ComponentCallbacks<M>,
 ): ReplicaComponents<M> {
-  const { core, wire, signer, verifier, replyPolicy, machine, store, links, context, epochs } =
-    deps;
-  const { clock, log, replyModes = new ReplyModeRegistry() } = deps;
-  const { counters, refusals, syncs } = metrics;
-  const { epoch, members, parameters } = configuration;
-  const { onIdle, onEvent } = replica;
+  const { machine, store, clock, replyModes = new ReplyModeRegistry() } = deps;
+  const { epoch } = options.configuration;
+  const nowMs = (): number => clock.now().monotonicMs;
+  const roleOf = createClientRoleLookup(options.configuration);
+  const common = { ...deps, ...options, ...metrics, epoch, replyModes, roleOf, nowMs };
   const onMachineFailure = (error: unknown): void => replica.onFailure('machine-failed', error);
   const onStoreFailure = (error: unknown): void => replica.onFailure('store-failed', error);
-  const nowMs = (): number => clock.now().monotonicMs;
-  const roleOf = createClientRoleLookup(configuration);
 
-  const scheduler = new ClientFairScheduler();
-  const rateLimiter = new PeerRateLimiter(parameters);
-  const others = members.map(({ id }) => id).filter((id) => id !== self);
-  const outbox = new PeerOutbox<M>({ others }, { links, counters, wire });
-  const responder = new ClientResponder({
-    core,
-    context,
-    signer,
-    replyPolicy,
-    links,
-    counters,
-    refusals,
-    nowMs,
-    epoch,
-    onSent: (client, bytes) =>
-      scheduler.charge(client, WORK_COST_US.answer + bytes * WORK_COST_US.byteAnswered, nowMs()),
-  });
-  const early = new EarlyReplySender({ context, machine, replyModes, responder });
-  const shared = new SharedReplySender({ replyModes, replyPolicy, responder });
-  const writer = new GroupCommitWriter({
-    store,
-    syncs,
-    nowMs,
-    onDurable: replica.onDurable,
-    onFailure: onStoreFailure,
-  });
-  const applier = new EntryApplier({
-    machine,
-    store,
-    configuration,
-    roleOf,
-    onState: deps.onState,
+  const { onDurable, onWritten, onIdle } = replica;
+  const writer = new GroupCommitWriter({ ...common, onDurable, onFailure: onStoreFailure });
+  // The applier and the receipts need each other: a receipt names the header of an applied entry.
+  const clientSide = createClientSide(common, replica, () => applier.target);
+  const { early, receipts } = clientSide;
+  const applier: EntryApplier = new EntryApplier({
+    ...common,
     onApplied: (entry, outcomes) => {
       receipts.cacheHeader(entry);
       replica.onApplied(entry, outcomes);
     },
-    onWritten: replica.onWritten,
+    onWritten,
     onExecuted: (entry, outcomes, term) => early.executed(entry, outcomes, term),
     onIdle,
     onFailure: onMachineFailure,
   });
-  const receipts = new ReceiptHandler({
-    context,
-    machine,
-    store,
-    replyModes,
-    responder,
-    committed: () => applier.target,
-    charge: (client, us) => scheduler.charge(client, us, nowMs()),
-  });
   return {
+    ...clientSide,
+    ...createPeerSide(common, replica, writer),
     writer,
-    outbox,
-    responder,
-    early,
-    shared,
-    receipts,
-    scheduler,
     applier,
-    fetches: new FetchServer({
-      core,
-      store,
-      epochs,
-      nowMs,
-      mayRead: deps.mayRead ?? (() => true),
-      rateLimiter,
-      send: (to, body, after) =>
-        outbox.send({ type: 'send', to, message: wire.entries(body), after }, writer.durable),
-      onIdle,
-      onFailure: onStoreFailure,
-    }),
     load: ({ peer, from, upTo }) => {
       const { fetchEntriesMax, fetchBytesMax } = limits;
       store
@@ -164,52 +120,78 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
           .lookup({ ...request.statement, digest: request.digest })
           .then(({ type }) => type === 'known' && replica.onFound(request), onMachineFailure);
     },
-    peers: new PeerHandler<M>(
-      { shareBytes: parameters.capacityBytes / members.length },
-      { core, wire, links, counters, nowMs, rateLimiter, onEvent },
-    ),
-    clients: new ClientHandler({
-      context,
-      verifier,
-      machine,
-      links,
-      log,
-      counters,
-      refusals,
-      replyModes,
-      epoch,
-      roleOf,
-      nowMs,
-      answerSnapshot: deps.answerSnapshot,
-      answerNextKey: deps.answerNextKey,
-      responder,
-      scheduler,
-      receipts,
-      status: replica.status,
-      supportsSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
-      findUnsupported: (next) =>
-        addedGatedFeatures(configuration, next).find(
-          (feature) => !clusterSupportsFeature(feature, { self, ...configuration }, deps),
-        ),
-      isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
-      onRequest: (request) => {
-        replyPolicy?.onRequest(request);
-        early.onRequest(request);
-        shared.onRequest(request);
-        onEvent({ type: 'requested', request });
-      },
-      isPastEpoch: () => core.basicStatus().isPastEpoch === true,
-      // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a
-      // reader needs the commit.
-      onRead: () => {
-        if (core.basicStatus().isHolding === true) onEvent({ type: 'read' });
-      },
-      requestReadIndex: () => onEvent({ type: 'read-index' }),
-      onChange: (change) => onEvent({ type: 'change', change }),
-      wake: replica.wake,
-      onFailure: onMachineFailure,
-    }),
   };
+}
+
+function createPeerSide<M extends AnyPeerMessage>(
+  deps: CommonDeps<M>,
+  { onIdle, onEvent, onFailure }: ComponentCallbacks<M>,
+  writer: GroupCommitWriter,
+): PeerSide<M> {
+  const { members, parameters } = deps.configuration;
+  const rateLimiter = new PeerRateLimiter(parameters);
+  const others = members.map(({ id }) => id).filter((id) => id !== deps.self);
+  const outbox = new PeerOutbox<M>({ others }, deps);
+  const fetches = new FetchServer({
+    ...deps,
+    mayRead: deps.mayRead ?? (() => true),
+    rateLimiter,
+    send: (to, body, after) =>
+      outbox.send({ type: 'send', to, message: deps.wire.entries(body), after }, writer.durable),
+    onIdle,
+    onFailure: (error) => onFailure('store-failed', error),
+  });
+  const shareBytes = parameters.capacityBytes / members.length;
+  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent });
+  return { outbox, fetches, peers };
+}
+
+function createClientSide<M extends AnyPeerMessage>(
+  deps: CommonDeps<M>,
+  { status, wake, onEvent, onFailure }: ComponentCallbacks<M>,
+  committed: ReceiptHandlerDeps['committed'],
+): ClientSide {
+  const { self, configuration, core, replyPolicy, nowMs } = deps;
+  const scheduler = new ClientFairScheduler();
+  const charge = (client: ClientId, us: number): void => scheduler.charge(client, us, nowMs());
+  const responder = new ClientResponder({
+    ...deps,
+    onSent: (client, bytes) =>
+      charge(client, WORK_COST_US.answer + bytes * WORK_COST_US.byteAnswered),
+  });
+  const early = new EarlyReplySender({ ...deps, responder });
+  const shared = new SharedReplySender({ ...deps, responder });
+  const receipts = new ReceiptHandler({ ...deps, responder, committed, charge });
+  const clients = new ClientHandler({
+    ...deps,
+    responder,
+    scheduler,
+    receipts,
+    status,
+    supportsSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
+    findUnsupported: (next) =>
+      addedGatedFeatures(configuration, next).find(
+        (feature) => !clusterSupportsFeature(feature, { self, ...configuration }, deps),
+      ),
+    isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
+    onRequest: (request) => {
+      replyPolicy?.onRequest(request);
+      early.onRequest(request);
+      shared.onRequest(request);
+      onEvent({ type: 'requested', request });
+    },
+    isPastEpoch: () => core.basicStatus().isPastEpoch === true,
+    // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a
+    // reader needs the commit.
+    onRead: () => {
+      if (core.basicStatus().isHolding === true) onEvent({ type: 'read' });
+    },
+    requestReadIndex: () => onEvent({ type: 'read-index' }),
+    onChange: (change) => onEvent({ type: 'change', change }),
+    wake,
+    onFailure: (error) => onFailure('machine-failed', error),
+  });
+  return { scheduler, responder, early, shared, receipts, clients };
 }
 
 export function runEffect<M extends AnyPeerMessage>(

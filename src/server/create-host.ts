@@ -15,62 +15,28 @@ export interface CreateReplicaHostDeps extends ReplicaHostComponentDeps {
 export async function createReplicaHost(
   deps: CreateReplicaHostDeps,
 ): Promise<{ readonly host: ReplicaHost; readonly snapshots: SnapshotManager | null }> {
-  const { data, loaded, machine, links, knownEpochs, kept, snapshotLinks = links } = deps;
-  const { clock, log, context, ed25519, signer, onInstalled } = deps;
+  const { data, loaded, links, knownEpochs, kept, snapshotLinks = links } = deps;
+  const { store, epochs } = loaded;
   const hostDeps = { links: snapshotLinks, knownEpochs, host: () => host, catchUp: () => catchUp };
   const snapshots = (await kept?.createManager(loaded, hostDeps)) ?? null;
   const whyRemoved: ReplicaHostDeps['whyRemoved'] = (settled) =>
     deps.whyRemoved(knownEpochs, settled);
   const isRaft = data.genesis.document.protocol === 'raft';
-  const entries = isRaft
-    ? null
-    : new LostEntryFetcher({
-        store: loaded.store,
-        knownEpochs,
-        links,
-        signer,
-        context,
-        clock,
-        log,
-      });
+  const entries = isRaft ? null : new LostEntryFetcher({ ...deps, store });
   const states = kept && snapshots && { kept, snapshots };
-  const catchUp = new NodeCatchUp({
-    data,
-    loaded,
-    machine,
-    knownEpochs,
-    entries,
-    states,
-    clock,
-    log,
-    onInstalled,
-  });
+  const catchUp = new NodeCatchUp({ ...deps, entries, states });
+  const isBehind = (): boolean =>
+    host.isCatchingUp || epochs.configuration.epoch < knownEpochs.configuration.epoch;
+  const withSnapshots = snapshots && {
+    snapshots,
+    removal: new RemovalDetector({ ...deps, snapshots, whyRemoved, isBehind }),
+  };
   const host: ReplicaHost = new ReplicaHost({
-    machine,
-    links,
-    log,
-    makeReplica: deps.makeReplica,
-    mayRead: deps.mayRead,
-    whileAbsent: deps.whileAbsent,
-    onSettled: deps.onSettled,
-    epochs: loaded.epochs,
+    ...deps,
+    epochs,
     catchUp,
     whyRemoved,
-    ...(snapshots && {
-      snapshots,
-      removal: new RemovalDetector({
-        knownEpochs,
-        links,
-        signer,
-        context,
-        ed25519,
-        clock,
-        snapshots,
-        whyRemoved,
-        isBehind: () =>
-          host.isCatchingUp || loaded.epochs.configuration.epoch < knownEpochs.configuration.epoch,
-      }),
-    }),
+    ...withSnapshots,
   });
   return { host, snapshots };
 }

@@ -1,18 +1,17 @@
 /** Creates and connects the components of a node, in dependency order. */
-import type { Entry } from '../consensus/model/entry.ts';
+import type { Hint } from '../base/hint.ts';
 import type { Epoch, Hash, NodeId } from '../consensus/model/ids.ts';
 import { errorText } from '../base/text.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import { makeSigner } from '../crypto/sign.ts';
-import type { LinkKeyLookup } from '../crypto/signatures.ts';
 import type { ReplicaHost } from '../replica/host.ts';
 import type { Clock } from '../replica/ports.ts';
 import { ReplyModeRegistry } from '../replica/clients/reply-mode-registry.ts';
 import { NodeMetrics } from '../replica/node-metrics.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
-import type { OwnClientStatus, NodePublicKeys } from '../wire/report.ts';
+import type { OwnClientStatus } from '../wire/report.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
-import type { RequestingClient, RawMachine } from '../machine/raw.ts';
+import type { RawMachine } from '../machine/raw.ts';
 import { encodeBody } from '../wire/body.ts';
 import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
@@ -23,7 +22,7 @@ import {
   whyNodeRemoved,
 } from './membership.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
-import { openNodeFiles, type NodeFilesDeps } from './startup/node-files.ts';
+import { openNodeFiles, type NodeFilesDeps, type OpenedNodeFiles } from './startup/node-files.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { DiskUsageMonitor } from '../storage/disk-use.ts';
 import { NodeProgressFeed } from './progress.ts';
@@ -31,6 +30,7 @@ import { createCatchUpResponder } from './catch-up/catch-up-responder.ts';
 import { NodeSnapshots } from './snapshots.ts';
 import { RemovedError } from './removal-detector.ts';
 import { createReplicaHost } from './create-host.ts';
+import type { SharedReplicaDeps } from './protocols.ts';
 import { secureRandomBytes } from '../platform/native-crypto.ts';
 import { RELEASE } from '../platform/release.ts';
 import { NodeLinks } from '../network/node-links.ts';
@@ -40,7 +40,6 @@ import { measureThreadTimes } from '../platform/clock.ts';
 import type { NodeKeys } from '../storage/node-keys.ts';
 import { openNodeTlsIfIssued, openNodeTls, type NodeTlsOptions } from '../network/tls/node-tls.ts';
 import { parseListenAddress } from '../network/user-address.ts';
-import type { SnapshotQuery } from '../wire/snapshot-query.ts';
 
 /** The components of a running node. They are closed in reverse order. */
 export interface NodeComponents {
@@ -72,135 +71,11 @@ export async function openNodeComponents(
   options: Pick<NodeNetworkOptions, 'listen' | 'tls'> & { readonly machine: RawMachine },
   deps: NodeComponentDeps,
 ): Promise<NodeComponents> {
-  const { self, genesis } = data;
-  const { clusterId, document } = genesis;
   const { log, clock, ed25519 } = deps;
+  const { tls = {} } = options;
   const files = await openNodeFiles(data, options.machine, deps);
-  const { context, makeReplica, machine, layout, loaded, knownEpochs } = files;
-  const { store, epochs } = loaded;
-  const { tls: tlsOptions = {} } = options;
-  const tlsArguments = [
-    { path: data.path, self, known: knownEpochs },
-    tlsOptions,
-    { log, clock },
-  ] as const;
-  const tls = await openNodeTls(...tlsArguments);
-  // Takes the address from the newest known configuration, because the node may have moved since the genesis.
-  const listen = parseListenAddress(options.listen ?? knownEpochs.addressOf(self) ?? '');
-  const links = new NodeLinks(
-    {
-      self,
-      clusterId,
-      epochs: knownEpochs,
-      listen,
-      filesFor: servePublicFiles(genesis, knownEpochs),
-    },
-    {
-      log,
-      clock,
-      ed25519,
-      tls,
-      randomBytes: secureRandomBytes,
-      random: Math.random,
-      lateTls: () => openNodeTlsIfIssued(...tlsArguments),
-      sign: (message) => ed25519.sign(message, handshakeKeyOf(self, data.keys, knownEpochs)),
-    },
-  );
-  const signer = makeSigner(
-    { self, secretKey: data.keys.present.secretKey, ...context },
-    { ed25519, encodeBody },
-  );
-  const metrics = new NodeMetrics();
-  const publicKeys = (): NodePublicKeys => publicKeysOf(data, knownEpochs);
-  const linkKeys: LinkKeyLookup = (role, id) => knownEpochs.keysOf(role, id);
-  const mayRead = (peer: NodeId, epoch: Epoch): boolean => knownEpochs.isListedSince(peer, epoch);
-  let etcd: readonly string[] = [];
-  let ownClient: OwnClientStatus | null = null;
-  const processStatus = (): ProcessStatus => ({
-    release: RELEASE,
-    ...(etcd.length === 0 ? {} : { etcd }),
-    ...(ownClient === null ? {} : { ownClient }),
-    ...snapshots?.status,
-    ...(disk.use === null ? {} : { disk: disk.use }),
-  });
-  const shared = {
-    machine,
-    store,
-    epochs,
-    links,
-    clock,
-    log,
-    context,
-    replyModes: new ReplyModeRegistry(),
-    metrics,
-    publicKeys,
-    threadTimes: measureThreadTimes,
-    linkKeys,
-    mayRead,
-    processStatus,
-    answerNextKey: (requester: RequestingClient) =>
-      generateNextSigningKey(data, requester, { knownEpochs, ed25519, log }),
-    answerSnapshot: (query: SnapshotQuery, requester: RequestingClient) =>
-      snapshots?.backups.answer(query, requester, options.machine.name),
-    onState: (entry: Entry, isForBackup: boolean) => {
-      snapshots?.applied(entry, machine.stateDigest as Hash, isForBackup);
-      progress.applied(entry.header.term);
-    },
-  };
-  const progress = new NodeProgressFeed({
-    applied: () => machine.applied.index,
-    leader: () => host.status().core.leader,
-    defer: (callback) => clock.defer(callback),
-  });
-  const onEmptied = (): void => progress.stateEmptied();
-  const { host, snapshots }: Awaited<ReturnType<typeof createReplicaHost>> =
-    await createReplicaHost({
-      machine,
-      links,
-      clock,
-      log,
-      context,
-      mayRead,
-      data,
-      loaded,
-      knownEpochs,
-      ed25519,
-      signer,
-      kept:
-        document.protocol === 'raft'
-          ? null
-          : await NodeSnapshots.open(data, {
-              log,
-              clock,
-              ed25519,
-              machine,
-              context,
-              layout,
-              onEmptied,
-            }),
-      whileAbsent: createCatchUpResponder(data, {
-        links,
-        knownEpochs,
-        machine,
-        context,
-        ed25519,
-        processStatus,
-      }),
-      makeReplica: (of, onSettled) => makeReplica(of, { ...shared, onSettled }),
-      whyRemoved: (known, settled) =>
-        whyNodeRemoved({ self, keys: data.keys, epochs: known, settled }),
-      onInstalled: () => progress.stateInstalled(),
-      onSettled: () => {
-        data
-          .saveEpochs(knownEpochs.proofsAfter(genesis.configuration.epoch))
-          .catch((error: unknown) => {
-            log('warn', 'epochs-unsaved', errorText(error));
-          });
-        completeKeyRotation(data, epochs.current).catch((error: unknown) =>
-          log('error', 'key-not-erased', `cannot erase the old node key: ${errorText(error)}`),
-        );
-      },
-    });
+  const { context, machine, knownEpochs } = files;
+  const links = await createLinks(data, knownEpochs, { ...options, tls }, deps);
   const measureDisk = async (): ReturnType<NodeStorage['measureDisk']> => {
     await machine
       .discountExpired(clock.now().wallMs)
@@ -208,33 +83,123 @@ export async function openNodeComponents(
     return data.measureDisk();
   };
   const disk = new DiskUsageMonitor({ measureDisk }, clock);
+  let etcd: readonly string[] = [];
+  let ownClient: OwnClientStatus | null = null;
+  const status = (): ProcessStatus => ({
+    release: RELEASE,
+    ...(etcd.length === 0 ? {} : { etcd }),
+    ...(ownClient === null ? {} : { ownClient }),
+    ...(disk.use === null ? {} : { disk: disk.use }),
+  });
+  const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
+  const useClient = (client: OwnClientStatus): void => void (ownClient = client);
   try {
+    const parts = { ...files, data, links, log, clock, ed25519 };
+    const { host, progress } = await createHost(parts, options.machine.name, status);
     await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));
     await startHost(host, deps.stop);
+    links.readLogTime = () => host.status().core.timeMs ?? 0;
+    const address = formatAddress(links.address);
+    log('info', 'listening', `node ${data.self} listens on ${address}`, { address });
+    const { epochs } = files.loaded;
+    return { data, epochs, context, machine, host, links, disk, progress, tls, serveAt, useClient };
   } catch (error) {
     disk.stop();
     await links.stop();
     throw error;
   }
-  links.readLogTime = () => host.status().core.timeMs ?? 0;
-  const address = formatAddress(links.address);
-  log('info', 'listening', `node ${self} listens on ${address}`, { address });
-  const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
-  const useClient = (client: OwnClientStatus): void => void (ownClient = client);
-  return {
-    data,
-    epochs,
-    context,
-    machine,
-    host,
-    links,
-    disk,
-    progress,
-    tls: tlsOptions,
-    serveAt,
-    useClient,
+}
+
+async function createLinks(
+  { path, self, genesis, keys }: NodeStorage,
+  epochs: EpochHistory,
+  options: Pick<NodeNetworkOptions, 'listen'> & { readonly tls: NodeTlsOptions },
+  deps: NodeComponentDeps,
+): Promise<NodeLinks> {
+  const tlsArguments = [{ path, self, known: epochs }, options.tls, deps] as const;
+  const tls = await openNodeTls(...tlsArguments);
+  // Takes the address from the newest known configuration, because the node may have moved since the genesis.
+  const listen = parseListenAddress(options.listen ?? epochs.addressOf(self) ?? '');
+  const filesFor = servePublicFiles(genesis, epochs);
+  return new NodeLinks(
+    { self, clusterId: genesis.clusterId, epochs, listen, filesFor },
+    {
+      ...deps,
+      tls,
+      randomBytes: secureRandomBytes,
+      random: Math.random,
+      lateTls: () => openNodeTlsIfIssued(...tlsArguments),
+      sign: (message) => deps.ed25519.sign(message, handshakeKeyOf(self, keys, epochs)),
+    },
+  );
+}
+
+interface HostParts extends OpenedNodeFiles, Pick<NodeComponentDeps, 'log' | 'clock' | 'ed25519'> {
+  readonly data: NodeStorage;
+  readonly links: NodeLinks;
+}
+
+async function createHost(
+  parts: HostParts,
+  machineName: RawMachine['name'],
+  status: () => ProcessStatus,
+): Promise<Pick<NodeComponents, 'host' | 'progress'>> {
+  const { data, machine, clock, context, ed25519, knownEpochs, loaded } = parts;
+  const { self, keys, genesis } = data;
+  const progress = new NodeProgressFeed({
+    applied: () => machine.applied.index,
+    // Called only after the host has applied an entry.
+    leader: () => host.status().core.leader,
+    defer: (callback) => clock.defer(callback),
+  });
+  const onEmptied = (): void => progress.stateEmptied();
+  const isRaft = genesis.document.protocol === 'raft';
+  const kept = isRaft ? null : await NodeSnapshots.open(data, { ...parts, onEmptied });
+  const processStatus = (): ProcessStatus => ({ ...status(), ...kept?.manager?.status });
+  const mayRead = (peer: NodeId, epoch: Epoch): boolean => knownEpochs.isListedSince(peer, epoch);
+  const shared: Omit<SharedReplicaDeps, 'onSettled'> = {
+    ...parts,
+    store: loaded.store,
+    epochs: loaded.epochs,
+    replyModes: new ReplyModeRegistry(),
+    metrics: new NodeMetrics(),
+    publicKeys: () => publicKeysOf(data, knownEpochs),
+    threadTimes: measureThreadTimes,
+    linkKeys: (role, id) => knownEpochs.keysOf(role, id),
+    mayRead,
+    processStatus,
+    answerNextKey: (requester) => generateNextSigningKey(data, requester, parts),
+    answerSnapshot: (query, requester) =>
+      kept?.manager?.backups.answer(query, requester, machineName),
+    onState: (entry, isForBackup) => {
+      kept?.manager?.applied(entry, machine.stateDigest as Hash, isForBackup);
+      progress.applied(entry.header.term);
+    },
   };
+  const { secretKey } = keys.present;
+  const { host }: { readonly host: ReplicaHost } = await createReplicaHost({
+    ...parts,
+    mayRead,
+    kept,
+    signer: makeSigner({ self, secretKey, ...context }, { ed25519, encodeBody }),
+    whileAbsent: createCatchUpResponder(data, { ...parts, processStatus }),
+    makeReplica: (of, onSettled) => parts.makeReplica(of, { ...shared, onSettled }),
+    whyRemoved: (epochs, settled) => whyNodeRemoved({ self, keys, epochs, settled }),
+    onInstalled: () => progress.stateInstalled(),
+    onSettled: () => settleEpoch(parts),
+  });
+  return { host, progress };
+}
+
+/** G8: saves the epochs and erases the old key, once no data of the previous epoch is needed any more. */
+function settleEpoch({ data, knownEpochs, loaded, log }: HostParts): void {
+  data
+    .saveEpochs(knownEpochs.proofsAfter(data.genesis.configuration.epoch))
+    .catch((error: unknown) => log('warn', 'epochs-unsaved', errorText(error)));
+  completeKeyRotation(data, loaded.epochs.current).catch((error: unknown) =>
+    log('error', 'key-not-erased', `cannot erase the old node key: ${errorText(error)}`),
+  );
 }
 
 /**
@@ -246,8 +211,9 @@ function explainListenError(isListed: boolean): (error: unknown) => never {
     if (!isListed || !(error instanceof ListenError) || error.code !== 'address-not-available')
       throw error;
     const { code, address, message } = error;
-    const advice = `That is this node's configured address. If the node has moved, run tangaroa member move and copy ${EPOCHS_FILE} here again; if the address is forwarded to a local one, pass that with --listen`;
-    throw new ListenError(code, address, `${message}. ${advice}`, error);
+    const text: Hint = (run) =>
+      `${message}. That is this node's configured address. If the node has moved, run ${run.program} member move and copy ${EPOCHS_FILE} here again; if the address is forwarded to a local one, pass that with --listen`;
+    throw new ListenError(code, address, text, error);
   };
 }
 

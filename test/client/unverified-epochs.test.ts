@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { EvidenceChecker } from '../../src/client/admin/evidence-proof.ts';
 import { formatEpochs, parseEpochs } from '../../src/client/epochs.ts';
-import { makeClientIdentity } from '../../src/client/identity.ts';
+import { ClientIdentity } from '../../src/client/identity.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
 import { forgeNextEpoch } from '../epochs.ts';
@@ -25,7 +25,7 @@ test.each([
   const epochs = [first, appended];
   const parsed = parseEpochs(formatEpochs(epochs), genesis, deps);
   expect(parsed.ok || parsed.reason).toMatch(/^the proof of epoch 2 is invalid/u);
-  expect(() => makeClientIdentity({ genesis, secretKey, epochs }, deps)).toThrow('is invalid');
+  expect(() => new ClientIdentity({ genesis, secretKey, epochs }, deps)).toThrow('is invalid');
 
   const self = 'n1' as NodeId;
   const signer = signerOf({ self, secretKey: testSecretKey(0), ...genesis }, ed25519);
@@ -39,8 +39,8 @@ test('G5: the result of parseEpochs is not verified again, except for another cl
   if (!parsed.ok) throw new Error(parsed.reason);
   const { epochs } = parsed;
   const verify = vi.spyOn(ed25519, 'verify');
-  expect(makeClientIdentity({ genesis, secretKey, epochs }, deps).configuration.epoch).toBe(2);
+  expect(new ClientIdentity({ genesis, secretKey, epochs }, deps).configuration.epoch).toBe(2);
   expect(verify).not.toHaveBeenCalled();
   const other = { genesis: new FakeCluster(5).genesis, secretKey, epochs };
-  expect(() => makeClientIdentity(other, deps)).toThrow('epochs do not match this genesis');
+  expect(() => new ClientIdentity(other, deps)).toThrow('epochs do not match this genesis');
 });

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { limits } from '../../../src/base/limits.ts';
 import { toHex } from '../../../src/base/bytes.ts';
-import { makeClientIdentity, type ClientIdentity } from '../../../src/client/identity.ts';
+import { ClientIdentity } from '../../../src/client/identity.ts';
 import { encodeCommand, type KeyValueCommand } from '../../../src/key-value/command.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { decodeNodeToClientMessage } from '../../../src/wire/client.ts';
@@ -32,7 +32,7 @@ export class FaultyClient implements AsyncDisposable {
     const { genesis, clientKey } = outside;
     const deps = { digest: nativeDigest, ed25519: { ...bestNativeEd25519(), sign: signBytes } };
     this.#outside = outside;
-    this.identity = makeClientIdentity({ genesis, secretKey: clientKey }, deps);
+    this.identity = new ClientIdentity({ genesis, secretKey: clientKey }, deps);
     const { id } = this.identity.client;
     this.links = new AuthenticatedLinks(
       outside,
