@@ -23,7 +23,7 @@ export const BACKUP_PROOF_FILE = 'backup';
 /** The lock folder, which exists while a command writes to a directory. */
 export const BACKUP_LOCK_DIRECTORY = 'in-use';
 
-export const UNSIGNED_MACHINE_FILE_WARNING: string = `The file '${STATE_MACHINE_NAME_FILE}', which names it, is unsigned: if the cluster has no custom state machine, remove that file, and do not trust its author`;
+export const UNSIGNED_MACHINE_FILE_WARNING: string = `The file '${STATE_MACHINE_NAME_FILE}' is the only source of that name, and nobody has signed it. If the cluster has no custom state machine, remove that file, and do not trust its author`;
 
 /** These files are read into memory whole, so their size is checked against `SMALL_BYTES_MAX`. */
 const SMALL_FILES = [

@@ -81,7 +81,7 @@ export const HANDSHAKE_REJECT_REASONS = {
   cluster: 'another cluster',
   'unknown-id': 'no node or client of that name is in the configuration',
   direction:
-    'the node connected to its own address; release 80091ea also sends this to peers with a higher id',
+    'the node dialed its own address. A node of the oldest release also sends this to each peer with a higher id, and then dials that peer itself',
   epoch: 'another configuration',
   signature: 'the handshake signature does not match the key in the configuration',
   timeout: 'the handshake took too long',

@@ -7,20 +7,21 @@ import type { ClientId } from '../model/ids.ts';
 import type { ClientRequest } from '../model/request.ts';
 
 export class VoidForwardLimiter {
-  /** When each client has paid off its debt. With a shared debt, one client could have another one refused. */
-  readonly #paidAtMs = new Map<ClientId, number>();
+  /** Until when the voter refuses each client's requests. Kept per client, so that none can get another refused. */
+  readonly #blockedUntilMs = new Map<ClientId, number>();
 
   get size(): number {
-    return this.#paidAtMs.size;
+    return this.#blockedUntilMs.size;
   }
 
   charge({ statement: { client }, bytes }: ClientRequest, nowMs: number): void {
     const chargedBytes = Math.max(bytes.length, limits.voidForwardBytesMin);
     const costMs = (1_000 * chargedBytes) / limits.voidForwardBytesPerSecond;
-    this.#paidAtMs.set(client, Math.max(this.#paidAtMs.get(client) ?? nowMs, nowMs) + costMs);
+    const fromMs = Math.max(this.#blockedUntilMs.get(client) ?? nowMs, nowMs);
+    this.#blockedUntilMs.set(client, fromMs + costMs);
   }
 
   mustWait(client: ClientId, nowMs: number): boolean {
-    return nowMs < (this.#paidAtMs.get(client) ?? -Infinity);
+    return nowMs < (this.#blockedUntilMs.get(client) ?? -Infinity);
   }
 }
