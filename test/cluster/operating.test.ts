@@ -11,8 +11,7 @@ import process from 'node:process';
 import { expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
-import { findBrowser } from '../docs/browser.ts';
-import { Browser } from '../examples/browser.ts';
+import { Browser, findBrowser } from '../docs/browser.ts';
 import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
 
 const PATIENCE = { timeout: 60_000 };

@@ -1,12 +1,14 @@
-/** Opens one page in a headless browser, and returns the page's report. */
-import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+/** Drives a headless browser by its DevTools protocol, and serves pages to it. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { WebSocket } from 'ws';
 import { findProgram } from './installed.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'chrome', 'microsoft-edge'];
@@ -14,6 +16,92 @@ const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'chrome', 'micro
 /** The path of a browser; null if none is installed. */
 export function findBrowser(): string | null {
   return findProgram(...NAMES);
+}
+
+const FLAGS = ['--headless', '--disable-gpu', '--disable-dev-shm-usage', '--no-first-run'];
+
+interface Answer {
+  readonly id?: number;
+  readonly result?: { readonly result?: { readonly value?: unknown } };
+}
+
+/** One page. */
+export class Tab {
+  readonly #socket: WebSocket;
+  #calls = 0;
+
+  private constructor(socket: WebSocket) {
+    this.#socket = socket;
+  }
+
+  static async connect(address: string): Promise<Tab> {
+    const socket = new WebSocket(address);
+    await once(socket, 'open');
+    return new Tab(socket);
+  }
+
+  /** The value of an expression in the page; undefined while another page is being loaded. */
+  evaluate(expression: string): Promise<unknown> {
+    const id = ++this.#calls;
+    return new Promise((resolve) => {
+      const hear = (data: unknown): void => {
+        const answer = JSON.parse(String(data)) as Answer;
+        if (answer.id !== id) return;
+        this.#socket.off('message', hear);
+        resolve(answer.result?.result?.value);
+      };
+      this.#socket.on('message', hear);
+      this.#socket.send(JSON.stringify({ id, method: 'Runtime.evaluate', params: { expression } }));
+    });
+  }
+
+  /** The text that a reader sees. */
+  async text(): Promise<string> {
+    return String(await this.evaluate('document.body?.innerText'));
+  }
+}
+
+export class Browser implements AsyncDisposable {
+  readonly ended: Promise<unknown>;
+  readonly #process: ChildProcess;
+  readonly #profile: string;
+  readonly #home: string;
+
+  private constructor(running: ChildProcess, profile: string, home: string) {
+    this.ended = once(running, 'exit');
+    this.#process = running;
+    this.#profile = profile;
+    this.#home = home;
+  }
+
+  static async start(program: string, url = 'about:blank'): Promise<Browser> {
+    const profile = mkdtempSync(path.join(tmpdir(), 'tangaroa-browser-'));
+    // The browser's sandbox does not work for root, and the pages are our own.
+    const own = ['--no-sandbox', `--user-data-dir=${profile}`, '--remote-debugging-port=0'];
+    const running = spawn(program, [...FLAGS, ...own, url], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    let said = '';
+    for await (const part of running.stderr) {
+      said += String(part);
+      const [, host] = /DevTools listening on ws:\/\/([^/]+)\//u.exec(said) ?? [];
+      if (host !== undefined) return new Browser(running, profile, `http://${host}`);
+    }
+    throw new Error(`the browser ended: ${said}`);
+  }
+
+  async open(url: string): Promise<Tab> {
+    const asked = await fetch(`${this.#home}/json/new?${url}`, { method: 'PUT' });
+    const { webSocketDebuggerUrl } = (await asked.json()) as { webSocketDebuggerUrl: string };
+    return Tab.connect(webSocketDebuggerUrl);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#process.kill();
+    await this.ended;
+    // Chromium's child processes may still write. Unlike `rmSync`, `rm` lists the directory again at each retry.
+    await rm(this.#profile, { recursive: true, force: true, maxRetries: 10 });
+  }
 }
 
 export interface Site {
@@ -52,21 +140,11 @@ export async function visit(browser: string, site: Site): Promise<string> {
   const server = createServer((request, response) => void answer(request, response));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
-  const profile = mkdtempSync(path.join(tmpdir(), 'tangaroa-browser-'));
-  const flags = ['--headless', '--disable-gpu', '--disable-dev-shm-usage', '--no-first-run'];
-  const child = execFile(
-    browser,
-    // The browser's sandbox does not work for root, and the page is our own.
-    [...flags, '--no-sandbox', `--user-data-dir=${profile}`, `http://127.0.0.1:${port}/index.html`],
-    () => hear('the browser ended'),
-  );
   try {
-    return await said;
+    await using running = await Browser.start(browser, `http://127.0.0.1:${port}/index.html`);
+    return await Promise.race([said, running.ended.then(() => 'the browser ended')]);
   } finally {
-    child.kill();
-    await new Promise((resolve) => child.once('close', resolve));
     server.closeAllConnections();
     server.close();
-    rmSync(profile, { recursive: true, force: true, maxRetries: 10 });
   }
 }

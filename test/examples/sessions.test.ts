@@ -7,8 +7,7 @@ import { open, seal } from '../../examples/sessions/tokens.js';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/library/index.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
-import { findBrowser } from '../docs/browser.ts';
-import { Browser, type Tab } from './browser.ts';
+import { Browser, findBrowser, type Tab } from '../docs/browser.ts';
 import { Folder } from './folder.ts';
 
 const bytes = (text: unknown): Uint8Array => new TextEncoder().encode(String(text));

@@ -341,8 +341,8 @@ export class TestWebSocket {
 }
 
 /** Resolves when `holds` returns true. Only the test's timeout limits the wait. */
-export async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 2));
+export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 /** A clock that a test moves. The test also runs the callbacks of `every`. */

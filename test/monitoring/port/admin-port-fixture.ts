@@ -1,7 +1,6 @@
 /** A fake node for the admin port. The test sets what it reports. */
 import { connect } from 'node:net';
 import { text as readAll } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import { NodeMetrics, summarizeMetrics } from '../../../src/replica/node-metrics.ts';
 import { AdminPort } from '../../../src/monitoring/port/admin-port.ts';
@@ -109,8 +108,4 @@ export class AdminPortFixture implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.admin.close();
   }
-}
-
-export async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await sleep(20);
 }

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { DASHBOARD_HTML } from '../../../src/monitoring/port/document.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { ClusterOverview } from '../../../src/monitoring/health/overview.ts';
-import { AdminPortFixture, until } from './admin-port-fixture.ts';
+import { until } from '../../network/harness.ts';
+import { AdminPortFixture } from './admin-port-fixture.ts';
 
 const LOST = { node3: { forMs: 41_000 }, node4: { forMs: 7_000 } };
 

@@ -3,7 +3,8 @@ import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { ServerSentEventHub } from '../../../src/monitoring/port/event-streams.ts';
-import { AdminPortFixture, until } from './admin-port-fixture.ts';
+import { until } from '../../network/harness.ts';
+import { AdminPortFixture } from './admin-port-fixture.ts';
 
 interface Told {
   readonly id: string;

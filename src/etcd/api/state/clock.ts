@@ -1,5 +1,4 @@
 /** The clock, timers and randomness of an etcd server. */
-import { once } from 'node:events';
 
 /** The simulator has its own implementation. */
 export interface ServerClock {
@@ -60,8 +59,4 @@ export function sleepOnClock(time: ServerClock, ms: number, signal?: AbortSignal
     const stop = time.after(ms, end);
     signal?.addEventListener('abort', end);
   });
-}
-
-export async function untilAborted(signal: AbortSignal): Promise<void> {
-  if (!signal.aborted) await once(signal, 'abort');
 }

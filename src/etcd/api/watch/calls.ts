@@ -1,4 +1,5 @@
 /** etcd's Watch service. A stream has any number of watches, whose ids the client or the server chooses. */
+import { once } from 'node:events';
 import { compareBytes } from '../../../base/bytes.ts';
 import { permitsAccesses, accessToKeys } from '../../machine/permission.ts';
 import { FIRST_REVISION, type KeySelector } from '../../machine/write.ts';
@@ -9,7 +10,7 @@ import { toKeySelector } from '../kv/keys.ts';
 import { toProtoInt64, type Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import { untilAborted, type ServerClock } from '../state/clock.ts';
+import type { ServerClock } from '../state/clock.ts';
 import { NO_WATCH_ID, type WatchHub } from './hub.ts';
 import { WatchOutbox, type WatchCallStream } from './outbox.ts';
 import { EtcdWatch } from './watch.ts';
@@ -67,7 +68,8 @@ class WatchStream {
         this.#deps.hub.requestProgress(this.#outbox, { revision, watches: this.#watches });
     }
     // A client that sends no more requests still receives events.
-    await untilAborted(this.#exchange.signal);
+    const { signal } = this.#exchange;
+    if (!signal.aborted) await once(signal, 'abort');
     throwIfServerEndedStream(this.#exchange);
   }
 
