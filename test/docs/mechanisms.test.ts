@@ -22,7 +22,7 @@ test.for([
     ([, text = '', file = '', anchor = '']) => ({ text, anchor, content: read(file) }),
   );
   expect(rule?.content).toContain(`<a id="${rule?.anchor}"></a>**${rule?.text}.`);
-  expect(rule?.content.match(/^## .*/gmu)?.join('\n')).toMatch(term);
+  expect(rule?.content.match(/^##? .*/gmu)?.join('\n')).toMatch(term);
   expect(source?.content.split('*/')[0]).toMatch(term);
   expect(attack?.content).toContain(`name: '${attack?.text}'`);
   expect(LAB_ATTACKS.map(({ name }) => name)).toContain(attack?.text);

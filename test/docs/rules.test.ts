@@ -59,3 +59,23 @@ test('a page for users links to each rule that it cites', () => {
   });
   expect(bare).toEqual([]);
 });
+
+test('each link to a rule leads to the page that defines it', () => {
+  const links = ['README.md', ...filesIn('docs', /\.md$/u)].flatMap((page) =>
+    [...read(page).matchAll(/\]\((?:docs\/)?([\w-]+\.md)?(#[a-z]\d+)\)/gu)].map(
+      ([, target = path.basename(page), anchor]) => ({ page, link: `${target}${anchor}` }),
+    ),
+  );
+  expect(links.length).toBeGreaterThan(RULES.length);
+  const defined = new Set(RULE_DEFINITIONS.map(({ link }) => link));
+  expect(links.filter(({ link }) => !defined.has(link))).toEqual([]);
+});
+
+test('old links into protocol.md lead to the index if their rule has moved', () => {
+  const [, section = ''] = /^## 7\. (.*?)^## /msu.exec(read('docs/protocol.md')) ?? [];
+  const moved = RULE_DEFINITIONS.filter(({ link }) =>
+    /^(?:client-protocol|links|state-machines)\.md/u.test(link),
+  ).map(({ rule }) => rule.toLowerCase());
+  expect(section.match(/(?<=<a id=")\w+/gu)?.toSorted()).toEqual(moved.toSorted());
+  expect(section).toContain('](rules.md)');
+});

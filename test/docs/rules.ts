@@ -1,7 +1,14 @@
 /** The rules of the protocol, by the pages that define them. */
 import { readFileSync } from 'node:fs';
 
-export const RULE_PAGES: readonly string[] = ['protocol.md', 'storage.md', 'etcd-service.md'];
+export const RULE_PAGES: readonly string[] = [
+  'protocol.md',
+  'client-protocol.md',
+  'links.md',
+  'state-machines.md',
+  'storage.md',
+  'etcd-service.md',
+];
 
 export interface RuleDefinition {
   /** `N3` */

@@ -1,4 +1,4 @@
-/** Client requests (section 7). */
+/** Client requests (C1, C2). */
 import type { Hash, Signature } from './ids.ts';
 import type { RequestStatement } from './statement.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Handles frames from clients: verifies them, passes requests to the core and reads to the `ReadDispatcher`, and sends
- * refusals (docs/protocol.md, section 7).
+ * refusals (docs/client-protocol.md).
  */
 import { FairQueue } from '../../base/fair-queue.ts';
 import { limits } from '../../base/limits.ts';
