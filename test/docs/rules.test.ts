@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { NODE_OPCODES } from '../../src/base/node-codes.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { RULE_DEFINITIONS, RULE_PAGES, RULES } from './rules.ts';
 
@@ -51,7 +52,7 @@ test.each(['src', 'test', 'scripts', 'bench', 'docs'])(
 
 test('a page for users links to each rule that it cites', () => {
   const pages = ['README.md', ...filesIn('docs', /\.md$/u)].filter(
-    (page) => ![...RULE_PAGES, 'measurements.md'].includes(path.basename(page)),
+    (page) => ![...RULE_PAGES, 'compatibility.md', 'measurements.md'].includes(path.basename(page)),
   );
   const bare = pages.flatMap((page) => {
     const text = read(page).replaceAll(/```.*?```|`[^`]*`|\[[^\]]*\]\([^)]*\)/gsu, '');
@@ -78,4 +79,9 @@ test('old links into protocol.md lead to the index if their rule has moved', () 
   ).map(({ rule }) => rule.toLowerCase());
   expect(section.match(/(?<=<a id=")\w+/gu)?.toSorted()).toEqual(moved.toSorted());
   expect(section).toContain('](rules.md)');
+});
+
+test('the table of queries has each byte that a node answers itself', () => {
+  const listed = read('docs/client-protocol.md').match(/(?<=`)0x[\da-f]{2}/gu) ?? [];
+  expect(listed.map(Number)).toEqual(Object.values(NODE_OPCODES));
 });
