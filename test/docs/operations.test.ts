@@ -67,13 +67,37 @@ async function type(line: string): Promise<void> {
   expect(program).toBe('tangaroa');
   const [arrow, output] = words.at(-2)?.startsWith('>') ? words.splice(-2) : [];
   await prepare(words.join(' '));
-  const [name, directory = ''] = words;
-  if (name === 'start')
-    return cluster.spawn(path.basename(directory), path.join(cluster.cwd, directory)).ready;
   const { code, out, err } = await cluster.run(words, { env: { TANGAROA_TIMEOUT: '1m' } });
   expect(code, `${line}: ${err}`).toBe(0);
   if (output !== undefined)
     writeFileSync(path.join(cluster.cwd, output), out, { flag: arrow === '>>' ? 'a' : 'w' });
+  // The page starts a node with systemd once it has the cluster's files.
+  const [, directory = '', flag] = words;
+  if (flag === '--from' && directory.startsWith('machines/'))
+    await cluster.spawn(path.basename(directory), path.join(cluster.cwd, directory)).ready;
+}
+
+/** The page's commands in their order. Where it refers to the recipe for joining, the recipe is filled in. */
+function commandsOfPage(): readonly string[] {
+  const blocks = BLOCKS.filter(
+    ({ place, language }) => place.startsWith('docs/operations.md') && language === 'sh',
+  ).map(({ text }) => text.trim());
+  const blockWith = (command: string): string =>
+    blocks.find((block) => block.includes(command)) ?? expect.unreachable(`no ${command}`);
+  const recipe = blockWith('member replace');
+  const standby = blockWith('--standby');
+  const joining = (number: number): string =>
+    recipe.replaceAll(/\bn[25]\b/gu, `n${number}`).replace('10.0.0.5', `10.0.0.${number}`);
+  const wait = 'tangaroa change show --wait 1h';
+  const filledIn = new Map([
+    [recipe, [recipe, wait, joining(3), wait].join('\n')],
+    [standby, joining(6).replace(/^tangaroa member replace.*\n.*/mu, standby)],
+  ]);
+  // The further commands need a change that is under way, or several administrators.
+  const runnable = blocks.slice(0, blocks.indexOf(blockWith('change cancel')));
+  return [blockWith('tangaroa why'), ...runnable].flatMap((block) =>
+    (filledIn.get(block) ?? block).split('\n'),
+  );
 }
 
 async function nodesListed(): Promise<readonly string[]> {
@@ -83,11 +107,7 @@ async function nodesListed(): Promise<readonly string[]> {
 }
 
 test('every command of the page works', { timeout: LIMIT_MS }, async () => {
-  const all = BLOCKS.filter(
-    ({ place, language }) => place.startsWith('docs/operations.md') && language === 'sh',
-  ).flatMap(({ text }) => text.trim().split('\n'));
-  // The further commands need a change that is under way, or several administrators.
-  const lines = all.slice(1, all.indexOf('tangaroa change cancel') - 1);
+  const lines = commandsOfPage();
   expect(lines.length).toBeGreaterThan(20);
   for (const line of lines) await type(line);
   // The others find the last node at its new address after a while.
