@@ -34,7 +34,13 @@ const proxy = createServer(credentials, (incoming) => {
 proxy.listen(0, '127.0.0.1');
 await once(proxy, 'listening');
 const address = /** @type {import('node:net').AddressInfo} */ (proxy.address());
-process.env.ETCD_ADDR = `127.0.0.1:${address.port}`;
+
+// Node 26 refuses an IP address as the name of a TLS server. The tests' own proxy, which simulates outages, gives one too.
+process.env.ETCD_ADDR = `localhost:${address.port}`;
+const { proxy: testProxy } = /** @type {{ proxy: { port: number, address: () => string } }} */ (
+  installed('etcd3/lib/test/util.js')
+);
+testProxy.address = () => `localhost:${testProxy.port}`;
 
 // Unlike grpc, grpc-js does not accept undefined options.
 const { Client } =
