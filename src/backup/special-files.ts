@@ -15,7 +15,7 @@ import {
 import { WRITE_COUNTER_FILE } from '../storage/write-counter.ts';
 import { toDiskError } from '../storage/disk-error.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
-import { COMMITTED_REPLACEMENTS } from '../storage/level-files.ts';
+import { COMMITTED_REPLACEMENTS } from '../storage/leveldb/files.ts';
 import { NODE_KEY_FILES } from '../storage/node-keys.ts';
 import { BackupError } from './backup-error.ts';
 

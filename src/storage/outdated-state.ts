@@ -7,7 +7,7 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../platform/replace-file.ts';
-import { DAMAGED_DIRECTORY, GUARDED_FILE, LEVELDB_CURRENT_FILE } from './level-files.ts';
+import { DAMAGED_DIRECTORY, GUARDED_FILE, LEVELDB_CURRENT_FILE } from './leveldb/files.ts';
 
 /** Whether a release without D7 was the last to open the state. Call this before the state is opened. */
 export async function isStateFromEarlierRelease(directory: string): Promise<boolean> {

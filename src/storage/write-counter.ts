@@ -18,7 +18,7 @@ import {
 } from 'node:fs';
 import { promisify } from 'node:util';
 import { utf8 } from '../base/bytes.ts';
-import { crc32c } from './level-encoding.ts';
+import { crc32c } from './leveldb/encoding.ts';
 
 export const WRITE_COUNTER_FILE = 'promised';
 

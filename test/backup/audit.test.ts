@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
-import { SafeLevelDb } from '../../src/storage/safe-level.ts';
+import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';

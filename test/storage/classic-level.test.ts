@@ -8,7 +8,7 @@ import {
   SafeLevelDb,
   LEVELDB_WRITE_BUFFER_BYTES,
   type RawLevelDb,
-} from '../../src/storage/safe-level.ts';
+} from '../../src/storage/leveldb/safe-level.ts';
 import { filesOf, openLevel } from './levels.ts';
 import { ALL_KEYS } from './records.ts';
 

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { beforeEach, expect, test } from 'vitest';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
-import { checkDirectoryUnlocked } from '../../src/storage/level-lock.ts';
+import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
 import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
 import { databaseFiles } from './records.ts';
@@ -19,7 +19,7 @@ let path: string;
 useTempDirectory((parent) => (path = join(parent, 'node')));
 beforeEach(() => createDataDirectory(path, DIRECTORY_CONTENT));
 
-function codeInAnotherProcess(file = 'level-lock', name = 'checkDirectoryUnlocked'): string {
+function codeInAnotherProcess(file = 'leveldb/lock', name = 'checkDirectoryUnlocked'): string {
   const program = `import('${BUILT}${file}.js').then(({ ${name} }) => ${name}(process.argv[1]))
     .then(() => 'free', ({ code }) => code).then((code) => process.stdout.write(code))`;
   return execFileSync(process.execPath, ['-e', program, path], { encoding: 'utf8' });

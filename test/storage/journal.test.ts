@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { readJournal } from '../../src/storage/journal.ts';
-import { maskedCrc32c } from '../../src/storage/level-encoding.ts';
+import { readJournal } from '../../src/storage/leveldb/journal.ts';
+import { maskedCrc32c } from '../../src/storage/leveldb/encoding.ts';
 
 const [FULL, FIRST] = [1, 2];
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { openNodeDatabase } from '../../../src/storage/databases.ts';
 import { DiskError } from '../../../src/storage/disk-error.ts';
-import { readJournal, recordsOfWrite } from '../../../src/storage/journal.ts';
+import { readJournal, recordsOfWrite } from '../../../src/storage/leveldb/journal.ts';
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
 import { FuzzInvariantError, type FuzzTarget, type FuzzVerdict } from '../target.ts';
 import { scanLogRange } from '../../../src/storage/log-database.ts';

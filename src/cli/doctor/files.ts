@@ -12,7 +12,7 @@ import {
   readKeysAndGenesis,
   type NodeKeysAndGenesis,
 } from '../../storage/data-directory.ts';
-import { checkDirectoryUnlocked } from '../../storage/level-lock.ts';
+import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { isStateFromEarlierRelease } from '../../storage/outdated-state.ts';

@@ -11,7 +11,7 @@ import { errorText } from '../../base/text.ts';
 import { PathError } from '../../platform/error-code.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { bestNativeEd25519 } from '../../platform/native-crypto.ts';
-import { checkDirectoryUnlocked } from '../../storage/level-lock.ts';
+import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
 import {
   readStateMachineName,
   STATE_MACHINE_NAME_FILE,

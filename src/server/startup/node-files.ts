@@ -14,7 +14,7 @@ import { SnapshotRangeTracker } from '../../replica/snapshots/snapshot-layout.ts
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import { checkNodeKeyListed } from '../../storage/data-directory.ts';
 import { DiskError } from '../../storage/disk-error.ts';
-import { DAMAGED_DIRECTORY } from '../../storage/level-files.ts';
+import { DAMAGED_DIRECTORY } from '../../storage/leveldb/files.ts';
 import { openNodeLog } from '../../storage/level-log.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
 import { dropIncompleteState } from '../../storage/restore-state.ts';

@@ -8,7 +8,7 @@ import {
   unsnappy,
   wellFormedPrefix,
   type LevelRecord,
-} from './level-encoding.ts';
+} from './encoding.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');

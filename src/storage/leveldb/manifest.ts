@@ -1,7 +1,7 @@
 /** Reads LevelDB's manifest: a journal whose writes are edits to the set of tables (LevelDB's db/version_edit.cc). */
 import { readJournal, type JournalWrite } from './journal.ts';
-import { LevelDbDecoder, nullOnRangeError } from './level-encoding.ts';
-import type { DataFiles } from './level-files.ts';
+import { LevelDbDecoder, nullOnRangeError } from './encoding.ts';
+import type { DataFiles } from './files.ts';
 
 const [COMPARATOR, JOURNAL, DELETED_TABLE, NEW_TABLE] = [1, 2, 6, 7];
 /** The fields that follow each tag of LevelDB's `enum Tag`. */

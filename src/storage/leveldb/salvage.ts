@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readJournal, recordsOfWrite } from './journal.ts';
-import type { LevelRecord } from './level-encoding.ts';
-import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type DataFiles } from './level-files.ts';
+import type { LevelRecord } from './encoding.ts';
+import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type DataFiles } from './files.ts';
 import { omitDroppedFiles } from './manifest.ts';
 import type { SafeLevelDb } from './safe-level.ts';
 import { LevelDbTable } from './tables.ts';

@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readJournal, recordsOfWrite } from './journal.ts';
-import type { LevelRecord } from './level-encoding.ts';
-import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type NumberedFile } from './level-files.ts';
+import type { LevelRecord } from './encoding.ts';
+import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type NumberedFile } from './files.ts';
 import { readManifest } from './manifest.ts';
 import { LevelDbTable } from './tables.ts';
 

@@ -16,14 +16,14 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
-import { maxOf } from '../base/collections.ts';
-import type { DatabaseSnapshot, DatabaseKeyRange } from '../machine/database.ts';
-import { syncDirectory } from '../platform/replace-file.ts';
+import { maxOf } from '../../base/collections.ts';
+import type { DatabaseSnapshot, DatabaseKeyRange } from '../../machine/database.ts';
+import { syncDirectory } from '../../platform/replace-file.ts';
 import { CheckedIterator, FailureLatch } from './checked-iterator.ts';
-import { listDatabaseFiles } from './level-files.ts';
-import type { LogBatch, DatabaseScanRange } from './log-database.ts';
+import { listDatabaseFiles } from './files.ts';
+import type { LogBatch, DatabaseScanRange } from '../log-database.ts';
 import { LevelDbSnapshotTracker } from './open-snapshots.ts';
-import type { StateIteratorOptions, SeekingIterator } from './restore-state.ts';
+import type { StateIteratorOptions, SeekingIterator } from '../restore-state.ts';
 
 export type RawLevelDb = ClassicLevel<Uint8Array, Uint8Array>;
 type LevelSnapshot = ReturnType<RawLevelDb['snapshot']>;

@@ -3,8 +3,8 @@
  * classic-level asks for it at the end of the range, which a page of a scan never reaches, or when the iterator is
  * aborted. So an iterator that is closed early is aborted first, and read once more.
  */
-import { errorCodes } from '../platform/error-code.ts';
-import type { SeekingIterator } from './restore-state.ts';
+import { errorCodes } from '../../platform/error-code.ts';
+import type { SeekingIterator } from '../restore-state.ts';
 
 type Rows = ReturnType<SeekingIterator['nextv']>;
 

@@ -6,7 +6,7 @@ import {
   RECORD_TYPE,
   wellFormedPrefix,
   type LevelRecord,
-} from './level-encoding.ts';
+} from './encoding.ts';
 
 const BLOCK_BYTES = 32_768;
 /** A fragment's header: its checksum, its length, and its type. */

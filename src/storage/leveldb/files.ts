@@ -19,7 +19,7 @@ import {
   symlink,
 } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncDirectory } from '../platform/replace-file.ts';
+import { syncDirectory } from '../../platform/replace-file.ts';
 
 /** LevelDB's file that names the current manifest. */
 export const LEVELDB_CURRENT_FILE = 'CURRENT';

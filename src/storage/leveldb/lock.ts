@@ -6,15 +6,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import type { ClassicLevel } from 'classic-level';
-import { shellQuote } from '../base/text.ts';
-import { errorCodes } from '../platform/error-code.ts';
+import { shellQuote } from '../../base/text.ts';
+import { errorCodes } from '../../platform/error-code.ts';
 import {
   DIRECTORY_LOCK_FILE,
   lockDirectoryInProcess,
   type InProcessDirectoryLock,
-} from './directory-claim.ts';
-import { DiskError, toDatabaseError } from './disk-error.ts';
-import { WRITE_COUNTER_FILE } from './write-counter.ts';
+} from '../directory-claim.ts';
+import { DiskError, toDatabaseError } from '../disk-error.ts';
+import { WRITE_COUNTER_FILE } from '../write-counter.ts';
 
 const LOCK_FILE = 'LOCK';
 
