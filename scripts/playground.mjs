@@ -25,11 +25,11 @@ const TYPES = {
 /** Writes the page into a folder. @param {string} directory */
 async function write(directory) {
   mkdirSync(directory, { recursive: true });
-  const page = join(root, 'src/tools/playground/page');
+  const page = join(root, 'scripts/playground/page');
   for (const name of ['index.html', 'playground.css'])
     copyFileSync(join(page, name), join(directory, name));
   const bundle = await rolldown({
-    input: join(root, 'dist/tools/playground/page/main.js'),
+    input: join(page, 'main.ts'),
     platform: 'browser',
     onLog(level, { message }) {
       throw new Error(`${level}: ${message}`);

@@ -27,6 +27,7 @@ const FORMAT = tool('format', 'prettier/bin/prettier.cjs', '--check', '--cache',
 const TSC = 'typescript/bin/tsc';
 const BUILD = tool('types and build of src', TSC, '-b');
 const SCRIPT_TYPES = tool('types of scripts and bench', TSC, '-p', 'scripts/tsconfig.json');
+const PAGE_TYPES = tool('types of the playground', TSC, '-p', 'scripts/playground/tsconfig.json');
 const TEST_TYPES = tool('types of tests and examples', TSC, '-p', 'test/tsconfig.json');
 
 /** The tests of the modules that need no Node.js. They start no process, and run no seed of the simulator. */
@@ -46,7 +47,7 @@ const UNIT_TESTS = [
   .concat('--exclude=test/client/writes/full-queue.test.ts');
 
 /** `npm test` leaves out these tests of tools and examples, unless its arguments name them. It runs `attack/judge`. */
-const TOOL_TESTS = ['attack/*.ts', 'examples/**', 'tools/playground/**'].map(
+const TOOL_TESTS = ['attack/*.ts', 'examples/**', 'playground/**'].map(
   (files) => `--exclude=test/${files}`,
 );
 
@@ -62,9 +63,9 @@ const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 const LONG = [
   script('seeds', 'sim', '--seeds', '46'),
   script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
-  // test/tools/simulator/load.test.ts has the seeds 1, 11 and 15.
+  // test/sim/load.test.ts has the seeds 1, 11 and 15.
   script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
-  // test/tools/simulator/censorship.test.ts has the seed 2.
+  // test/sim/censorship.test.ts has the seed 2.
   script('censorship seeds', 'sim', '--censorship', '--from', '3', '--seeds', '20'),
   script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
   script('mutants', 'mutants'),
@@ -103,7 +104,7 @@ if (filters.length > 0 || extent === 'unit') {
   // Tests of real processes often wait, so the other checks run beside them.
   await Promise.all([
     runTests(isAll ? [] : TOOL_TESTS),
-    runEach([SCRIPT_TYPES, ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT)]),
+    runEach([SCRIPT_TYPES, PAGE_TYPES, ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT)]),
   ]);
   if (isAll) for (const check of LONG) await checks.run(check, { inherit: true });
 }

@@ -29,7 +29,7 @@ import {
   type ProtocolParameters,
 } from '../src/consensus/model/configuration.ts';
 import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/equivocation.ts';
-import { makeEntry } from '../src/tools/simulator/make-entry.ts';
+import { makeEntry } from '../scripts/sim/simulator/make-entry.ts';
 import type {
   ClientId,
   ClusterId,

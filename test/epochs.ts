@@ -20,7 +20,7 @@ import { makeSigner } from '../src/crypto/sign.ts';
 import { encodeBody } from '../src/wire/body.ts';
 import { configurationDigest } from '../src/wire/change.ts';
 import { entryOn } from './fixtures-crypto.ts';
-import { makeEntry } from '../src/tools/simulator/make-entry.ts';
+import { makeEntry } from '../scripts/sim/simulator/make-entry.ts';
 
 /** The epochs that a new node knows: a genesis with this configuration. */
 export function epochsOf(configuration: Configuration): EpochHistory {

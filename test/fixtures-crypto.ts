@@ -24,7 +24,7 @@ import {
   GENESIS_DEFAULTS,
   type Configuration,
 } from '../src/consensus/model/configuration.ts';
-import { makeEntry } from '../src/tools/simulator/make-entry.ts';
+import { makeEntry } from '../scripts/sim/simulator/make-entry.ts';
 import {
   ZERO_HASH,
   type ClusterId,
@@ -54,8 +54,8 @@ import { encodeBody } from '../src/wire/body.ts';
 import { deriveClientId } from '../src/wire/configuration.ts';
 import { encodeEntryContent } from '../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../src/wire/request.ts';
-import { fakeEd25519, testSecretKey } from '../src/tools/simulator/fake-ed25519.ts';
-import { ProofVerifier } from '../src/tools/simulator/proof-verifier.ts';
+import { fakeEd25519, testSecretKey } from '../scripts/sim/simulator/fake-ed25519.ts';
+import { ProofVerifier } from '../scripts/sim/simulator/proof-verifier.ts';
 
 export { fakeEd25519, testSecretKey };
 

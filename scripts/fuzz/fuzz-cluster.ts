@@ -3,14 +3,14 @@ import fc, { type Arbitrary } from 'fast-check';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { simClientSecretKey } from '../../src/tools/simulator/clients/clients.ts';
-import { SimCluster } from '../../src/tools/simulator/cluster.ts';
+import { simClientSecretKey } from '../sim/simulator/clients/clients.ts';
+import { SimCluster } from '../sim/simulator/cluster.ts';
 import { fakeEd25519, testSecretKey } from '../../test/fixtures-crypto.ts';
 import { Random } from '../../src/base/random.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { toHex } from '../../src/base/bytes.ts';
 import type { SigningKeys } from './reseal.ts';
-import type { SimPlan } from '../../src/tools/simulator/plan.ts';
+import type { SimPlan } from '../sim/simulator/plan.ts';
 import { planOf } from './traffic.ts';
 import { NODE_RUNTIME } from '../sim/node-runtime.ts';
 

@@ -5,13 +5,13 @@
  */
 import { Random } from '../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
-import { randomSimPlan } from '../../src/tools/simulator/random-plan.ts';
+import { randomSimPlan } from '../sim/simulator/random-plan.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { SIM_SETTINGS_BY_PROTOCOL } from '../../src/tools/simulator/protocol-profiles.ts';
-import { FaultInjector } from '../../src/tools/simulator/faults.ts';
-import { nodeIdOfAddress } from '../../src/tools/simulator/network.ts';
-import { NO_PLAN_OVERRIDES, type SimPlan } from '../../src/tools/simulator/plan.ts';
-import { SimCluster } from '../../src/tools/simulator/cluster.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../sim/simulator/protocol-profiles.ts';
+import { FaultInjector } from '../sim/simulator/faults.ts';
+import { nodeIdOfAddress } from '../sim/simulator/network.ts';
+import { NO_PLAN_OVERRIDES, type SimPlan } from '../sim/simulator/plan.ts';
+import { SimCluster } from '../sim/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../sim/node-runtime.ts';
 
 export interface PeerFrame {

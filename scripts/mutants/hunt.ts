@@ -1,8 +1,8 @@
 /** Looks for a seed, and then for a scenario, that detects a mutant. It is bundled with the mutant's source. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
-import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
-import { runSeed, SimFailure } from '../../src/tools/simulator/run.ts';
+import { InvariantViolation } from '../sim/simulator/checkers/checker.ts';
+import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../sim/simulator/plan.ts';
+import { runSeed, SimFailure } from '../sim/simulator/run.ts';
 import { runScenario } from '../../test/scenario/run.ts';
 import { NODE_RUNTIME } from '../sim/node-runtime.ts';
 

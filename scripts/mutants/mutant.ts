@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from '../sim/simulator/plan.ts';
 import { parseScenario } from '../../test/scenario/language.ts';
 
 /**
@@ -36,13 +36,11 @@ export class MutantError extends Error {
 /** The text of each file, by its path below src. */
 export type SourceFiles = ReadonlyMap<string, string>;
 
-/** All sources except the simulator, which detects mutants, and the playground. */
 export function readSources(src: string): SourceFiles {
   const paths = readdirSync(src, { recursive: true, encoding: 'utf8' });
   const files = paths
     .filter((path) => path.endsWith('.ts'))
-    .map((path) => path.replaceAll('\\', '/'))
-    .filter((path) => !path.startsWith('tools/'));
+    .map((path) => path.replaceAll('\\', '/'));
   return new Map(files.map((file) => [file, readFileSync(join(src, file), 'utf8')]));
 }
 

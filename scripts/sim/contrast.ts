@@ -2,7 +2,7 @@
  * Attacks of one traitor on plain Raft, in clusters whose size lets Tangaroa tolerate one. Each names the closest
  * attacks on Tangaroa, which tolerates them under the same random faults.
  */
-import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from './simulator/plan.ts';
 
 /** Checkers of errors that others can see: two nodes that applied different entries, or a wrong answer. */
 export const VISIBLE_ERROR_CHECKERS: ReadonlySet<string> = new Set([

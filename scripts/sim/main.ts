@@ -4,13 +4,13 @@
  */
 import { parseArgs } from 'node:util';
 import { isProtocolName, PROTOCOL_NAMES, type ProtocolName } from '../../src/wire/protocol.ts';
-import { CHECKER_DESCRIPTIONS } from '../../src/tools/simulator/checkers/checker.ts';
-import { SIM_SETTINGS_BY_PROTOCOL } from '../../src/tools/simulator/protocol-profiles.ts';
-import { listAllAttacks } from '../../src/tools/simulator/adversary/random-plans.ts';
-import type { SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
-import { SIM_FEATURES } from '../../src/tools/simulator/features.ts';
+import { CHECKER_DESCRIPTIONS } from './simulator/checkers/checker.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './simulator/protocol-profiles.ts';
+import { listAllAttacks } from './simulator/adversary/random-plans.ts';
+import type { SimPlanOverrides } from './simulator/plan.ts';
+import { SIM_FEATURES } from './simulator/features.ts';
 import { reportContrast } from './contrast-report.ts';
-import { currentAttackName } from '../../src/tools/simulator/adversary/former-names.ts';
+import { currentAttackName } from './simulator/adversary/former-names.ts';
 import { compileScript, isScriptPath, ScriptError } from '../attack/script-file.ts';
 import { jsonOutputProblem, runManySeeds } from './many-seeds.ts';
 import { scriptVerdicts, unrepeatableScriptWarnings } from './run-scripted.ts';

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolveTypedPath } from '../attack/script-file.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
-import type { SimRunResult } from '../../src/tools/simulator/run.ts';
+import type { SimRunResult } from './simulator/run.ts';
 import { scriptVerdicts, seedsWithEffect } from './run-scripted.ts';
 import { SeedWorker, type SeedFailure, type SimJob } from './seed-worker.ts';
 import { RULES_LEGEND, summarizeRuns } from './summary.ts';

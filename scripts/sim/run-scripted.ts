@@ -1,9 +1,9 @@
 /** Runs seeds in which traitors follow attack scripts (docs/attacks.md). */
 import { loadScript, ScriptError, type CompiledScript } from '../attack/script-file.ts';
-import type { ScriptHooks } from '../../src/tools/simulator/adversary/script-api.ts';
-import type { SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
-import { formatReplayCommand, runSeed, type SimRunResult } from '../../src/tools/simulator/run.ts';
-import type { SimCluster } from '../../src/tools/simulator/cluster.ts';
+import type { ScriptHooks } from './simulator/adversary/script-api.ts';
+import type { SimPlanOverrides } from './simulator/plan.ts';
+import { formatReplayCommand, runSeed, type SimRunResult } from './simulator/run.ts';
+import type { SimCluster } from './simulator/cluster.ts';
 import { NODE_RUNTIME } from './node-runtime.ts';
 
 export interface ScriptWatchers {

@@ -3,12 +3,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { ScriptError, type CompiledScript } from '../attack/script-file.ts';
-import type { SimPlanOverrides } from '../../src/tools/simulator/plan.ts';
+import type { SimPlanOverrides } from './simulator/plan.ts';
 import {
   formatReplayCommand,
   SimFailure,
   type SimRunResult,
-} from '../../src/tools/simulator/run.ts';
+} from './simulator/run.ts';
 import { createHookMarker, hungHookError, markHook, watchHooks } from './hook-watchdog.ts';
 import { runScripted, type ScriptWatchers } from './run-scripted.ts';
 import { shrink } from './shrink.ts';

@@ -1,8 +1,8 @@
 /** Simplifies a failing seed: leaves out features while the same checker still fails. */
-import type { SimPlanOverrides, SimPlan } from '../../src/tools/simulator/plan.ts';
-import { SIM_FEATURES } from '../../src/tools/simulator/features.ts';
-import { randomSimPlan } from '../../src/tools/simulator/random-plan.ts';
-import { SimFailure } from '../../src/tools/simulator/run.ts';
+import type { SimPlanOverrides, SimPlan } from './simulator/plan.ts';
+import { SIM_FEATURES } from './simulator/features.ts';
+import { randomSimPlan } from './simulator/random-plan.ts';
+import { SimFailure } from './simulator/run.ts';
 
 export interface ShrunkRun {
   readonly fixed: SimPlanOverrides;

@@ -1,5 +1,5 @@
 /** Summarizes the events of many seeds, so that a run without events is noticed. */
-import type { SimRunResult } from '../../src/tools/simulator/run.ts';
+import type { SimRunResult } from './simulator/run.ts';
 
 export function summarizeRuns(outcomes: readonly SimRunResult[], seconds: number): string {
   const sum = (of: (outcome: SimRunResult) => number): number =>

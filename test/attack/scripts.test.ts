@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { compileScript } from '../../scripts/attack/script-file.ts';
-import { NO_PLAN_OVERRIDES } from '../../src/tools/simulator/plan.ts';
-import { SIM_FEATURES } from '../../src/tools/simulator/features.ts';
+import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
+import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../src/wire/protocol.ts';
 import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
 import { attackOfScript } from '../../scripts/attack/script-attack.ts';
@@ -16,7 +16,7 @@ import {
   RAFT_MESSAGES,
   REPLIES,
   TANGAROA_MESSAGES,
-} from '../../src/tools/simulator/adversary/script-shapes.ts';
+} from '../../scripts/sim/simulator/adversary/script-shapes.ts';
 import { STATEMENT_KINDS } from '../../src/consensus/model/statement.ts';
 import {
   runScripted,

@@ -56,7 +56,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   // These are names of attacks, reports and changes. The other exceptions come from RFC 9266, etcdctl, transactions
   // and outcomes.
   const names = sourceOf(
-    'src/tools/simulator',
+    'scripts/sim/simulator',
     'scripts/attack',
     'bench/reports',
     'test/scenario/files',

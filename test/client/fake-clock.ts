@@ -1,6 +1,6 @@
 /** A clock that only advances when a test moves it. Between two events, all pending promises run. */
 import type { ClientClock } from '../../src/client/ports.ts';
-import { VirtualTimeScheduler } from '../../src/tools/simulator/scheduler.ts';
+import { VirtualTimeScheduler } from '../../scripts/sim/simulator/scheduler.ts';
 
 /** Resolves when all promises that do not need time have run. */
 function settled(): Promise<void> {

@@ -8,7 +8,7 @@ import { errorResult } from '../../src/machine/error-result.ts';
 import {
   KeyValueModel,
   type KeyValueModelOutcome,
-} from '../../src/tools/simulator/checkers/model.ts';
+} from '../../scripts/sim/simulator/checkers/model.ts';
 
 export interface FakeExecutionResult {
   readonly index: number;

@@ -8,16 +8,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { Random } from '../../src/base/random.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { EtcdResponseChecker } from '../../src/tools/simulator/checkers/etcd-answers.ts';
-import { EtcdHistoryChecker } from '../../src/tools/simulator/checkers/etcd-history.ts';
-import type { SimEtcdClientDeps } from '../../src/tools/simulator/etcd/checked-call.ts';
-import type { SimEtcdServer } from '../../src/tools/simulator/etcd/server.ts';
-import { toEtcdKeyRange, toEtcdModelEvent } from '../../src/tools/simulator/etcd/messages.ts';
+import { EtcdResponseChecker } from '../../scripts/sim/simulator/checkers/etcd-answers.ts';
+import { EtcdHistoryChecker } from '../../scripts/sim/simulator/checkers/etcd-history.ts';
+import type { SimEtcdClientDeps } from '../../scripts/sim/simulator/etcd/checked-call.ts';
+import type { SimEtcdServer } from '../../scripts/sim/simulator/etcd/server.ts';
+import { toEtcdKeyRange, toEtcdModelEvent } from '../../scripts/sim/simulator/etcd/messages.ts';
 import {
   ALL_WORKLOAD_KEYS,
   EtcdWorkloadClient,
-} from '../../src/tools/simulator/etcd/workload-client.ts';
-import { EtcdWatchClient } from '../../src/tools/simulator/etcd/watcher.ts';
+} from '../../scripts/sim/simulator/etcd/workload-client.ts';
+import { EtcdWatchClient } from '../../scripts/sim/simulator/etcd/watcher.ts';
 import { startLyingNode } from './lying-node.ts';
 import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
 import { recordWriteOrder, RealEtcdEndpoint } from './real-endpoint.ts';

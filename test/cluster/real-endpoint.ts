@@ -8,10 +8,10 @@ import { EtcdError } from '../../src/etcd/api/errors.ts';
 import { messageFromJson } from '../../src/etcd/api/messages/from-json.ts';
 import { messageToJson } from '../../src/etcd/api/messages/json.ts';
 import { GRPC_STATUS } from '../../src/etcd/api/status.ts';
-import type { ObservedEtcdServer } from '../../src/tools/simulator/checkers/etcd-answers.ts';
-import type { EtcdHistoryChecker } from '../../src/tools/simulator/checkers/etcd-history.ts';
-import type { EtcdModelItem } from '../../src/tools/simulator/checkers/etcd-model.ts';
-import type { SimEtcdServer, SimEtcdStream } from '../../src/tools/simulator/etcd/server.ts';
+import type { ObservedEtcdServer } from '../../scripts/sim/simulator/checkers/etcd-answers.ts';
+import type { EtcdHistoryChecker } from '../../scripts/sim/simulator/checkers/etcd-history.ts';
+import type { EtcdModelItem } from '../../scripts/sim/simulator/checkers/etcd-model.ts';
+import type { SimEtcdServer, SimEtcdStream } from '../../scripts/sim/simulator/etcd/server.ts';
 import { grpcFrame, GrpcClient, type GrpcStatus } from '../etcd/api/grpc-client.ts';
 
 type Served = ObservedEtcdServer & Pick<SimEtcdServer, 'call' | 'stream'>;

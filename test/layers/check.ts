@@ -18,18 +18,44 @@ const IMPORT =
 const VERIFIED_CAST =
   /\bas\s+(?:unknown\s+as\s+)?[^;(){}=]*?\bVerified\s*<|<\s*Verified\s*<[^;]*>\s*[\w(]/u;
 
+/** The product, and the tools that also run in a browser. */
+const MODULE_FOLDERS = ['src', 'scripts/playground', SIMULATOR_MODULE];
+const OTHER_FOLDERS = ['bench', 'examples', 'scripts'];
+
 /** Returns one line for each error, sorted by file: `file: the error`. */
 export function checkModules(root: string): string[] {
-  const source = join(root, 'src');
-  return readdirSync(source, { recursive: true, encoding: 'utf8' })
-    .map((path) => path.split(sep).join('/'))
-    .filter((path) => path.endsWith('.ts'))
+  return checkFolders(root, MODULE_FOLDERS, checkFile);
+}
+
+/** Tests may use the tools, so the tools must not use the tests. */
+export function importsFromTests(root: string): string[] {
+  return checkFolders(root, OTHER_FOLDERS, (path, text) =>
+    importsOf(text)
+      .filter((specifier) => specifier.startsWith('.') && resolve(path, specifier).startsWith('test/'))
+      .map((specifier) => `imports ${specifier}`),
+  );
+}
+
+function checkFolders(
+  root: string,
+  folders: readonly string[],
+  check: (path: string, text: string) => string[],
+): string[] {
+  return folders
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
+        (path) => `${folder}/${path.split(sep).join('/')}`,
+      ),
+    )
+    .filter((path) => /\.(?:ts|m?js)$/u.test(path))
     .sort()
     .flatMap((path) =>
-      checkFile(path, readFileSync(join(source, path), 'utf8')).map(
-        (finding) => `src/${path}: ${finding}`,
-      ),
+      check(path, readFileSync(join(root, path), 'utf8')).map((finding) => `${path}: ${finding}`),
     );
+}
+
+function resolve(importer: string, specifier: string): string {
+  return posix.join(posix.dirname(importer), specifier);
 }
 
 /** Setting a variable is allowed, reading one is not. */
@@ -62,9 +88,9 @@ function checkPure(code: string): string[] {
   ];
 }
 
-/** The module of a path below src/ (without its suffix), or null. */
+/** The module of a path in the repository, or null. */
 function moduleOf(path: string): string | null {
-  const name = path.replace(/\.ts$/u, '');
+  const name = path.replace(/^src\/|\.ts$/gu, '');
   const modules = Object.keys(MODULES).filter(
     (module) => name === module || name.startsWith(`${module}/`),
   );
@@ -80,9 +106,8 @@ function checkImport(path: string, module: string, specifier: string): string[] 
   const own = MODULES[module];
   if (own === undefined) return [];
   if (specifier.startsWith('.')) {
-    const target = posix.normalize(posix.join(posix.dirname(path), specifier));
-    const other = target.startsWith('..') ? null : moduleOf(target);
-    if (other === null) return [`imports ${specifier}, which is outside src/`];
+    const other = moduleOf(resolve(path, specifier));
+    if (other === null) return [`imports ${specifier}, which is in no module`];
     return other === module || own.imports.includes(other)
       ? []
       : [`imports ${other} (${specifier})`];

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { checkModules } from './check.ts';
+import { checkModules, importsFromTests } from './check.ts';
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -10,10 +10,12 @@ test('the sources follow the rules for modules', () => {
 
 test('the check finds each error in a test folder', () => {
   expect(checkModules(here('../fixtures/modules'))).toEqual([
+    'scripts/playground/files.ts: imports node:fs, which only modules on Node may',
+    'scripts/sim/simulator/clock.ts: reads the clock (Date)',
     'src/attic/lost.ts: belongs to no module',
     'src/base/chance.ts: draws random numbers (Math.random)',
     'src/base/clock.ts: reads the clock (Date)',
-    'src/base/outside.ts: imports ../../../../layers/check.ts, which is outside src/',
+    'src/base/outside.ts: imports ../../../../layers/check.ts, which is in no module',
     'src/base/upwards.ts: imports consensus/model (../consensus/model/ids.ts)',
     'src/client/late.ts: imports machine (../machine/session.ts)',
     'src/machine/package.ts: imports the package classic-level',
@@ -21,5 +23,11 @@ test('the check finds each error in a test folder', () => {
     'src/replica/sideways.ts: imports server (../server/open.ts)',
     'src/server/open.ts: reads arguments or environment, only cli/ may',
     'src/wire/builtin.ts: imports node:crypto, which only modules on Node may',
+  ]);
+});
+
+test('the check finds a tool that imports from the tests', () => {
+  expect(importsFromTests(here('../fixtures/modules'))).toEqual([
+    'bench/main.ts: imports ../test/support.ts',
   ]);
 });

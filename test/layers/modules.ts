@@ -35,7 +35,7 @@ const HOST = [
   'machine',
 ];
 
-/** The modules by path below src/. A file belongs to the longest matching path. */
+/** The modules by their paths, without `src/`. A file belongs to the longest matching path. */
 export const MODULES: Readonly<Record<string, ModuleRule>> = {
   base: { imports: [], packages: [] },
   'consensus/model': { imports: ['base'], packages: [] },
@@ -126,7 +126,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: [],
   },
   // Whole clusters in one process, for tests and demonstrations. No node needs it.
-  'tools/simulator': {
+  'scripts/sim/simulator': {
     imports: [
       ...HOST,
       'etcd/machine',
@@ -140,13 +140,13 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: ['memory-level'],
   },
   // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.
-  'tools/simulator/etcd': {
-    imports: [...HOST, 'etcd/machine', 'etcd/api', 'etcd/gateway', 'server', 'tools/simulator'],
+  'scripts/sim/simulator/etcd': {
+    imports: [...HOST, 'etcd/machine', 'etcd/api', 'etcd/gateway', 'server', 'scripts/sim/simulator'],
     packages: [],
   },
   // A page that shows simulated clusters.
-  'tools/playground': {
-    imports: [...HOST, 'monitoring/dashboard', 'tools/simulator'],
+  'scripts/playground': {
+    imports: [...HOST, 'monitoring/dashboard', 'scripts/sim/simulator'],
     packages: [],
   },
   cli: {
@@ -184,6 +184,6 @@ export const NODE_JS_MODULES: readonly string[] = [
 /** The only module that may make a `Verified<T>` (convention 2). */
 export const VERIFIER_MODULE = 'crypto';
 /** The simulator's traitors lie to their own cores, so they may also mark values as verified. */
-export const SIMULATOR_MODULE = 'tools/simulator';
+export const SIMULATOR_MODULE = 'scripts/sim/simulator';
 /** The only module that may read arguments and the environment (convention 9). */
 export const CLI_MODULE = 'cli';

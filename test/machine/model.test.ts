@@ -6,7 +6,7 @@ import type { ReplicatedStateMachine, RequestToExecute } from '../../src/machine
 import {
   KeyValueModel,
   type KeyValueModelRequest,
-} from '../../src/tools/simulator/checkers/model.ts';
+} from '../../scripts/sim/simulator/checkers/model.ts';
 import { commands, fewKeys, fewValues } from './arbitraries.ts';
 import {
   ALICE,

@@ -24,7 +24,7 @@ import {
   encodeQuery,
   type SimQuery,
   type SimQueryResult,
-} from '../../src/tools/simulator/queries.ts';
+} from '../../scripts/sim/simulator/queries.ts';
 
 export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');

@@ -8,7 +8,7 @@ import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { RecoveredState, StoreRecord } from '../../src/consensus/model/record.ts';
-import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
 import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
 import { idOf, type MessageFilter, type SentMessage } from '../consensus/tangaroa/cores.ts';
 import type { TestNode } from '../consensus/tangaroa/node.ts';

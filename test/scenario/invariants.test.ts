@@ -1,7 +1,7 @@
 /** Tests that the invariants of scenarios can fail. The checkers have their own tests. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
 import { makeTestCluster } from '../fixtures-crypto.ts';
 import { ScenarioInvariants } from './invariants.ts';
 

@@ -6,7 +6,7 @@ import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { InvariantViolation } from '../../src/tools/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
 import { parseScenario } from './language.ts';
 import { runScenario } from './run.ts';
 

@@ -11,7 +11,7 @@ import {
 } from '../../src/server/membership.ts';
 import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../changes.ts';
 import { entryOn, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
-import { SimNodeKeys } from '../../src/tools/simulator/node/keys.ts';
+import { SimNodeKeys } from '../../scripts/sim/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });
 const [self] = cluster.nodes;

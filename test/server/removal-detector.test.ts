@@ -18,7 +18,7 @@ import {
   testSecretKey,
 } from '../fixtures-crypto.ts';
 import { SteppedClock } from '../network/harness.ts';
-import { SimNodeKeys } from '../../src/tools/simulator/node/keys.ts';
+import { SimNodeKeys } from '../../scripts/sim/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 1 });
 const { configuration, context, ed25519 } = cluster;

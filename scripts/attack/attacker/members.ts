@@ -12,16 +12,16 @@ import {
   tangaroaReplicaFactory,
   type ReplicaFactory,
 } from '../../../src/server/protocols.ts';
-import { TraitorCoordinator } from '../../../src/tools/simulator/adversary/coordination.ts';
-import { getAttackByName } from '../../../src/tools/simulator/adversary/catalogue.ts';
-import type { AttackScheduler } from '../../../src/tools/simulator/adversary/base-traitor.ts';
-import { Traitor } from '../../../src/tools/simulator/adversary/traitor.ts';
-import { getRaftAttackByName } from '../../../src/tools/simulator/raft/adversary/catalogue.ts';
-import { ObservedRaftTraffic } from '../../../src/tools/simulator/raft/adversary/observed-traffic.ts';
+import { TraitorCoordinator } from '../../sim/simulator/adversary/coordination.ts';
+import { getAttackByName } from '../../sim/simulator/adversary/catalogue.ts';
+import type { AttackScheduler } from '../../sim/simulator/adversary/base-traitor.ts';
+import { Traitor } from '../../sim/simulator/adversary/traitor.ts';
+import { getRaftAttackByName } from '../../sim/simulator/raft/adversary/catalogue.ts';
+import { ObservedRaftTraffic } from '../../sim/simulator/raft/adversary/observed-traffic.ts';
 import {
   RaftTraitor,
   tryDecodeRaftMessage,
-} from '../../../src/tools/simulator/raft/adversary/traitor.ts';
+} from '../../sim/simulator/raft/adversary/traitor.ts';
 import { HaltedError } from '../../../src/storage/log-errors.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
 import { createWireContext } from '../../../src/wire/context.ts';

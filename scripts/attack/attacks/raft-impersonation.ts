@@ -2,12 +2,12 @@
  * In plain Raft, nodes trust everything that arrives over a member's link, even messages in the name of other members.
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { RatePacer } from '../../../src/tools/simulator/adversary/pace.ts';
-import { sendEntriesAsCommitted } from '../../../src/tools/simulator/raft/adversary/attacks/fraudulent-election.ts';
+import { RatePacer } from '../../sim/simulator/adversary/pace.ts';
+import { sendEntriesAsCommitted } from '../../sim/simulator/raft/adversary/attacks/fraudulent-election.ts';
 import type {
   RaftAttackDescriptor,
   RaftTraitor,
-} from '../../../src/tools/simulator/raft/adversary/traitor.ts';
+} from '../../sim/simulator/raft/adversary/traitor.ts';
 import { forgedRequest } from '../attacker/forgeries.ts';
 
 const PER_SECOND = 2.5;

@@ -4,7 +4,7 @@ import { isReadCommand } from '../../../src/client/answers.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
-import { KeyValueModel } from '../../../src/tools/simulator/checkers/model.ts';
+import { KeyValueModel } from '../../sim/simulator/checkers/model.ts';
 import type { ClientHistory, LoadAnswer } from './history.ts';
 import { sendWarmUpOperations } from './warm-up.ts';
 import { loadRecordKey, loadSequence } from './workload.ts';

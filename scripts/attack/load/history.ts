@@ -18,7 +18,7 @@ import type { Value } from '../../../src/key-value/value.ts';
 import type {
   KeyValueModel,
   KeyValueModelItem,
-} from '../../../src/tools/simulator/checkers/model.ts';
+} from '../../sim/simulator/checkers/model.ts';
 import { LOAD_TTL_MS } from './workload.ts';
 
 export type LoadAnswer = AnswerByCommandType[KeyValueCommand['type']];

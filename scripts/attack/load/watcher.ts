@@ -7,7 +7,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
-import { KeyValueModel } from '../../../src/tools/simulator/checkers/model.ts';
+import { KeyValueModel } from '../../sim/simulator/checkers/model.ts';
 import { sendLoadCommand } from './client.ts';
 import type { TimeInterval } from './figures.ts';
 import type { ClientHistory, LoadAnswer } from './history.ts';

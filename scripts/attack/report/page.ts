@@ -2,7 +2,7 @@
 import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
 import { element, type Markup } from '../../../bench/html/svg.ts';
 import { formatHostInfo } from '../../../bench/host/info.ts';
-import { currentAttackName } from '../../../src/tools/simulator/adversary/former-names.ts';
+import { currentAttackName } from '../../sim/simulator/adversary/former-names.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard, type AttackCardData } from './card.ts';
 import { RESULT_COLUMNS } from './columns.ts';

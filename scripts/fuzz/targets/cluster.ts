@@ -4,9 +4,9 @@
  * honest parties, and an answer for every honest client.
  */
 import { Random } from '../../../src/base/random.ts';
-import { assertLiveness, hasClusterConverged } from '../../../src/tools/simulator/liveness.ts';
-import { NO_NETWORK_FAULTS } from '../../../src/tools/simulator/network.ts';
-import { SimCluster } from '../../../src/tools/simulator/cluster.ts';
+import { assertLiveness, hasClusterConverged } from '../../sim/simulator/liveness.ts';
+import { NO_NETWORK_FAULTS } from '../../sim/simulator/network.ts';
+import { SimCluster } from '../../sim/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../../sim/node-runtime.ts';
 import { otherFuzzCluster, otherClusterPlan } from '../fuzz-cluster.ts';
 import { BYTE_MUTATIONS } from '../mutate.ts';

@@ -15,7 +15,7 @@ import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { encodeCommand, type KeyValueCommand } from '../../../src/key-value/command.ts';
 import type { KeyValueResult } from '../../../src/key-value/result.ts';
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
-import { KeyValueModel } from '../../../src/tools/simulator/checkers/model.ts';
+import { KeyValueModel } from '../../../scripts/sim/simulator/checkers/model.ts';
 import { makeAttackResult } from '../reports.ts';
 import { LEADER_ATTACK, load, makeRound } from '../rounds.ts';
 import { HARMS, typeOf, type Decoded, type Harm, type Tamper } from './harms.ts';

@@ -9,7 +9,7 @@ import type { GetAnswer, PutOptions } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { clientError } from '../../../src/client/error-messages.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
-import { KeyValueModel } from '../../../src/tools/simulator/checkers/model.ts';
+import { KeyValueModel } from '../../../scripts/sim/simulator/checkers/model.ts';
 import { makeAttackResult } from '../reports.ts';
 import { LEADER_ATTACK, load, makeRound } from '../rounds.ts';
 

@@ -13,14 +13,14 @@ import { createRaft } from '../../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import { raftHasher } from '../../../src/consensus/raft/entry-hash.ts';
 import type { RaftOptions, RaftState } from '../../../src/consensus/raft/state.ts';
-import type { InvariantChecker } from '../../../src/tools/simulator/checkers/checker.ts';
+import type { InvariantChecker } from '../../../scripts/sim/simulator/checkers/checker.ts';
 import {
   LeaderAppendOnlyChecker,
   ElectionSafetyChecker,
   LeaderCompletenessChecker,
   LogMatchingChecker,
   StateMachineSafetyChecker,
-} from '../../../src/tools/simulator/raft/checkers/figure-3.ts';
+} from '../../../scripts/sim/simulator/raft/checkers/figure-3.ts';
 import { makeConfiguration } from '../tangaroa/cluster.ts';
 import {
   CoreHarness,

@@ -1,4 +1,4 @@
-/** S1 and S5 in one core: closed links, and slow leaders. `test/tools/simulator/slow-leader.test.ts` has the bounds for clusters. */
+/** S1 and S5 in one core: closed links, and slow leaders. `test/sim/slow-leader.test.ts` has the bounds for clusters. */
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';

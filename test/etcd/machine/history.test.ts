@@ -15,7 +15,7 @@ import {
   toAbbreviatedText,
   type EtcdModelItem,
   type EtcdModelState,
-} from '../../../src/tools/simulator/checkers/etcd-model.ts';
+} from '../../../scripts/sim/simulator/checkers/etcd-model.ts';
 import { EtcdMachineFixture, singleKey, put, range, txn } from './support.ts';
 
 const names = fc.constantFrom('a', 'b', 'ba', 'c');

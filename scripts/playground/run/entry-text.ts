@@ -1,0 +1,74 @@
+/**
+ * Describes entries, commands and results in a few words. The descriptions contain client input, which the page only
+ * ever renders as plain text.
+ */
+import { fromUtf8, toHex } from '../../../src/base/bytes.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
+import type { ClientRequest } from '../../../src/consensus/model/request.ts';
+import { decodeCommand, type KeyValueCommand } from '../../../src/key-value/command.ts';
+import { decodeResult } from '../../../src/key-value/result.ts';
+import type { Value } from '../../../src/key-value/value.ts';
+
+function textOf(value: Value): string {
+  if (typeof value === 'bigint') return value.toString();
+  return fromUtf8(value) ?? toHex(value);
+}
+
+function commandText(command: KeyValueCommand): string {
+  switch (command.type) {
+    case 'put':
+      return `${textOf(command.key)}=${textOf(command.value)}`;
+    case 'get':
+      return `${textOf(command.key)}?`;
+    case 'increment':
+      return `${textOf(command.key)}+${command.by}`;
+    case 'delete':
+      return `${textOf(command.key)}=∅`;
+    case 'scan':
+      return 'scan';
+    case 'transaction':
+      return 'transaction';
+  }
+}
+
+export function describeClientRequest({ commands }: ClientRequest): string {
+  return commands
+    .map((bytes) => {
+      const decoded = decodeCommand(bytes);
+      return decoded.ok ? commandText(decoded.value) : 'unreadable';
+    })
+    .join(', ');
+}
+
+export function describeLogEntry({ header, content }: Entry): string {
+  switch (content.kind) {
+    case 'configuration':
+      return header.index === 1 ? 'start' : 'nodes';
+    case 'checkpoint':
+      return 'snapshot';
+    case 'term':
+      return 'votes';
+    case 'batch':
+      return content.requests.length === 0
+        ? 'no-op'
+        : content.requests.map(describeClientRequest).join(', ');
+    case 'malformed':
+      return 'unreadable';
+  }
+}
+
+export function describeCommandResult(bytes: Uint8Array): string {
+  const decoded = decodeResult(bytes);
+  if (!decoded.ok) return 'unreadable';
+  const { value } = decoded;
+  switch (value.type) {
+    case 'get':
+      return value.found === null ? 'nothing there' : textOf(value.found.value);
+    case 'increment':
+      return value.value.toString();
+    case 'error':
+      return `refused: ${value.code}`;
+    default:
+      return 'done';
+  }
+}

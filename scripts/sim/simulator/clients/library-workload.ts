@@ -1,0 +1,125 @@
+/**
+ * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
+ * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9).
+ */
+import type { TangaroaClient } from '../../../../src/client/client.ts';
+import { TangaroaError } from '../../../../src/client/errors.ts';
+import { verifyReceipt } from '../../../../src/client/receipt-proof.ts';
+import type { ClientId, Epoch } from '../../../../src/consensus/model/ids.ts';
+import type { CounterLinearizabilityChecker } from '../checkers/counters.ts';
+import { InvariantViolation } from '../checkers/checker.ts';
+import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import type { HonestSimClient } from './client.ts';
+import type { SimClientEnvironment } from './environment.ts';
+import { openClientInSimulator } from './library.ts';
+import { WatchWorkload } from './watch-workload.ts';
+
+const COUNTERS = 2;
+/**
+ * The mean pause between two calls of a program that also watches keys. It is short so that the watched keys change
+ * often.
+ */
+const WATCHING_MS = 80;
+/** Longer than any run, because every call must be answered. */
+const TIMEOUT_MS = 3_600_000;
+/**
+ * R2: the timeout of a call that asks for a receipt. It is short because the call may never succeed if voters lack the
+ * entry.
+ */
+const RECEIPT_MS = 3_000;
+
+export class LibraryWorkloadClient implements HonestSimClient {
+  readonly id: ClientId;
+  readonly #world: SimClientEnvironment;
+  readonly #counters: CounterLinearizabilityChecker;
+  /** Null if the program watches nothing. */
+  readonly #watchWorkload: WatchWorkload | null;
+  #library: TangaroaClient | null = null;
+  #isPaused = false;
+  #inFlight = 0;
+  answered = 0;
+
+  constructor(id: ClientId, world: SimClientEnvironment, counters: CounterLinearizabilityChecker) {
+    this.id = id;
+    this.#world = world;
+    this.#counters = counters;
+    this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(world);
+  }
+
+  get idle(): boolean {
+    return this.#inFlight === 0 && this.#watchWorkload?.isUpToDate !== false;
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (this.#library === null) {
+      this.#library = openClientInSimulator(this.id, this.#world);
+      this.#watchWorkload?.watchAll(this.#library);
+    }
+    this.#scheduleNext(this.#library);
+  }
+
+  /** `follow` and `receive` do nothing, because the library handles epochs and replies itself. */
+  follow(): void {}
+  receive(): void {}
+
+  #scheduleNext(library: TangaroaClient): void {
+    const { scheduler, random, plan } = this.#world;
+    const thinkMsMax = this.#watchWorkload === null ? plan.thinkMsMax : WATCHING_MS;
+    scheduler.after(random.below(2 * thinkMsMax), () => {
+      if (this.#isPaused) return;
+      this.#inFlight++;
+      this.#call(library).then(
+        () => {
+          this.#inFlight--;
+          this.#scheduleNext(library);
+        },
+        // Rethrow in a scheduler event, so that the run fails instead of leaving an unhandled rejection.
+        (error: unknown) =>
+          scheduler.after(0, () => {
+            throw error;
+          }),
+      );
+    });
+  }
+
+  async #call(library: TangaroaClient): Promise<void> {
+    const { random, plan } = this.#world;
+    if (this.#watchWorkload !== null && random.chance(1, 2)) {
+      await this.#watchWorkload.call(library, TIMEOUT_MS);
+      this.answered++;
+      return;
+    }
+    const key = `counted ${random.below(COUNTERS)}`;
+    const receipt = plan.receipts && random.chance(1, 4);
+    const options = { receipt, timeoutMs: receipt ? RECEIPT_MS : TIMEOUT_MS };
+    const isRead = random.chance(1, 2);
+    const check = isRead ? this.#counters.reads(key) : this.#counters.increments(key);
+    try {
+      const answer = await (isRead
+        ? library.get(key, options)
+        : library.increment(key, 1n, options));
+      check(typeof answer.value === 'bigint' ? answer.value : 0n);
+      if (answer.receipt !== undefined) this.#verify(answer.receipt);
+      this.answered++;
+    } catch (error) {
+      if (!(error instanceof TangaroaError)) throw error;
+      if (!receipt) throw new InvariantViolation('answers', `a call fails: ${error.message}`);
+    }
+  }
+
+  #verify(receipt: string): void {
+    const { genesis, context, history } = this.#world;
+    const deps = { digest: context.digest, ed25519 };
+    const verdict = verifyReceipt(receipt, genesis, deps, history.proofsAfter(0 as Epoch));
+    if (!verdict.ok)
+      throw new InvariantViolation(
+        'receipts',
+        `a client got an invalid receipt: ${JSON.stringify(verdict)}`,
+      );
+  }
+}

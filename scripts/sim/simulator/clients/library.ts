@@ -1,0 +1,109 @@
+/**
+ * Runs the real client library in a simulated cluster. Its frames cross the simulated network, and its time is virtual.
+ */
+import { TangaroaClient } from '../../../../src/client/client.ts';
+import type { ClientClock, Connection, ConnectionEvents } from '../../../../src/client/ports.ts';
+import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
+import type { NodeToClientMessage } from '../../../../src/consensus/model/message.ts';
+import { HandshakeAcceptor } from '../../../../src/crypto/acceptor.ts';
+import { decodeClientMessage, encodeNodeToClientMessage } from '../../../../src/wire/client.ts';
+import { decodeHandshake, encodeHandshake } from '../../../../src/wire/handshake.ts';
+import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import type { SimClientEnvironment } from './environment.ts';
+
+/** The delay of each handshake frame. These frames arrive in order, and none is lost. */
+const HANDSHAKE_MS = 2;
+
+export function simulatedClientClock(world: SimClientEnvironment): ClientClock {
+  const { scheduler } = world;
+  return {
+    monotonicMs: () => scheduler.nowMs,
+    wallMs: () => world.wallMs(),
+    defer: (callback) => scheduler.after(0, callback),
+    every: (intervalMs, callback) => {
+      let isOver = false;
+      const turn = (): void => {
+        if (isOver) return;
+        callback();
+        scheduler.after(intervalMs, turn);
+      };
+      scheduler.after(intervalMs, turn);
+      return () => (isOver = true);
+    },
+  };
+}
+
+export function openClientInSimulator(id: ClientId, world: SimClientEnvironment): TangaroaClient {
+  const { genesis, random, context } = world;
+  /** The newest connection to each node that has accepted one. */
+  const links = new Map<NodeId, ConnectionEvents>();
+  world.clients.receiveFor(id, {
+    receive: (from: NodeId, message: NodeToClientMessage) =>
+      links.get(from)?.received(encodeNodeToClientMessage(message, context.digest)),
+  });
+  const soon = (run: () => void): void => world.scheduler.after(HANDSHAKE_MS, run);
+  const send = (to: NodeId, frame: Uint8Array): void => {
+    const sent = decodeClientMessage(frame, context);
+    if (sent.ok && sent.value.kind === 'read') world.checkers.countedReads.asked(sent.value);
+    world.clients.send(id, to, frame);
+  };
+  const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
+    const node = name as NodeId;
+    // `epochs` identifies the node's current process. If the node later has another `epochs` object, that process has
+    // ended, and this connection closes.
+    const { epochs, keys } = world.node(node);
+    let isAccepted = false;
+    let isOver = false;
+    const close = (reason: string): void => {
+      if (isOver) return;
+      isOver = true;
+      if (links.get(node) === events) links.delete(node);
+      soon(() => events.closed(reason));
+    };
+    const acceptor =
+      epochs &&
+      new HandshakeAcceptor(
+        { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32) },
+        {
+          sign: (message) => ed25519.sign(message, keys.present.secretKey),
+          ...epochs.forHandshakes(context, { ed25519 }),
+        },
+      );
+    const handshake = (bytes: Uint8Array): void => {
+      if (isOver || acceptor === null) return;
+      const frame = decodeHandshake(bytes, acceptor.takesEpochs ? context : null);
+      if (!frame.ok) throw new Error(frame.reason);
+      const step = acceptor.receive(frame.value);
+      for (const next of step.frames) soon(() => events.received(encodeHandshake(next)));
+      isAccepted = step.type === 'accepted';
+      if (isAccepted) links.set(node, events);
+      if (step.type === 'rejected') close(step.reject.reason);
+    };
+    if (acceptor === null) close('nobody listens');
+    else soon(() => events.opened());
+    return {
+      bufferedBytes: 0,
+      receivedBytes: null,
+      send: (frame) => {
+        if (world.node(node).epochs !== epochs) close('the node stopped');
+        else if (isAccepted) send(node, frame);
+        else soon(() => handshake(frame));
+      },
+      close: () => close('closed'),
+    };
+  };
+  const randomBytes = (count: number): Uint8Array =>
+    Uint8Array.from({ length: count }, () => random.below(256));
+  return new TangaroaClient(
+    { genesis, secretKey: world.clientSecret(id) },
+    {
+      transport: connect,
+      clock: simulatedClientClock(world),
+      randomBytes,
+      digest: context.digest,
+      ed25519,
+      onCounted: (counted) =>
+        world.checkers.guard(() => world.checkers.countedReads.served(counted, world)),
+    },
+  );
+}

@@ -1,0 +1,73 @@
+/**
+ * A state machine that combines the key-value service and the etcd service, for runs with clients of both. The first
+ * byte of a command or of a record's key selects the service.
+ */
+import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
+import { RECORD_PREFIX } from '../../../src/etcd/machine/records.ts';
+import type { EtcdFormatVersion } from '../../../src/etcd/machine/transaction-layout.ts';
+import { keyValueMachine } from '../../../src/key-value/machine.ts';
+import type { RecordExpiryLookup } from '../../../src/machine/expiry.ts';
+import { isCustomMachineCommand } from '../../../src/machine/custom-encoding.ts';
+import type { RawContext, RawMachine } from '../../../src/machine/raw.ts';
+
+export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 3;
+
+/** Whether a record's key belongs to the etcd service. Simulated key-value clients never use such keys. */
+function isOfEtcd(key: Uint8Array): boolean {
+  const isState = key[0] === RECORD_PREFIX.state;
+  return isState ? key.length === 1 : (Object.values(RECORD_PREFIX) as unknown[]).includes(key[0]);
+}
+
+class TwoServices implements RawMachine {
+  readonly raw = true;
+  readonly name = 'key-value';
+  readonly #keyValue = keyValueMachine();
+  readonly #etcd = etcdMachine(SIM_ETCD_FORMAT_VERSION);
+  /** How many writes of the present entry the etcd service has made. */
+  #foreign = 0;
+
+  async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
+    const before = context.written;
+    if (before === 0) this.#foreign = 0;
+    if (!isCustomMachineCommand(command))
+      return this.#keyValue.apply(command, this.#numbered(context));
+    const result = await this.#etcd.apply(command, context);
+    this.#foreign += context.written - before;
+    return result;
+  }
+
+  /**
+   * Returns a context whose count of writes excludes those of the etcd service. The key-value service derives revisions
+   * from that count, and they must match the model in `LinearizabilityChecker`, which sees only key-value writes.
+   */
+  #numbered(context: RawContext): RawContext {
+    const { state, client, budget, scanReads, findMark, isPast, index, now, sealed } = context;
+    const foreign = this.#foreign;
+    return {
+      state,
+      client,
+      budget,
+      scanReads,
+      findMark,
+      isPast,
+      index,
+      now,
+      sealed,
+      get written() {
+        return context.written - foreign;
+      },
+      undo: () => context.undo(),
+    };
+  }
+
+  readonly expiryOf: RecordExpiryLookup = (key, record) =>
+    isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
+
+  query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
+    return (isCustomMachineCommand(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
+  }
+}
+
+export function keyValueAndEtcdMachine(): RawMachine {
+  return new TwoServices();
+}

@@ -1,0 +1,315 @@
+/** A process of a simulated node, from its start to its crash. It runs the real host, core, log and state machine. */
+import { equalBytes } from '../../../../src/base/bytes.ts';
+import type { RecoveredState } from '../../../../src/consensus/model/record.ts';
+import { configurationOfEntry, type Entry } from '../../../../src/consensus/model/entry.ts';
+import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
+import { memberOf } from '../../../../src/consensus/model/configuration.ts';
+import type { Epoch, Hash, NodeId } from '../../../../src/consensus/model/ids.ts';
+import type { PeerOrClient } from '../../../../src/consensus/model/statement.ts';
+import type { EpochHistory } from '../../../../src/crypto/epochs.ts';
+import { makeSigner, type NodeSigner } from '../../../../src/crypto/sign.ts';
+import type { CompactableLogStore, Logger } from '../../../../src/replica/ports.ts';
+import { SnapshotRangeTracker } from '../../../../src/replica/snapshots/snapshot-layout.ts';
+import type { SnapshotPartStore } from '../../../../src/replica/snapshots/ports.ts';
+import type { AnyReplica, ReplicaHost } from '../../../../src/replica/host.ts';
+import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
+import { openExecutor } from '../../../../src/machine/executor.ts';
+import { completeKeyRotation, whyNodeRemoved } from '../../../../src/server/membership.ts';
+import { createReplicaHost, type CreateReplicaHostDeps } from '../../../../src/server/create-host.ts';
+import { NodeProgressFeed } from '../../../../src/server/progress.ts';
+import { NodeSnapshots } from '../../../../src/server/snapshots.ts';
+import { openNodeLog } from '../../../../src/storage/level-log.ts';
+import { dropIncompleteState } from '../../../../src/storage/restore-state.ts';
+import { encodeBody } from '../../../../src/wire/body.ts';
+import { fakeEd25519 } from '../fake-ed25519.ts';
+import type { NodeLogLine } from '../checkers/checker.ts';
+import {
+  simulatedProcessClock,
+  simulatedProcessLinks,
+  type SimProcessIoDeps,
+} from './process-ports.ts';
+import type { SimDataDirectory } from './directory.ts';
+import type { SimNodeKeys } from './keys.ts';
+import type { RunningReplica, CoreOfEitherProtocol } from '../protocol.ts';
+import {
+  withExecutorCheckers,
+  withSnapshotCheckers,
+  makeSignatureReporter,
+  withLogStoreCheckers,
+} from './observed.ts';
+import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
+import { ProcessPause } from './pause.ts';
+import { withReadTime } from './read-time.ts';
+
+export interface SimProcessDeps extends SimProcessIoDeps {
+  readonly keys: SimNodeKeys;
+  /** G5: the proofs of epochs in the node's files, if the node joined later. */
+  readonly proofs: readonly EpochProof[];
+  readonly directory: SimDataDirectory;
+  /** Called when the link to a peer works again. It notifies whichever process is then running on this node. */
+  readonly connected: (peer: NodeId) => void;
+  readonly reports: (level: string, report: NodeLogLine) => void;
+  /** Called when the host has stopped with an error. */
+  readonly died: (process: SimProcess, error: unknown) => void;
+  /** G8: called when the host has stopped permanently, because the node was removed and is not needed any more. */
+  readonly retired: (process: SimProcess, reason: string) => void;
+}
+
+export class SimProcess {
+  readonly pause: ProcessPause = new ProcessPause();
+  readonly #deps: SimProcessDeps;
+  #isAlive = true;
+  #host: ReplicaHost | null = null;
+  /** The replica of the present epoch. */
+  #running: RunningReplica | null = null;
+  /** The epochs that the network layer knows. Handshakes can make them newer than those in the log (L1). */
+  #known: EpochHistory | null = null;
+  #progress: NodeProgressFeed | null = null;
+  #store: Pick<CompactableLogStore, 'base'> | null = null;
+
+  constructor(deps: SimProcessDeps) {
+    this.#deps = deps;
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  /** Null unless the process runs. */
+  get core(): CoreOfEitherProtocol | null {
+    return this.#isAlive ? (this.#running?.running ?? null) : null;
+  }
+
+  /** Null until the log is open. */
+  get epochs(): EpochHistory | null {
+    return this.#known;
+  }
+
+  /** The progress feed for the node's etcd server; null unless the process is running. */
+  get progress(): NodeProgressFeed | null {
+    return this.#isAlive ? this.#progress : null;
+  }
+
+  /** K4: the index of the log's first entry. */
+  get logFrom(): number {
+    return (this.#store?.base?.header.index ?? 0) + 1;
+  }
+
+  /** Null until the log is open. */
+  get host(): ReplicaHost | null {
+    return this.#host;
+  }
+
+  /** Reads the disk and starts. Throws the errors of the log. */
+  async boot(): Promise<void> {
+    const { address, keys, world, directory, watch, died, retired } = this.#deps;
+    const { plan, context, protocol, genesis } = world;
+    const { checkers } = protocol;
+    const { id: self } = watch;
+    if (directory.willRollBack) {
+      watch.trace('comes back with an old disk');
+      await directory.restore();
+    }
+    const log = directory.log.open();
+    await log.open();
+    const state = directory.state.open();
+    await state.open();
+    await dropIncompleteState(state);
+    const layout = new SnapshotRangeTracker();
+    const service = world.makeMachine();
+    const clock = simulatedProcessClock(this.#deps, this);
+    const executor = await openExecutor({
+      database: state,
+      digest: context.digest,
+      machine: plan.calm === undefined ? service : withReadTime(service, this.#deps, this.pause),
+      wallMs: () => clock.now().wallMs,
+      onWrite: (key) => layout.written(key),
+    });
+    // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
+    // process is not checked, because it may still read what remains of its disk.
+    const isChecked = (): boolean => this.#isAlive && service.name === 'key-value';
+    const machine = withExecutorCheckers(executor, isChecked, watch, checkers);
+    const openParts = (): Promise<SnapshotPartStore> =>
+      Promise.resolve(withSnapshotCheckers(directory.parts, watch, checkers));
+    const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
+    const onSigned = makeSignatureReporter(watch, checkers, (error) => died(this, error));
+    const data = {
+      self,
+      genesis,
+      keys,
+      log,
+      mark: directory.mark,
+      damage: { log: null, state: null },
+      forgetDamage: () => Promise.resolve(),
+    };
+    const { store: plain, ...loaded } = await openNodeLog(data, { machine, context });
+    if (watch.isWatched)
+      checkers.notify('opened', self, plain.base, directory, loaded.epochs.configuration.epoch);
+    const store = withLogStoreCheckers(plain, watch, checkers);
+    this.#store = store;
+    const { epochs } = loaded;
+    const known = epochs.copy();
+    this.#known = known;
+    this.learn(this.#deps.proofs);
+    const links = simulatedProcessLinks(this.#deps, known, this);
+    const shared = {
+      ...ports,
+      watch,
+      store,
+      epochs,
+      links,
+      linkKeys: (role: PeerOrClient, id: string) => known.keysOf(role, id),
+      mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
+      onState: (entry: Entry, isForBackup: boolean) => {
+        snapshots?.applied(
+          entry,
+          machine.stateDigest as Hash,
+          isForBackup ||
+            (plan.snapshots?.makesBackups === true &&
+              entry.header.index % BACKUP_INTERVAL_ENTRIES === 0),
+        );
+        progress.applied(entry.header.term);
+      },
+    };
+    const progress = new NodeProgressFeed({
+      applied: () => machine.applied.index,
+      leader: () => host.status().core.leader,
+      defer: (callback) => clock.defer(callback),
+    });
+    const makeReplica = (recovered: RecoveredState, onSettled: () => void): AnyReplica => {
+      const options = { self, configuration: configurationOfEntry(recovered.genesis) };
+      if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
+      this.#running?.ended();
+      this.#running = protocol.run({ ...shared, address, options, recovered, onSettled });
+      return this.#running.replica;
+    };
+    const onEmptied = (): void => progress.stateEmptied();
+    const { host, snapshots }: Awaited<ReturnType<typeof createReplicaHost>> =
+      await createReplicaHost({
+        ...shared,
+        data,
+        loaded: { ...loaded, store },
+        knownEpochs: known,
+        signer: this.#signer(),
+        makeReplica,
+        snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
+        kept:
+          plan.snapshots === null
+            ? null
+            : await NodeSnapshots.open(
+                { self, keys, state, openParts },
+                { ...ports, layout, sizes: plan.snapshots.sizes, onSigned, onEmptied },
+              ),
+        whyRemoved: this.#whyRemoved,
+        onInstalled: () => progress.stateInstalled(),
+        onSettled: () => void completeKeyRotation({ self, keys }, epochs.current),
+      });
+    if (!this.#isAlive) return;
+    this.#host = host;
+    this.#progress = progress;
+    this.#listen(host);
+    this.#connectToPeers();
+    host.start();
+    host.stopped.then(
+      () => (host.removed === null ? undefined : retired(this, host.removed)),
+      () => undefined,
+    );
+    // Errors of the log are thrown here, as they are when a program starts a node.
+    await host.ready;
+    host.stopped.catch((error: unknown) => died(this, error));
+  }
+
+  #signer(): NodeSigner {
+    const { keys, watch, world } = this.#deps;
+    return makeSigner(
+      { self: watch.id, secretKey: keys.present.secretKey, ...world.context },
+      { ed25519: fakeEd25519, encodeBody },
+    );
+  }
+
+  /**
+   * Tells the host whether the node was removed and must stop. A traitor never stops, and goes on with its old keys.
+   */
+  readonly #whyRemoved: CreateReplicaHostDeps['whyRemoved'] = (epochs, settled) => {
+    const { keys, watch, world } = this.#deps;
+    const isHonest = world.isHonest(watch.id);
+    return isHonest ? whyNodeRemoved({ self: watch.id, keys, epochs, settled }) : null;
+  };
+
+  get #log(): Logger {
+    const { reports } = this.#deps;
+    return (level, code, text, detail = {}) => reports(level, { code, text, detail });
+  }
+
+  /** G5: the proofs of the epochs after `epoch`. */
+  proofsAfter(epoch: Epoch): readonly EpochProof[] {
+    return this.#known?.proofsAfter(epoch) ?? [];
+  }
+
+  /**
+   * Whether this process knows the peer's current key. In runs with snapshots it must also know the newest epoch,
+   * because peers in that epoch may have deleted entries that it needs (K6).
+   */
+  hasProven(peer: NodeId): boolean {
+    const { world } = this.#deps;
+    const { history, plan } = world;
+    const { configuration } = history;
+    const { publicKey } = memberOf(configuration, peer) ?? world.keysOf(peer).present;
+    const keys = this.#known?.keysOf('peer', peer) ?? [];
+    const isPresent = plan.snapshots === null || this.newestEpoch === configuration.epoch;
+    return isPresent && keys.some((known) => equalBytes(known, publicKey));
+  }
+
+  get newestEpoch(): Epoch {
+    return this.#known?.configuration.epoch ?? (0 as Epoch);
+  }
+
+  /** L1: adds epoch proofs, such as those that a peer sends when a link comes up. */
+  learn(proofs: readonly EpochProof[]): void {
+    const { history } = this.#deps.world;
+    for (const proof of proofs) if (this.#known !== null) history.follow(this.#known, proof);
+  }
+
+  #listen(host: ReplicaHost): void {
+    const { address, world, watch } = this.#deps;
+    world.network.listen(address, (from, frame) => {
+      watch.touch();
+      this.pause.run('input', () => (this.#isAlive ? host.peerFrame(from, frame) : undefined));
+    });
+  }
+
+  peerConnected(peer: NodeId): void {
+    this.#host?.peerConnected(peer);
+    this.#host?.peerTakesSnapshots(peer);
+  }
+
+  #connectToPeers(): void {
+    const { address, world, watch, connected } = this.#deps;
+    const { network, scheduler } = world;
+    for (const peer of world.nodes) {
+      if (peer.id === watch.id || !peer.up) continue;
+      scheduler.after(network.delayMs(), () => {
+        if (!network.isUp(address, peer.address) || !network.isUp(peer.address, address)) return;
+        connected(peer.id);
+        peer.connected(watch.id);
+      });
+    }
+  }
+
+  /** Kills the process at once. */
+  end(): void {
+    const { address, world, watch } = this.#deps;
+    this.#isAlive = false;
+    this.#running?.ended();
+    if (watch.isWatched) world.protocol.checkers.notify('ended', watch.id);
+    world.network.listen(address, null);
+  }
+
+  /** Returns the node's status, and passes the core's state to the checkers. Null unless the process is running. */
+  poll(): LocalNodeStatus | null {
+    if (!this.#isAlive || this.#running === null) return null;
+    const status = this.#running.replica.status();
+    this.#running.poll(status);
+    return status;
+  }
+}

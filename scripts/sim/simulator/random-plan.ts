@@ -1,0 +1,180 @@
+/** Generates a run's plan from its seed. Each seed enables its own mix of features (swarm testing). */
+import { utf8 } from '../../../src/base/bytes.ts';
+import { Random } from '../../../src/base/random.ts';
+import { ENTRY_CACHE_LIMITS } from '../../../src/consensus/raft/log.ts';
+import type { AttackPlan } from './adversary/attack.ts';
+import {
+  randomTraitorPlans,
+  randomAttackTrigger,
+  type AttackCatalogue,
+  type TraitorPlan,
+} from './adversary/random-plans.ts';
+import { toCalmPlan } from './calm/plan.ts';
+import { toCensorshipPlan } from './censorship/plan.ts';
+import { randomReconfigurationPlan } from './changes/change-plan.ts';
+import { randomEtcdPlan } from './etcd-plan.ts';
+import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
+import { toLoadPlan } from './load-run.ts';
+import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
+import { randomSnapshotPlan } from './snapshot-plan.ts';
+
+/** Generates the plan of a seed, and applies the overrides. */
+export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
+  if (fixed.calm) {
+    const honest = { ...fixed, calm: false, traitors: 0, changes: true, healedDelayMs: 1 };
+    const calm = toCalmPlan(randomSimPlan(seed, honest), generatorsOf(seed)('parameters'));
+    return fixed.without.reduce(leaveOut, calm);
+  }
+  if (fixed.load) {
+    const honest = { ...fixed, load: false, nodes: fixed.nodes ?? 4, traitors: 0 };
+    const load = toLoadPlan(randomSimPlan(seed, honest), generatorsOf(seed)('load'));
+    return fixed.without.reduce(leaveOut, load);
+  }
+  if (fixed.censorship) {
+    const honest = { ...fixed, censorship: false, nodes: fixed.nodes ?? 4, traitors: 0 };
+    const plan = toCensorshipPlan(randomSimPlan(seed, honest), generatorsOf(seed)('censorship'));
+    return fixed.without.reduce(leaveOut, plan);
+  }
+  const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
+  const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
+  const traitors =
+    snapshots?.liesAlone === true || (hasEtcd && etcd.liesAlone)
+      ? plan.traitors.map((traitor) => ({ ...traitor, attacks: [] }))
+      : plan.traitors;
+  return fixed.without.reduce(leaveOut, { ...plan, traitors, snapshots, etcd });
+}
+
+/** Returns a separate generator for each part of the plan, so that adding a part does not change the others. */
+type Generators = (thing: string) => Random;
+
+function generatorsOf(seed: number): Generators {
+  return (thing) =>
+    utf8(thing).reduce((random, byte) => new Random(random.u32() ^ byte), new Random(seed));
+}
+
+function leaveOut(plan: SimPlan, name: string): SimPlan {
+  const feature = SIM_FEATURES[name];
+  if (feature !== undefined) return feature.off(plan);
+  const isOther = (attack: { readonly name: string }): boolean => attack.name !== name;
+  const disarmed = (traitors: readonly TraitorPlan[]): readonly TraitorPlan[] =>
+    traitors.map((traitor) => ({ ...traitor, attacks: traitor.attacks.filter(isOther) }));
+  const { traitors, changes, snapshots, etcd, watches } = plan;
+  return {
+    ...plan,
+    traitors: disarmed(traitors),
+    changes: changes && {
+      ...changes,
+      traitors: disarmed(changes.traitors),
+      attacks: changes.attacks.filter(isOther),
+    },
+    snapshots: snapshots && { ...snapshots, attacks: snapshots.attacks.filter(isOther) },
+    etcd: etcd && { ...etcd, attacks: etcd.attacks.filter(isOther) },
+    watches: watches && watches.filter(isOther),
+  };
+}
+
+/**
+ * A seed turns on a feature with a probability of 1 in `OFTEN`, independently of other features. Features that slow a
+ * run down use 1 in `RARELY`.
+ */
+const OFTEN = 2;
+
+const RARELY = 4;
+
+function drawWatchAttacks(
+  random: Random,
+  { attacks }: Pick<SimPlanOverrides, 'attacks'>,
+  { onAnswers, onWatches }: AttackCatalogue,
+): readonly AttackPlan[] {
+  const drawn = [...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
+  return drawn.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) }));
+}
+
+function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
+  const maybe = (feature: string, oneIn = OFTEN): boolean => of(feature).chance(1, oneIn);
+  const { sizes, storms, thinksMsMax, catalogue, toleratedFaults, hasFaultyClients, hasBackoff } =
+    SIM_SETTINGS_BY_PROTOCOL[fixed.protocol];
+  const isRaft = fixed.protocol === 'raft';
+  // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
+  // sets `nodes`.
+  const nodes = fixed.nodes ?? Math.max(of('nodes').pick(sizes), 3 * (fixed.traitors ?? 0) + 1);
+  const tolerated = toleratedFaults(nodes);
+  const drawnTraitors = maybe('honesty', RARELY)
+    ? 0
+    : of('traitors').between(Math.min(1, tolerated), tolerated);
+  const count = fixed.traitors ?? drawnTraitors;
+  const options = { nodes, traitors: count, attacks: fixed.attacks };
+  const traitors = randomTraitorPlans(of('attacks'), options, catalogue);
+  const honest = genesisNodeNames(nodes).filter((_, i) => traitors.every(({ node }) => node !== i));
+  const storm = of('storm').pick(storms);
+  const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
+  const healedDelayMsMax =
+    fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_NETWORK_DELAY_MS);
+  return {
+    protocol: fixed.protocol,
+    nodes,
+    clients: of('clients').between(1, 3),
+    thinkMsMax: of('thinking').pick(thinksMsMax),
+    sharesKeys: maybe('processes'),
+    repliesEarly: maybe('early-replies'),
+    areBesideNodes: !isRaft && maybe('beside-nodes'),
+    stormMs: fixed.stormMs ?? of('storm length').between(storm / 2, storm) * 1000,
+    network: {
+      lossPerMille: maybe('loss') ? of('losses').between(1, 150) : 0,
+      duplicatePerMille: maybe('duplicates') ? of('copies').between(1, 100) : 0,
+      delayMsMin: 1,
+      delayMsMax: maybe('long delays', RARELY)
+        ? of('delays').between(20, 200)
+        : of('delays').between(1, 20),
+      tailPerMille: maybe('tails') ? of('late frames').between(1, 50) : 0,
+    },
+    healedDelayMsMax,
+    crashes: maybe('crashes'),
+    partitions: maybe('partitions'),
+    oneWay: maybe('one-way'),
+    flapping: maybe('flapping', RARELY),
+    isolations: isRaft && maybe('isolations'),
+    allHear: isRaft && maybe('all-hear', RARELY),
+    cacheEntries: isRaft ? of('cache').pick([1, 3, ENTRY_CACHE_LIMITS.entriesMax]) : 0,
+    batchesWait: maybe('waiting-batches'),
+    syncMsMax: of('syncs').pick([0, 1, 5, 50]),
+    slowDisks: maybe('slow-disks', RARELY),
+    skewMs: of('skew').pick([0, 10, 2_000, 20_000]),
+    driftPpm: of('drift').pick([0, 0, 200, 20_000]),
+    clockJumps: maybe('clock-jumps', RARELY),
+    diskFailures: maybe('disk-failures', RARELY),
+    crashInside: maybe('crash-inside'),
+    resigns: maybe('resignations'),
+    traitors,
+    // The library trusts any node of plain Raft, so it runs only beside honest ones.
+    programs:
+      (!isRaft || count === 0) && (maybe('programs') || fixed.watches)
+        ? of('how many programs').between(1, 2)
+        : 0,
+    receipts: !isRaft && maybe('receipts'),
+    faultyClients: hasFaultyClients && maybe('rogue-clients', RARELY) ? 1 : 0,
+    // Plain Raft has no configuration changes and no snapshots.
+    changes:
+      !isRaft && (maybe('changes') || fixed.changes)
+        ? randomReconfigurationPlan(of('administrator'), { ...fixed, nodes }, catalogue)
+        : null,
+    snapshots:
+      !isRaft && (maybe('snapshots') || fixed.snapshots)
+        ? randomSnapshotPlan(
+            of('cuts'),
+            { ...fixed, isSlow: healedDelayMsMax > HEALED_NETWORK_DELAY_MS },
+            catalogue,
+          )
+        : null,
+    etcd:
+      !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
+        ? randomEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
+        : null,
+    expiry: maybe('expiry') || fixed.watches,
+    watches:
+      !isRaft && (maybe('watches') || fixed.watches)
+        ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
+        : null,
+  };
+}

@@ -1,0 +1,226 @@
+/**
+ * Runs one seed: a fault phase, after which the healed cluster must answer every request and converge. Some seeds then
+ * run the lagging-voter scenario.
+ */
+import { Random } from '../../../src/base/random.ts';
+import { shellQuote } from '../../../src/base/text.ts';
+import type { ProtocolName } from '../../../src/wire/protocol.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
+import { withScriptTwins } from './adversary/script-network.ts';
+import { InvariantViolation } from './checkers/checker.ts';
+import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
+import { assertEqualStates } from './equal-states.ts';
+import { healAllFaults, FaultInjector } from './faults.ts';
+import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
+import { NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
+import { randomSimPlan } from './random-plan.ts';
+import type { SimRuntime, EtcdWorkload } from './runtime.ts';
+import { SimCluster } from './cluster.ts';
+import { runCalmCluster } from './calm/run.ts';
+import { runCensorship } from './censorship/run.ts';
+import { runUnderLoad } from './load-run.ts';
+
+export interface SimRunResult {
+  readonly seed: number;
+  readonly plan: SimPlan;
+  /** How often each fault and each attack happened. */
+  readonly faults: Readonly<Record<string, number>>;
+  readonly attacks: Readonly<Record<string, number>>;
+  readonly answered: number;
+  /**
+   * The highest term of an honest node, the number of terms that elected a leader, and the number of terms that did
+   * not.
+   */
+  readonly terms: number;
+  readonly elections: number;
+  readonly viewLosses: number;
+  readonly entries: number;
+  /** Counts of what the checkers have checked. */
+  readonly tallies: Readonly<Record<string, number>>;
+  /** How many virtual milliseconds the cluster took to converge after the faults ended, and the bound for that time. */
+  readonly healedMs: number;
+  readonly boundMs: number;
+  readonly simulatedMs: number;
+  /** How many events the scheduler ran. */
+  readonly steps: number;
+  /** A hash of the order in which frames were delivered, to tell whether two runs were identical. */
+  readonly schedule: number;
+}
+
+/**
+ * The error of a failed run. Its message has the violation, the command that replays the run, and the end of the trace.
+ */
+export class SimFailure extends Error {
+  override readonly name = 'SimFailure';
+  /** The checker that found the violation; `error` for any other exception. */
+  readonly checker: string;
+  /** The violation's message, or the stack trace of any other exception. */
+  readonly broken: string;
+  readonly replay: string;
+  readonly steps: number;
+  /** The whole trace, oldest first. */
+  readonly trace: readonly string[];
+
+  readonly protocol: ProtocolName;
+
+  constructor(seed: number, fixed: SimPlanOverrides, cause: unknown, world: SimCluster) {
+    const replay = formatReplayCommand(seed, fixed);
+    const isViolation = cause instanceof InvariantViolation;
+    const stack = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+    const broken = isViolation ? cause.message : stack;
+    super(
+      `${describeExcessFaults(world)}${broken}\n\nreplay: ${replay}\n\n${world.trace.toString()}`,
+    );
+    this.checker = isViolation ? cause.checker : 'error';
+    this.broken = broken;
+    this.protocol = fixed.protocol;
+    this.replay = replay;
+    this.steps = world.scheduler.steps;
+    this.trace = world.trace.lines;
+  }
+}
+
+/**
+ * If more nodes are faulty than the protocol tolerates, returns a preamble that states the limit and lists their
+ * attacks.
+ */
+function describeExcessFaults({ plan, nodeIds, hasTooManyTraitors, scripts }: SimCluster): string {
+  if (!hasTooManyTraitors) return '';
+  const { title, toleratedFaults, catalogue } = SIM_SETTINGS_BY_PROTOCOL[plan.protocol];
+  const triesOf = (name: string): string =>
+    (scripts?.get(name)?.[plan.protocol] ?? catalogue.attacks.find((kind) => kind.name === name))
+      ?.tries ?? '';
+  const lies = plan.traitors.map(({ node, attacks }) => {
+    const tried = attacks.map(({ name }) => `  ${name}: ${triesOf(name)}\n`);
+    return `${nodeIds[node]} is one:\n${tried.join('')}`;
+  });
+  const count = toleratedFaults(plan.nodes);
+  const limit = count === 0 ? 'no traitor' : count === 1 ? '1 traitor' : `${count} traitors`;
+  return `${title} tolerates ${limit} among ${plan.nodes} nodes. ${lies.join('')}What breaks:\n`;
+}
+
+export function formatReplayCommand(seed: number, fixed: SimPlanOverrides): string {
+  return `npm run sim -- --seed ${seed}${formatOptions(fixed)}`;
+}
+
+function formatOptions({
+  protocol,
+  nodes,
+  traitors,
+  attacks,
+  stormMs,
+  healedDelayMs,
+  changes,
+  snapshots,
+  etcd,
+  watches,
+  calm,
+  load,
+  censorship,
+  without,
+}: SimPlanOverrides): string {
+  const options = [
+    protocol === 'tangaroa' ? '' : ` --protocol ${protocol}`,
+    nodes === null ? '' : ` --nodes ${nodes}`,
+    traitors === null ? '' : ` --traitors ${traitors}`,
+    attacks === null ? '' : ` --attacks ${shellQuote(attacks.join(','))}`,
+    stormMs === null ? '' : ` --storm ${stormMs / 1000}`,
+    healedDelayMs === null ? '' : ` --delay ${healedDelayMs}`,
+    changes ? ' --changes' : '',
+    snapshots ? ' --snapshots' : '',
+    etcd ? ' --etcd' : '',
+    watches ? ' --watches' : '',
+    calm ? ' --calm' : '',
+    load ? ' --load' : '',
+    censorship ? ' --censorship' : '',
+    without.length === 0 ? '' : ` --without ${without.join(',')}`,
+  ];
+  return options.join('');
+}
+
+export async function runSeed(
+  seed: number,
+  runtime: SimRuntime,
+  fixed: SimPlanOverrides = NO_PLAN_OVERRIDES,
+  watch: (world: SimCluster) => void = () => undefined,
+): Promise<SimRunResult> {
+  const plan = withScriptTwins(randomSimPlan(seed, fixed), runtime);
+  const world = new SimCluster(plan, new Random(seed), runtime);
+  watch(world);
+  try {
+    const { calm, load, censorship } = world.plan;
+    const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
+    if (calm)
+      return resultOf(world, seed, await runCalmCluster(world, world.random.fork()), unhealed);
+    if (load)
+      return resultOf(world, seed, new Map(), {
+        ...unhealed,
+        answered: await runUnderLoad(world, load),
+      });
+    if (censorship) return resultOf(world, seed, new Map(), await runCensorship(world, censorship));
+    return await runWorld(world, seed, runtime.openPrograms(world));
+  } catch (error) {
+    throw new SimFailure(seed, fixed, error, world);
+  }
+}
+
+async function runWorld(
+  world: SimCluster,
+  seed: number,
+  programs: EtcdWorkload | null,
+): Promise<SimRunResult> {
+  const { plan, scheduler, clients, checkers } = world;
+  for (const node of world.nodes) node.start();
+  clients.resume();
+  programs?.resume();
+  const storm = new FaultInjector(world, world.random.fork(), plan.stormMs);
+  await world.run(plan.stormMs);
+  healAllFaults(world);
+  const healedAtMs = scheduler.nowMs;
+  // After the faults end, keep the load running briefly. Then stop the clients: all their requests must be answered,
+  // and all nodes must reach the same state.
+  await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
+  clients.pause();
+  programs?.pause();
+  clients.administrator?.conclude();
+  const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
+  await world.run(scheduler.nowMs + boundMs, () => hasClusterConverged(world));
+  assertLiveness(world, boundMs);
+  const healedMs = scheduler.nowMs - healedAtMs;
+  if (programs !== null) await assertEtcdLiveness(world, programs);
+  if (plan.snapshots !== null) await assertEqualStates(world);
+  checkers.finished();
+  const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
+  if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
+    storm.exercised.set('directed endings', 1);
+  const answered = programs?.answered ?? 0;
+  return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
+}
+
+/** `answered` counts the calls of clients other than `world.clients`. */
+function resultOf(
+  world: SimCluster,
+  seed: number,
+  faults: ReadonlyMap<string, number>,
+  { answered, healedMs, boundMs }: Pick<SimRunResult, 'answered' | 'healedMs' | 'boundMs'>,
+): SimRunResult {
+  const { plan, scheduler, clients, checkers } = world;
+  const terms = Math.max(...world.honestNodes.map((node) => node.status.term));
+  return {
+    seed,
+    plan,
+    faults: Object.fromEntries(faults),
+    attacks: Object.fromEntries([...world.protocol.adversary.exercised, ...clients.exercised]),
+    answered: clients.honest.reduce((sum, client) => sum + client.answered, answered),
+    terms,
+    elections: world.elections.size,
+    viewLosses: Math.max(0, terms - world.elections.size),
+    entries: checkers.agreement.highest,
+    tallies: checkers.tallies,
+    healedMs,
+    boundMs,
+    simulatedMs: scheduler.nowMs,
+    steps: scheduler.steps,
+    schedule: world.network.schedule,
+  };
+}

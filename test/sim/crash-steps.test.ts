@@ -1,0 +1,205 @@
+/**
+ * D6, G3, G6, G7, G9, G10: tests that a change completes even if a node crashes at any of its writes and messages.
+ *
+ * @module-tag long
+ */
+import { expect, test } from 'vitest';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
+import type { ReconfigurationPlan } from '../../scripts/sim/simulator/changes/change-plan.ts';
+import {
+  addRandomClient,
+  changeEpochFirstLeader,
+  removeRandomClient,
+  type ConfigurationChanger,
+} from '../../scripts/sim/simulator/changes/next-change.ts';
+import { assertLiveness, hasClusterConverged } from '../../scripts/sim/simulator/liveness.ts';
+import type { SimNode } from '../../scripts/sim/simulator/node/node.ts';
+import {
+  addRandomStandby,
+  replaceRandomVoters,
+  rotateRandomVoterKeys,
+} from '../../scripts/sim/simulator/changes/next-node-change.ts';
+import { reconfigurationPlanWith, leaderOf, faultlessCluster } from './faultless-cluster.ts';
+import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
+
+const JOINING = 'm1' as NodeId;
+const BOUND_MS = 120_000;
+const DOWN_MS = 300;
+
+const CHANGES = reconfigurationPlanWith(JOINING);
+
+/** A change with a node that joins, but never becomes ready. */
+const HOPELESS: ReconfigurationPlan = {
+  ...CHANGES,
+  traitors: [
+    {
+      node: 4,
+      attacks: [{ name: 'never-ready', trigger: { type: 'always' } }],
+      twin: false,
+      rollsBack: false,
+    },
+  ],
+};
+
+/**
+ * Crashes the node after a number of steps. The returned function says whether this happened before the end of the run.
+ */
+function crashAfter(
+  node: SimNode,
+  steps: number,
+  { random, scheduler }: SimCluster,
+): () => boolean {
+  let hasCrashed = false;
+  node.interrupt(steps, () => {
+    hasCrashed = true;
+    node.crash(random);
+    scheduler.after(DOWN_MS, () => node.start());
+  });
+  return () => hasCrashed;
+}
+
+async function completes(world: SimCluster, change?: ConfigurationChanger): Promise<void> {
+  world.clients.administrator?.conclude(change);
+  await world.run(world.scheduler.nowMs + 1_000);
+  world.clients.pause();
+  await world.run(world.scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));
+  assertLiveness(world, BOUND_MS);
+}
+
+type Who = 'the leader' | 'the joining node';
+/**
+ * Runs a change with a crash after a number of writes and messages. Returns false if the change was complete before.
+ */
+type Play = (steps: number) => Promise<boolean>;
+
+function changing(change: ConfigurationChanger, who: Who = 'the leader', changes = CHANGES): Play {
+  return async (steps) => {
+    const world = await faultlessCluster(changes);
+    const node = who === 'the leader' ? leaderOf(world) : world.node(JOINING);
+    const hasCrashed = crashAfter(node, steps, world);
+    await completes(world, change);
+    world.checkers.finished();
+    return hasCrashed();
+  };
+}
+
+/** G4: a voter that lost its disk returns with the key of its new disk, and crashes on the way. */
+const comesBack: Play = async (steps) => {
+  const world = await faultlessCluster(CHANGES);
+  const voter = world.nodes.find((node) => node !== leaderOf(world) && node.id !== JOINING);
+  if (voter === undefined) throw new Error('all lead');
+  voter.loseDisk();
+  const hasCrashed = crashAfter(voter, steps, world);
+  await completes(world, addRandomClient);
+  world.checkers.finished();
+  return hasCrashed();
+};
+
+/** B6: an old copy replaces a voter's disk. The voter sends nothing, stops, and returns with a new key. */
+const goesBack: Play = async (steps) => {
+  const world = await faultlessCluster(CHANGES);
+  const voter = world.nodes.find((node) => node !== leaderOf(world) && node.id !== JOINING);
+  if (voter === undefined) throw new Error('all lead');
+  voter.backUp();
+  await world.run(world.scheduler.nowMs + 1_000);
+  const hasCrashed = crashAfter(leaderOf(world), steps, world);
+  voter.restartFromOldDisk();
+  await completes(world, addRandomClient);
+  world.checkers.finished();
+  expect(world.trace.lines.filter((line) => line.includes('loses its disk'))).toHaveLength(1);
+  return hasCrashed();
+};
+
+/** D6: a disk has lost a committed entry, which the others serve. */
+const losesEntry: Play = async (steps) => {
+  const world = await faultlessCluster(CHANGES);
+  const follower = world.nodes.find((node) => node !== leaderOf(world)) as SimNode;
+  follower.crash(world.random);
+  follower.damageLog(world.random);
+  const hasCrashed = crashAfter(follower, steps, world);
+  world.scheduler.after(DOWN_MS, () => follower.start());
+  await completes(world, addRandomClient);
+  world.checkers.finished();
+  expect(world.checkers.tallies['logs repaired']).toBeGreaterThan(0);
+  return hasCrashed();
+};
+
+/** G9: a voter is cut off until a standby has replaced it. */
+const exchange: Play = async (steps) => {
+  const world = await faultlessCluster(CHANGES);
+  await completes(world, addRandomStandby);
+  const { history, network, nodes } = world;
+  const leader = leaderOf(world);
+  const dead = history.configuration.voters.find((id) => id !== leader.id);
+  network.partition(new Set(nodes.flatMap(({ id }) => [`${id}>${dead}`, `${dead}>${id}`])));
+  await world.run(world.scheduler.nowMs + 900);
+  const hasCrashed = crashAfter(leader, steps, world);
+  await world.run(world.scheduler.nowMs + 15_000, () => isVoter(world, JOINING));
+  expect(isVoter(world, JOINING)).toBe(true);
+  network.partition(new Set());
+  await completes(world, addRandomClient);
+  expect(history.configuration.standbys).toEqual([dead]);
+  return hasCrashed();
+};
+
+/** G10: a voter begins to contradict itself, and a standby replaces it. */
+const conviction: Play = async (steps) => {
+  const lying = { name: 'contradict', trigger: { type: 'always' } } as const;
+  const liar = { node: 3, attacks: [lying], twin: false, rollsBack: false };
+  const world = await faultlessCluster({ ...CHANGES, replacesConvicted: true }, 1, null, [liar]);
+  const hasCrashed = crashAfter(leaderOf(world), steps, world);
+  world.clients.administrator?.conclude(addRandomStandby);
+  await world.run(world.scheduler.nowMs + 30_000, () => isVoter(world, JOINING));
+  expect(world.history.configuration).toMatchObject({ suspended: ['n4'], standbys: [] });
+  // The faulty node keeps the leader busy, so later steps are skipped.
+  const isInTime = hasCrashed();
+  await completes(world, addRandomClient);
+  world.checkers.finished();
+  return isInTime;
+};
+
+function isVoter({ history }: SimCluster, id: NodeId): boolean {
+  return history.configuration.voters.includes(id);
+}
+
+const KINDS: readonly (readonly [string, Play])[] = [
+  ['the leader, while a client is added', changing(addRandomClient)],
+  ['the leader, while a client is removed', changing(removeRandomClient)],
+  ['the leader, while a node is added', changing(replaceRandomVoters(0, 1))],
+  ['the node that is added', changing(replaceRandomVoters(0, 1), 'the joining node')],
+  ['the leader, while a node is removed', changing(replaceRandomVoters(1, 0))],
+  ['the leader, while a node is replaced', changing(replaceRandomVoters(1, 1))],
+  ['the node that replaces another', changing(replaceRandomVoters(1, 1), 'the joining node')],
+  ['a node that returns without its log', comesBack],
+  ['a node whose log lacks an entry', losesEntry],
+  ['the leader, while keys are rotated', changing(rotateRandomVoterKeys)],
+  ['the leader, while another one is named', changing(changeEpochFirstLeader)],
+  ['a standby that is added', changing(addRandomStandby, 'the joining node')],
+  [
+    'the leader, while a change is turned back',
+    changing(replaceRandomVoters(0, 1), 'the leader', HOPELESS),
+  ],
+  ['the leader, while a dead voter is exchanged', exchange],
+  ['the leader, while a convicted voter is exchanged', conviction],
+];
+
+test.each(KINDS)('a crash of %s', async (_, play) => {
+  expect(await play(17)).toBe(true);
+});
+
+test('B6: a crash of the leader, while a disk is rolled back to an old copy', async () => {
+  expect(await goesBack(17)).toBe(true);
+});
+
+/**
+ * Each change has hundreds of steps, and a run takes a second. So each test runs only every seventh step, beginning at
+ * a different one.
+ */
+const STRIDE = 7;
+const from = KINDS.map(([who, play], at) => [who, at % STRIDE, play] as const);
+
+test.each(from)('crashes of %s, from step %i on', { tags: 'long' }, async (_, first, play) => {
+  let steps = first;
+  while (await play(steps)) steps += STRIDE;
+  expect(steps).toBeGreaterThan(first + STRIDE);
+});
