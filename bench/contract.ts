@@ -3,7 +3,7 @@
  * texts about them. To add rows, as `ablation/index.ts` does, write subjects: each says what to start, and which
  * driver talks to it.
  */
-import type { ProcessSupervisor } from './cluster/supervisor.ts';
+import type { ProcessSupervisor } from '../scripts/lib/processes/supervisor.ts';
 
 export interface ClusterProcess {
   name: string;

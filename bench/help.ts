@@ -4,7 +4,7 @@ import { SYSTEM_NAMES } from './cluster/subjects.ts';
 import { KEY_DISTRIBUTIONS } from './contract.ts';
 import { CLUSTER_WARM_UP_FACTOR, ROW_WARM_UP_FACTOR } from './load/warm-up.ts';
 import { REPORTS, reportsAccepting } from './reports/index.ts';
-import { TERMINAL_WIDTH, wrapText } from './text/table.ts';
+import { TERMINAL_WIDTH, wrapText } from '../scripts/lib/text/table.ts';
 
 /** For each flag: its value, and what it does. The help adds the reports that accept it, unless most of them do. */
 const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [string, string]>>>> =

@@ -1,7 +1,7 @@
 /** `npm run bench`: makes the measurements of a report, and writes its outputs. `--help` explains the options. */
 import process from 'node:process';
 import { parseBenchArguments, type BenchOptions } from './arguments.ts';
-import { printFailure, withUsageErrors } from './flags.ts';
+import { printFailure, withUsageErrors } from '../scripts/lib/flags.ts';
 import { benchHelpText } from './help.ts';
 import { checkOutputFiles, writeOutputs } from './outputs.ts';
 import { checkFlagsForResult, findReport, planReport, REPORTS } from './reports/index.ts';

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node
 import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import type { BenchOptions } from './arguments.ts';
-import { messageOf, printFailure, STANDARD_OUTPUT, UsageError } from './flags.ts';
+import { messageOf, printFailure, STANDARD_OUTPUT, UsageError } from '../scripts/lib/flags.ts';
 import { renderReportPage } from './html/page.ts';
 import { publishResult } from './publish/pages.ts';
 import { findReport } from './reports/index.ts';

@@ -6,7 +6,7 @@ import type {
   WorkloadConditions,
   WorkloadOperation,
 } from './contract.ts';
-import { formatTick } from './text/format.ts';
+import { formatTick } from '../scripts/lib/text/format.ts';
 
 export const DEFAULT_VALUE_BYTES = 200;
 export const DEFAULT_KEY_COUNT = 4_096;

@@ -1,4 +1,4 @@
 /** `npm run attack`: the attack lab. scripts/attack/arguments.ts defines its arguments. */
-import { runCompiled } from './run.mjs';
+import { runCompiled } from './lib/run.mjs';
 
 await runCompiled('attack lab', 'scripts/attack', 'attack');

@@ -1,4 +1,4 @@
 /** `npm run bench`: the benchmark. bench/arguments.ts defines its arguments. */
-import { runCompiled } from './run.mjs';
+import { runCompiled } from './lib/run.mjs';
 
 await runCompiled('benchmark', 'bench', 'bench');

@@ -1,4 +1,4 @@
 /** `npm run fuzz`: the fuzzer. scripts/fuzz/main.ts defines its arguments. */
-import { runCompiled } from './run.mjs';
+import { runCompiled } from './lib/run.mjs';
 
 await runCompiled('fuzzer', 'scripts/fuzz', 'fuzz');

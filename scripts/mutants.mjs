@@ -1,4 +1,4 @@
 /** `npm run mutants`: the mutation tests. scripts/mutants/main.ts defines their arguments. */
-import { runCompiled } from './run.mjs';
+import { runCompiled } from './lib/run.mjs';
 
 await runCompiled('mutant runner', 'scripts/mutants', 'mutants');

@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { rolldown } from 'rolldown';
-import { root } from './run.mjs';
+import { root } from './lib/run.mjs';
 
 const USAGE = `npm run playground [-- --out DIR]
   --out DIR   write index.html, playground.css and playground.js there, for any web server

@@ -8,7 +8,7 @@
  */
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
-import { isClone, requireClone, root, run, runTool } from './run.mjs';
+import { isClone, requireClone, root, run, runTool } from './lib/run.mjs';
 
 /** @typedef {{ packages: Record<string, { version?: string, optional?: boolean }> }} Lock */
 

@@ -1,4 +1,4 @@
 /** `npm run sim`: the simulator. scripts/sim/main.ts defines its arguments. */
-import { runCompiled } from './run.mjs';
+import { runCompiled } from './lib/run.mjs';
 
 await runCompiled('simulator', 'scripts/sim', 'sim');

@@ -5,10 +5,10 @@
  */
 import { parse } from 'node:path';
 import process from 'node:process';
-import { Checks } from './checks.mjs';
-import { root } from './run.mjs';
+import { Checks } from './test/checks.mjs';
+import { root } from './lib/run.mjs';
 
-/** @typedef {import('./checks.mjs').Check} Check */
+/** @typedef {import('./test/checks.mjs').Check} Check */
 
 /** A program of a package. @param {string} name @param {string} path @param {string[]} args @returns {Check} */
 function tool(name, path, ...args) {

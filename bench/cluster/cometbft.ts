@@ -9,7 +9,7 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { ClusterStartContext, RunningCluster } from '../contract.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../paths.ts';
 import { startProcessCluster } from './process-cluster.ts';
-import type { ProcessSupervisor } from './supervisor.ts';
+import type { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 
 const PROGRAM = 'cometbft';
 const SETTINGS = fileURLToPath(new URL('bench/cluster/cometbft.toml', REPOSITORY_URL));

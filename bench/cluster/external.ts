@@ -18,7 +18,7 @@ import {
 import { deriveKeyPair } from '../../src/platform/native-crypto.ts';
 import { clientKeyFile, listClientKeyNames, readKeyFile } from '../../src/storage/key-files.ts';
 import type { BenchSubject, RunningCluster } from '../contract.ts';
-import { messageOf } from '../flags.ts';
+import { messageOf } from '../../scripts/lib/flags.ts';
 import type { TangaroaTarget } from '../load/drivers/tangaroa.ts';
 import { parseSubject } from './subjects.ts';
 import { TANGAROA_DRIVER } from './tangaroa.ts';

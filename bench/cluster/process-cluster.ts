@@ -1,6 +1,6 @@
 /** Manages the processes of a cluster: which of them run, which ended unexpectedly, and which to restart. */
 import type { RunningCluster } from '../contract.ts';
-import type { SupervisedProcess } from './supervisor.ts';
+import type { SupervisedProcess } from '../../scripts/lib/processes/supervisor.ts';
 
 interface ProcessStarter {
   name: string;

@@ -1,7 +1,7 @@
 /** The subjects that can be measured, by name: `tangaroa:4`, `raft:3`, `etcd:3`. */
 import { pluralize } from '../../src/cli/output/text.ts';
 import type { BenchSubject, SubjectInfo } from '../contract.ts';
-import { commitOf } from '../host/info.ts';
+import { commitOf } from '../../scripts/lib/host/info.ts';
 import { cometbftVersion, startCometbft } from './cometbft.ts';
 import { etcdVersion, startEtcd } from './etcd.ts';
 import { otherBuildStarter, startEtcdApi, tangaroaStarter } from './tangaroa.ts';

@@ -2,7 +2,7 @@
  * A process that holds watches on its own keys when its parent requests them. It fails if a watch ends unexpectedly.
  */
 import { openClient, readCluster } from '../../src/library/index.ts';
-import { serveParent } from './worker.ts';
+import { serveParent } from '../../scripts/lib/processes/worker.ts';
 
 export interface WatchClientRequest {
   type: 'write' | 'watch' | 'leave';

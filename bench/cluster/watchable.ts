@@ -8,7 +8,7 @@ import { compiledModuleUrl } from '../paths.ts';
 import { parseSubject } from './subjects.ts';
 import { clusterDirectoryOf } from './tangaroa.ts';
 import type { WatchClientRequest } from './watch-client.ts';
-import { WorkerProcess } from './worker.ts';
+import { WorkerProcess } from '../../scripts/lib/processes/worker.ts';
 
 const WATCH_CLIENT = compiledModuleUrl('cluster/watch-client');
 const PROCESSES = 10;

@@ -2,8 +2,8 @@
  * Horizontal bars with their full names beside them, so that rows may have names of any length. The browser lays them
  * out.
  */
-import { formatNumber } from '../text/format.ts';
-import { element, htmlLegend } from './svg.ts';
+import { formatNumber } from '../../scripts/lib/text/format.ts';
+import { element, htmlLegend } from '../../scripts/lib/html/svg.ts';
 
 interface Segment {
   color: number;

@@ -1,6 +1,6 @@
 /** A standalone SVG file with stacked bars, which show what each step adds to the cost of an operation. */
-import { formatNumber } from '../text/format.ts';
-import { element, svgText } from './svg.ts';
+import { formatNumber } from '../../scripts/lib/text/format.ts';
+import { element, svgText } from '../../scripts/lib/html/svg.ts';
 
 /** The value of each step includes that of the previous one. */
 interface CostGroup {

@@ -3,9 +3,9 @@ import { FIGURE_KINDS } from '../figures/figures.ts';
 import type { ReportSection } from '../reports/sections.ts';
 import { describeConditions, describeWarnings, type ReportView } from '../reports/view.ts';
 import type { BenchResult } from '../run/result.ts';
-import { splitTable } from '../text/table.ts';
-import { htmlDocument, htmlTable } from './document.ts';
-import { element } from './svg.ts';
+import { splitTable } from '../../scripts/lib/text/table.ts';
+import { htmlDocument, htmlTable } from '../../scripts/lib/html/document.ts';
+import { element } from '../../scripts/lib/html/svg.ts';
 
 function htmlSection({ title, text, plot, table, shownBy }: ReportSection) {
   const parts = [

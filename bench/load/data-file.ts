@@ -2,7 +2,7 @@
 import { createReadStream, statSync } from 'node:fs';
 import { readLines } from '../../src/cli/input/lines.ts';
 import { parseRecordLine, RECORD_LINE_BYTES_MAX } from '../../src/cli/input/record.ts';
-import { messageOf } from '../flags.ts';
+import { messageOf } from '../../scripts/lib/flags.ts';
 
 export interface DataRecord {
   key: Uint8Array;

@@ -2,7 +2,7 @@
  * The program of the load generator. It connects through a driver, and then performs its parent's tasks one at a time.
  */
 import '../cluster/preload.ts';
-import { serveParent } from '../cluster/worker.ts';
+import { serveParent } from '../../scripts/lib/processes/worker.ts';
 import type { LoadDriver } from '../contract.ts';
 import { killLeader, measureCatchUpUnderLoad, waitForCatchUp } from './kill.ts';
 import { measureWorkload, prepareCluster, warmUpRow } from './run.ts';

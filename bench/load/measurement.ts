@@ -1,5 +1,5 @@
 /** What a window has measured, and how the windows of a row add up to its round. */
-import { summarizeLatency, type LatencySummary } from '../figures/statistics.ts';
+import { summarizeLatency, type LatencySummary } from '../../scripts/lib/figures/statistics.ts';
 
 /** The resources that one process used. A value is null if the system does not report it. */
 export interface ProcessUse {

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
-import { percentile } from '../figures/statistics.ts';
+import { percentile } from '../../scripts/lib/figures/statistics.ts';
 import type { WindowMeasurement } from './measurement.ts';
 import type { OperationSource } from './sources.ts';
 import type { MeasurementWindow } from './window.ts';

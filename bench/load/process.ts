@@ -1,8 +1,8 @@
 /** Starts the load generator in its own process, and sends it tasks. */
 import { statSync } from 'node:fs';
 import { setProcessPaused } from '../cluster/node-cluster.ts';
-import type { ProcessSupervisor } from '../cluster/supervisor.ts';
-import { WorkerProcess } from '../cluster/worker.ts';
+import type { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
+import { WorkerProcess } from '../../scripts/lib/processes/worker.ts';
 import type { RunningCluster, Workload } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import type { LoadRequest, LoadTasks } from './main.ts';

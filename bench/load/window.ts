@@ -7,7 +7,7 @@ import {
   sampleMachineCpu,
   sampleProcess,
   type ProcessSample,
-} from '../host/proc.ts';
+} from '../../scripts/lib/host/proc.ts';
 import type { ProcessUse, WindowMeasurement } from './measurement.ts';
 import type { CostSample } from './warm-up.ts';
 

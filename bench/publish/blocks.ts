@@ -1,6 +1,6 @@
 /** The generated parts of README.md and docs/measurements.md, in Markdown. */
 import type { Workload } from '../contract.ts';
-import { medianAndRange } from '../figures/statistics.ts';
+import { medianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { figureMatrix } from '../reports/peers.ts';
 import { closedLoopInFlight, distinctWorkloads } from '../reports/plots.ts';
 import {
@@ -17,8 +17,8 @@ import {
   type BenchResult,
   type MeasuredRow,
 } from '../run/result.ts';
-import { formatFactor, formatRatio } from '../text/format.ts';
-import { makeTable, type TextTable } from '../text/table.ts';
+import { formatFactor, formatRatio } from '../../scripts/lib/text/format.ts';
+import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
 import { mixName } from '../workloads.ts';
 
 function markdownTable({ columns, rows }: TextTable): string {

@@ -4,11 +4,11 @@
  */
 import { ABLATION_SUBJECTS } from '../ablation/index.ts';
 import type { Workload } from '../contract.ts';
-import { isSignificant } from '../figures/ratio.ts';
+import { isSignificant } from '../../scripts/lib/figures/ratio.ts';
 import { costChart } from '../html/cost-chart.ts';
 import type { MeasuredRow } from '../run/result.ts';
-import { formatRatio, RATIO_LEGEND } from '../text/format.ts';
-import { makeTable, type TextTable } from '../text/table.ts';
+import { formatRatio, RATIO_LEGEND } from '../../scripts/lib/text/format.ts';
+import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
 import { loadName } from '../workloads.ts';
 import {
   COMPARISON_FLAGS,

@@ -1,12 +1,12 @@
 /** How much a backup slows writers down, and how long it takes to make one, and to restore a cluster from it. */
 import { pluralize } from '../../src/cli/output/text.ts';
 import { parseSubject } from '../cluster/subjects.ts';
-import { median } from '../figures/statistics.ts';
-import { lineChart } from '../html/line-chart.ts';
+import { median } from '../../scripts/lib/figures/statistics.ts';
+import { lineChart } from '../../scripts/lib/html/line-chart.ts';
 import { runBackupAndRestore, type BackupRestoreResult } from '../run/backups.ts';
 import { EMPTY_REPORT_DATA } from '../run/result.ts';
-import { formatFactor, formatNumber } from '../text/format.ts';
-import type { TextTable } from '../text/table.ts';
+import { formatFactor, formatNumber } from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { closedLoopWorkload, DEFAULT_VALUE_BYTES } from '../workloads.ts';
 import { selectTiming, type BenchReport } from './plan.ts';
 

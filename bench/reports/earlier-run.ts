@@ -1,6 +1,6 @@
 /** Compares a run with an earlier one (`--compare`). */
 import { figureOfRound, findFigureKind } from '../figures/figures.ts';
-import { isSignificant, unpairedRatio, type Ratio } from '../figures/ratio.ts';
+import { isSignificant, unpairedRatio, type Ratio } from '../../scripts/lib/figures/ratio.ts';
 import {
   describeRounds,
   programVersions,
@@ -8,7 +8,7 @@ import {
   type BenchResult,
   type MeasuredRow,
 } from '../run/result.ts';
-import { formatFigure, formatRatio, RATIO_LEGEND } from '../text/format.ts';
+import { formatFigure, formatRatio, RATIO_LEGEND } from '../../scripts/lib/text/format.ts';
 import type { ReportSection } from './sections.ts';
 
 /** The figures to compare for every row. The JSON has all others. */

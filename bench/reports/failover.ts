@@ -1,9 +1,9 @@
 /** Measures how long writes stop when the leader is killed, and how many remain when it is throttled. */
 import { pluralize } from '../../src/cli/output/text.ts';
 import { refuseSystems } from '../cluster/subjects.ts';
-import { pairedRatio } from '../figures/ratio.ts';
-import { hasEnoughSamples, median, percentile } from '../figures/statistics.ts';
-import { lineChart } from '../html/line-chart.ts';
+import { pairedRatio } from '../../scripts/lib/figures/ratio.ts';
+import { hasEnoughSamples, median, percentile } from '../../scripts/lib/figures/statistics.ts';
+import { lineChart } from '../../scripts/lib/html/line-chart.ts';
 import {
   LEADER_CHANGE_TIMEOUT_MS,
   THROTTLE_RUNNING_MS,
@@ -11,8 +11,8 @@ import {
 } from '../load/throttle.ts';
 import { FAILOVER_IN_FLIGHT, runFailovers } from '../run/failovers.ts';
 import type { FailoverResult } from '../run/result.ts';
-import { describeRatio, formatNumber, formatRatio, RATIO_LEGEND } from '../text/format.ts';
-import type { TextTable } from '../text/table.ts';
+import { describeRatio, formatNumber, formatRatio, RATIO_LEGEND } from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { closedLoopWorkload, DEFAULT_VALUE_BYTES } from '../workloads.ts';
 import { requireEtcd } from './peers.ts';
 import {

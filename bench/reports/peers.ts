@@ -4,8 +4,8 @@ import { etcdVersion } from '../cluster/etcd.ts';
 import { systemOf } from '../cluster/subjects.ts';
 import type { BenchSubject, SubjectInfo, Workload } from '../contract.ts';
 import type { MeasuredRow } from '../run/result.ts';
-import { formatFigure } from '../text/format.ts';
-import { makeTable, type TextTable } from '../text/table.ts';
+import { formatFigure } from '../../scripts/lib/text/format.ts';
+import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
 import { mixName } from '../workloads.ts';
 import {
   COMPARISON_FLAGS,

@@ -1,12 +1,12 @@
 /** Plots of measured rows. Plots by operations in flight take only rows with a closed loop. */
 import type { Workload } from '../contract.ts';
 import { latencySamples } from '../figures/figures.ts';
-import { hasEnoughSamples, LATENCY_CURVE_PERCENTILES, median } from '../figures/statistics.ts';
+import { hasEnoughSamples, LATENCY_CURVE_PERCENTILES, median } from '../../scripts/lib/figures/statistics.ts';
 import { barChart } from '../html/bar-chart.ts';
-import { lineChart, type ChartPoint, type ChartSeries } from '../html/line-chart.ts';
-import { SERIES_COLOR_COUNT } from '../html/style.ts';
+import { lineChart, type ChartPoint, type ChartSeries } from '../../scripts/lib/html/line-chart.ts';
+import { SERIES_COLOR_COUNT } from '../../scripts/lib/html/style.ts';
 import type { MeasuredRow } from '../run/result.ts';
-import { formatTick } from '../text/format.ts';
+import { formatTick } from '../../scripts/lib/text/format.ts';
 
 /** Subjects in the order of the rows, each with its colour. */
 export function distinctSubjects(rows: readonly MeasuredRow[]) {

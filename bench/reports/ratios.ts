@@ -2,7 +2,7 @@
 import { clientKindOf, type ClientKind } from '../cluster/subjects.ts';
 import type { WorkloadOperation } from '../contract.ts';
 import { figureOfRound } from '../figures/figures.ts';
-import { isSignificant, pairedRatio, type Ratio } from '../figures/ratio.ts';
+import { isSignificant, pairedRatio, type Ratio } from '../../scripts/lib/figures/ratio.ts';
 import { barChart } from '../html/bar-chart.ts';
 import type { RoundMeasurement } from '../load/measurement.ts';
 import type { MeasuredRow } from '../run/result.ts';
@@ -12,8 +12,8 @@ import {
   formatNumber,
   formatRatio,
   RATIO_LEGEND,
-} from '../text/format.ts';
-import type { TextTable } from '../text/table.ts';
+} from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { loadName, makeWorkload, mixName } from '../workloads.ts';
 import { distinctSubjects, distinctWorkloads, findRow, makeChartBar } from './plots.ts';
 import { figureColumn, type ReportSection } from './sections.ts';

@@ -1,7 +1,7 @@
 /** The cost of a receipt: compares puts with and without one. */
 import { refuseSystems } from '../cluster/subjects.ts';
 import { rowName, type MeasuredRow } from '../run/result.ts';
-import { makeTable } from '../text/table.ts';
+import { makeTable } from '../../scripts/lib/text/table.ts';
 import {
   COMPARISON_FLAGS,
   makeRows,

@@ -1,6 +1,6 @@
 /** Measures how the figures change with the number of nodes. */
 import { systemOf } from '../cluster/subjects.ts';
-import { lineChart } from '../html/line-chart.ts';
+import { lineChart } from '../../scripts/lib/html/line-chart.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { IDLE_WORKLOAD } from '../workloads.ts';
 import {

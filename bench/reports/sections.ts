@@ -1,8 +1,8 @@
 /** The parts of reports: tables and plots of measured rows. */
 import { findFigureKind } from '../figures/figures.ts';
 import { rowName, type MeasuredRow } from '../run/result.ts';
-import { formatFigure, formatNumber, formatRange } from '../text/format.ts';
-import { makeTable, type TableColumn, type TextTable } from '../text/table.ts';
+import { formatFigure, formatNumber, formatRange } from '../../scripts/lib/text/format.ts';
+import { makeTable, type TableColumn, type TextTable } from '../../scripts/lib/text/table.ts';
 
 /** The terminal prints a section's title, text and table. The page also shows its plot. */
 export interface ReportSection {

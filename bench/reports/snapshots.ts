@@ -2,11 +2,11 @@
 import { parseSubject } from '../cluster/subjects.ts';
 import { tangaroaStarter } from '../cluster/tangaroa.ts';
 import type { BenchSubject, Workload } from '../contract.ts';
-import { lineChart } from '../html/line-chart.ts';
+import { lineChart } from '../../scripts/lib/html/line-chart.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import { runNodeDowntime, type NodeDowntimeResult } from '../run/downtime.ts';
-import { formatFactor, formatNumber } from '../text/format.ts';
-import type { TextTable } from '../text/table.ts';
+import { formatFactor, formatNumber } from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { makeRows, planRows, ROW_FLAGS, selectWorkloads, type BenchReport } from './plan.ts';
 import { groupedBarChart, ratioSections, summarizeComparison } from './ratios.ts';
 import { figureSections, omitAbsentSections } from './sections.ts';

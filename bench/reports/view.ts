@@ -1,5 +1,5 @@
 /** What the terminal and the page show of a result. */
-import { formatHostInfo } from '../host/info.ts';
+import { formatHostInfo } from '../../scripts/lib/host/info.ts';
 import {
   describeRounds,
   hasMeasurements,

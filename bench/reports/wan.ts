@@ -4,8 +4,8 @@ import { withLinkDelay } from '../cluster/link-delay.ts';
 import { refuseSystems } from '../cluster/subjects.ts';
 import { measureLinkLatency } from '../run/links.ts';
 import type { LinkLatency, MeasuredRow } from '../run/result.ts';
-import { formatFigure, formatNumber, formatRange } from '../text/format.ts';
-import type { TextTable } from '../text/table.ts';
+import { formatFigure, formatNumber, formatRange } from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { makeWorkload } from '../workloads.ts';
 import { ETCD_INSTALL_HINT } from './peers.ts';
 import {

@@ -11,8 +11,8 @@ import type {
   SubjectInfo,
   Workload,
 } from '../contract.ts';
-import { median } from '../figures/statistics.ts';
-import { sampleResidentMemory, type ResidentMemory } from '../host/proc.ts';
+import { median } from '../../scripts/lib/figures/statistics.ts';
+import { sampleResidentMemory, type ResidentMemory } from '../../scripts/lib/host/proc.ts';
 import { CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
 import { mergeWindows, type WindowMeasurement } from '../load/measurement.ts';
 import type { LoadGenerator } from '../load/process.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { startRelay } from '../cluster/link-delay.ts';
 import type { BenchRunContext } from '../contract.ts';
-import { median } from '../figures/statistics.ts';
+import { median } from '../../scripts/lib/figures/statistics.ts';
 import type { LinkLatency } from './result.ts';
 
 const ROUND_TRIPS = 25;

@@ -5,7 +5,7 @@
  */
 import { CleanupError } from '../cluster/external.ts';
 import type { BenchRow, BenchRunContext, RoundTiming } from '../contract.ts';
-import { messageOf } from '../flags.ts';
+import { messageOf } from '../../scripts/lib/flags.ts';
 import { measureHostBaseline, type HostBaseline } from '../host/baseline.ts';
 import {
   mergeWindows,

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { QUICK_REPORT, type BenchOptions } from '../arguments.ts';
-import { ProcessSupervisor } from '../cluster/supervisor.ts';
-import { messageOf, UsageError } from '../flags.ts';
-import { readHostInfo, readLoadAverage } from '../host/info.ts';
+import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
+import { messageOf, UsageError } from '../../scripts/lib/flags.ts';
+import { readHostInfo, readLoadAverage } from '../../scripts/lib/host/info.ts';
 import type { MeasurementPlan } from '../reports/plan.ts';
 import { EMPTY_REPORT_DATA, makeBenchResult, type BenchResult } from './result.ts';
 

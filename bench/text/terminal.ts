@@ -1,11 +1,11 @@
 /** The output for a terminal: the conclusion, the tables, and the conditions of the run. */
 import type { BenchOptions } from '../arguments.ts';
-import type { MedianAndRange } from '../figures/statistics.ts';
+import type { MedianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import type { ReportSection } from '../reports/sections.ts';
 import { describeConditions, describeWarnings, type ReportView } from '../reports/view.ts';
 import type { BenchResult } from '../run/result.ts';
-import { formatNumber, formatRange } from './format.ts';
-import { formatTable, splitTable, TERMINAL_WIDTH, wrapText } from './table.ts';
+import { formatNumber, formatRange } from '../../scripts/lib/text/format.ts';
+import { formatTable, splitTable, TERMINAL_WIDTH, wrapText } from '../../scripts/lib/text/table.ts';
 
 function paragraph(text: string): string {
   return wrapText(text, TERMINAL_WIDTH)

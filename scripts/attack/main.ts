@@ -1,8 +1,8 @@
 /** `npm run attack`: attacks a live cluster, and reports which guarantees held. `--help` explains the options. */
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
-import { printFailure, STANDARD_OUTPUT, UsageError, withUsageErrors } from '../../bench/flags.ts';
+import { ProcessSupervisor } from '../lib/processes/supervisor.ts';
+import { printFailure, STANDARD_OUTPUT, UsageError, withUsageErrors } from '../lib/flags.ts';
 import {
   parseLabArguments,
   type RunAttacksCommand,
@@ -23,7 +23,7 @@ import {
   type LabReport,
 } from './result.ts';
 import { attackOfScript } from './script-attack.ts';
-import { compileScript, ScriptError } from './script-file.ts';
+import { compileScript, ScriptError } from '../lib/attack-script-file.ts';
 import { runAttackSession } from './session.ts';
 
 async function resolveAttacks({

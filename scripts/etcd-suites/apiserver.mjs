@@ -1,7 +1,7 @@
 /** The storage tests of Kubernetes' API server, in a copy of its Go module. */
 import { copyFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../run.mjs';
+import { run } from '../lib/run.mjs';
 import { runOrThrow, withCluster } from './suite.mjs';
 
 const MODULE = 'k8s.io/apiserver@v0.33.4';

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { serveHttp2 } from '../../dist/etcd/http2/accept.js';
 import { encodeHpackHeaders } from '../../dist/etcd/http2/hpack.js';
-import { run } from '../run.mjs';
+import { run } from '../lib/run.mjs';
 import { runOrThrow } from './suite.mjs';
 
 const PROGRAM = 'github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible';

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { run } from '../run.mjs';
+import { run } from '../lib/run.mjs';
 import { runOrThrow, withCluster } from './suite.mjs';
 
 const GRPC = 'npm:@grpc/grpc-js@1.14.7';

@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { run } from '../run.mjs';
+import { run } from '../lib/run.mjs';
 import { runOrThrow, withCluster } from './suite.mjs';
 
 const CLIENT = 'etcd3==0.12.0';

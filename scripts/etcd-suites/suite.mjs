@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { root, run } from '../run.mjs';
+import { root, run } from '../lib/run.mjs';
 
 /**
  * @typedef {object} Suite

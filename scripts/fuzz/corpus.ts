@@ -2,11 +2,11 @@
  * Inputs that once revealed an error. Each file `corpus/<target>/<name>.hex` begins with a line that describes the
  * error, and continues with lines of hexadecimal.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { fromHex, toHex } from '../../src/base/bytes.ts';
+import { REPO_ROOT } from '../lib/repository.ts';
 
 export interface CorpusEntry {
   readonly target: string;
@@ -15,15 +15,8 @@ export interface CorpusEntry {
   readonly input: Uint8Array;
 }
 
-/** The repository's top folder, found from the source or from the compiled program. */
-function rootDirectory(): string {
-  let at = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(at, 'package-lock.json'))) at = dirname(at);
-  return at;
-}
-
 export function readCorpus(): readonly CorpusEntry[] {
-  const directory = join(rootDirectory(), 'test/fuzz/corpus');
+  const directory = join(REPO_ROOT, 'test/fuzz/corpus');
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.hex'))
     .sort()
@@ -49,7 +42,7 @@ export function reportFinding(
   showed: string,
   input: Uint8Array,
 ): string {
-  const directory = join(rootDirectory(), 'dist', 'findings', target);
+  const directory = join(REPO_ROOT, 'dist', 'findings', target);
   mkdirSync(directory, { recursive: true });
   const file = join(directory, `${name}.hex`);
   const lines = toHex(input).match(/.{1,96}/gu) ?? [];

@@ -5,7 +5,7 @@ import {
   HOOKS,
   ScriptError,
   type CompiledScript,
-} from '../attack/script-file.ts';
+} from '../lib/attack-script-file.ts';
 import type { ScriptHooks } from './simulator/adversary/script-api.ts';
 
 /** The places in the shared memory. `HOOK` is -1 between calls. */

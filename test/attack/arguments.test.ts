@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { UsageError } from '../../bench/flags.ts';
+import { UsageError } from '../../scripts/lib/flags.ts';
 import {
   DEFAULT_ROUND_OPTIONS,
   parseLabArguments,

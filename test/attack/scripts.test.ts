@@ -6,11 +6,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { compileScript } from '../../scripts/attack/script-file.ts';
+import { compileScript } from '../../scripts/lib/attack-script-file.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../src/wire/protocol.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { attackOfScript } from '../../scripts/attack/script-attack.ts';
 import {
   RAFT_MESSAGES,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
-import { root, run } from '../../scripts/run.mjs';
+import { root, run } from '../../scripts/lib/run.mjs';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-sim-'));
 afterAll(() => rmSync(directory, { recursive: true }));

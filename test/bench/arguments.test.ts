@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
-import { UsageError } from '../../bench/flags.ts';
+import { UsageError } from '../../scripts/lib/flags.ts';
 
 const REPORTS = ['workloads', 'overhead'];
 const read = (...args: string[]) => parseBenchArguments(args, REPORTS);

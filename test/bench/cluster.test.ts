@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { startProcessCluster } from '../../bench/cluster/process-cluster.ts';
 
 const IDLE = fileURLToPath(new URL('../fixtures/bench/idle.mjs', import.meta.url));

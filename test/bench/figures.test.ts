@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { computeFigures } from '../../bench/figures/figures.ts';
-import { summarizeLatency } from '../../bench/figures/statistics.ts';
+import { summarizeLatency } from '../../scripts/lib/figures/statistics.ts';
 import type { RoundMeasurement } from '../../bench/load/measurement.ts';
 
 const node = {

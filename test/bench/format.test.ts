@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { formatNumber, formatRange, formatTick } from '../../bench/text/format.ts';
-import { formatTable } from '../../bench/text/table.ts';
+import { formatNumber, formatRange, formatTick } from '../../scripts/lib/text/format.ts';
+import { formatTable } from '../../scripts/lib/text/table.ts';
 
 test('figures have as many digits as a reader needs', () => {
   expect([0, 0.0123, 0.5, 1.234, 12.34, 123.4, 12_345.6, 1_234_567].map(formatNumber)).toEqual([

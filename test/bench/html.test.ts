@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { linearTicks, logTicks, makeAxisScale, roundTickStep } from '../../bench/html/scale.ts';
-import { element, escapeHtml } from '../../bench/html/svg.ts';
+import { linearTicks, logTicks, makeAxisScale, roundTickStep } from '../../scripts/lib/html/scale.ts';
+import { element, escapeHtml } from '../../scripts/lib/html/svg.ts';
 
 describe('text', () => {
   test('is escaped in contents and attributes', () => {

@@ -13,7 +13,7 @@ import {
   sampleMachineCpu,
   sampleProcess,
   setLowestPriority,
-} from '../../bench/host/proc.ts';
+} from '../../scripts/lib/host/proc.ts';
 
 const STAT =
   '42 (a) b (c) S 1 42 42 0 -1 4194304 101 0 0 0 350 27 9 9 20 0 11 0 1149638 3133440 418';

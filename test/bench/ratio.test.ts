@@ -5,7 +5,7 @@ import {
   tQuantile,
   unpairedRatio,
   type Ratio,
-} from '../../bench/figures/ratio.ts';
+} from '../../scripts/lib/figures/ratio.ts';
 import { Random } from '../../src/base/random.ts';
 
 test.for([

@@ -12,8 +12,8 @@ import {
   type BenchResult,
 } from '../../bench/run/result.ts';
 import { formatCsv } from '../../bench/text/csv.ts';
-import { formatRatio } from '../../bench/text/format.ts';
-import { splitTable } from '../../bench/text/table.ts';
+import { formatRatio } from '../../scripts/lib/text/format.ts';
+import { splitTable } from '../../scripts/lib/text/table.ts';
 import { closedLoopWorkload, openLoopWorkload, withClients } from '../../bench/workloads.ts';
 import { measurement, resultOf, rowOf, textOf, viewOf } from './results.ts';
 

@@ -1,6 +1,6 @@
 /** Invented results of the benchmark. */
 import { computeFigures } from '../../bench/figures/figures.ts';
-import { summarizeLatency } from '../../bench/figures/statistics.ts';
+import { summarizeLatency } from '../../scripts/lib/figures/statistics.ts';
 import { reportView } from '../../bench/reports/view.ts';
 import { makeBenchResult, type BenchResult, type MeasuredRow } from '../../bench/run/result.ts';
 import { formatTerminalReport } from '../../bench/text/terminal.ts';

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { delayBeforeKillMs, killsPerRound, runFailovers } from '../../bench/run/failovers.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { closedLoopWorkload } from '../../bench/workloads.ts';

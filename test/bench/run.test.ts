@@ -10,11 +10,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { setProcessPaused, startNodeCluster } from '../../bench/cluster/node-cluster.ts';
-import { ProcessSupervisor } from '../../bench/cluster/supervisor.ts';
+import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../../bench/paths.ts';
 import { rowRatio } from '../../bench/reports/ratios.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];

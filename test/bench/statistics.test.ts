@@ -6,7 +6,7 @@ import {
   medianAndRange,
   percentile,
   summarizeLatency,
-} from '../../bench/figures/statistics.ts';
+} from '../../scripts/lib/figures/statistics.ts';
 
 test('a percentile is one of the values, by nearest rank', () => {
   const ascending = Array.from({ length: 100 }, (_, at) => at + 1);

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import type { BenchRunContext, BenchSubject } from '../../bench/contract.ts';
-import { isSignificant } from '../../bench/figures/ratio.ts';
+import { isSignificant } from '../../scripts/lib/figures/ratio.ts';
 import { mergeWindows, type WindowMeasurement } from '../../bench/load/measurement.ts';
 import { makeRows } from '../../bench/reports/plan.ts';
 import { rowRatio } from '../../bench/reports/ratios.ts';
 import { summarizeRounds } from '../../bench/run/result.ts';
 import { runRounds } from '../../bench/run/rounds.ts';
-import { formatRatio } from '../../bench/text/format.ts';
+import { formatRatio } from '../../scripts/lib/text/format.ts';
 import { closedLoopWorkload, openLoopWorkload } from '../../bench/workloads.ts';
 import { Random } from '../../src/base/random.ts';
 import { measurement, resultOf, textOf } from './results.ts';

@@ -3,7 +3,7 @@
  * reason.
  */
 import { expect, test } from 'vitest';
-import { Checks, type Results } from '../../scripts/checks.mjs';
+import { Checks, type Results } from '../../scripts/test/checks.mjs';
 
 const command = 'npm run it';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Results } from '../../scripts/checks.mjs';
+import type { Results } from '../../scripts/test/checks.mjs';
 import { ResultsFileReporter } from './results-file.ts';
 
 type State = 'passed' | 'failed' | 'skipped';

@@ -3,7 +3,7 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import process from 'node:process';
 import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
-import type { Results } from '../../scripts/checks.mjs';
+import type { Results } from '../../scripts/test/checks.mjs';
 
 /** Longer than any test may take. A test that blocks its process cannot detect its own timeout. */
 const SILENCE_MS = 10 * 60_000;

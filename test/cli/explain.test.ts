@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
 

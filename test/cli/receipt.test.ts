@@ -10,7 +10,7 @@ import type { KeyValueResult } from '../../src/key-value/result.ts';
 import { bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { makeReceipt } from '../valid-receipt.ts';
 import { run, type CommandRunResult } from './fake-world.ts';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { CLI_MAIN_PATH } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 test('output that cannot be written is an error, because a backup on a full disk is incomplete', () => {
   // The file is open for reading only, so each write fails.

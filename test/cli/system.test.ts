@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { CLI_MAIN_PATH } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 let cwd = '';
 beforeAll(() => {

@@ -19,9 +19,9 @@ import {
 } from '../../scripts/sim/simulator/etcd/workload-client.ts';
 import { EtcdWatchClient } from '../../scripts/sim/simulator/etcd/watcher.ts';
 import { startLyingNode } from './lying-node.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { recordWriteOrder, RealEtcdEndpoint } from './real-endpoint.ts';
-import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 
 const PROGRAMS = 8;
 const WATCHERS = 4;

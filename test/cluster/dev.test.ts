@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isPortFree } from '../../src/network/free-ports.ts';
-import { CLI_MAIN_PATH, runCliProcess } from '../../scripts/cluster/real-cluster.ts';
+import { runCliProcess } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 const RECORDS = 300;
 const run = promisify(execFile);

@@ -14,8 +14,8 @@ import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
-import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
+import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 
 const PATIENT = { timeout: 60_000 };
 let cluster: RealCluster;

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { run } from '../cli/fake-world.ts';
 import { TestCertificates } from '../network/certificates.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 let cluster: RealCluster;
 let url: string;

@@ -17,7 +17,8 @@ import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ConsensusProtocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { tangaroaReplicaFactory } from '../../src/server/protocols.ts';
-import { runCliProcess, CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { runCliProcess, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 const ID = /^[0-9a-f]{64}$/u;
 

@@ -6,8 +6,8 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
-import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 
 let cluster: RealCluster;
 

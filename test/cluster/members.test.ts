@@ -8,7 +8,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { until } from '../network/harness.ts';
-import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
 

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { CLI_MAIN_PATH } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 const run = promisify(execFile);
 const COMMAND_MS_MAX = 180_000;

@@ -12,7 +12,8 @@ import { expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
 import { Browser, findBrowser } from '../docs/browser.ts';
-import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 const PATIENCE = { timeout: 60_000 };
 const browser = findBrowser();

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { FailoverGrpcClient, FailoverJsonClient } from './reconnecting.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
-import { RealGateway } from '../../scripts/cluster/real-gateway.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 
 interface Found {
   readonly kvs?: readonly { readonly value: string; readonly version: string }[];

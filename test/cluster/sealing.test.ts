@@ -8,7 +8,8 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { run } from '../cli/fake-world.ts';
-import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 async function started() {
   const cluster = await RealCluster.make(1);

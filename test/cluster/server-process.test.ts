@@ -12,7 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 let cluster: RealCluster;
 let client: TangaroaClient;

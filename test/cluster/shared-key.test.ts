@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { openClient } from '../../src/network/client-transport.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 test('none waits for another or fails, and each command is executed once', async () => {
   await using cluster = await RealCluster.make();

@@ -1,6 +1,6 @@
 /** The shortest test that four processes form a cluster. The other files of this folder test the details. */
 import { expect, test } from 'vitest';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 test('a cluster stores values, continues without its leader, and stops on request', async () => {
   await using cluster = await RealCluster.make();

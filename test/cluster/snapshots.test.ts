@@ -15,7 +15,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryKeyRange } from '../../src/storage/log-records.ts';
 import { stampStateWithRelease } from '../../src/storage/outdated-state.ts';
 import { classicLevel } from '../storage/fixtures.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
 const KEYS = 100;

@@ -20,7 +20,8 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { CLI_MAIN_PATH, RealCluster, type CliResult } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster, type CliResult } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 
 const ONE_LINE = /^tangaroa: [^\n]+\n$/u;
 let cluster: RealCluster;

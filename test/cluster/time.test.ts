@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { startNode } from '../../src/server/node.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 const DAY_MS = 86_400_000;
 

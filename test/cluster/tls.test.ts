@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { openClient, type ClientTls } from '../../src/network/client-transport.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { run } from '../cli/fake-world.ts';
 
 const LIMIT_MS = 900_000;

@@ -1,7 +1,7 @@
 /** Tests `tangaroa why` and the admin ports of real nodes, while some of them are killed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 function adminOf(cluster: RealCluster, id: string): string {
   return /admin port and dashboard at (http:\S+?)\/,/u.exec(cluster.log(id))?.[1] ?? '';

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { CONTRADICTION, NODES } from '../monitoring/health/reports.ts';
 import { findProgram } from './installed.ts';
 import { scrape } from './scraped.ts';

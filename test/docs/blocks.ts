@@ -1,7 +1,7 @@
 /** The examples of README.md and of every page below docs/. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 export interface Block {
   /** `docs/tls.md:7` */

@@ -9,7 +9,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
-import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
 import { findBrowser, visit } from './browser.ts';
 

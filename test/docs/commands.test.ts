@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Folder } from '../examples/folder.ts';
 import { BLOCKS } from './blocks.ts';
 

@@ -12,7 +12,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { CLI_MAIN_PATH, RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { BLOCKS, isForPage, type Block } from './blocks.ts';
 
 const run = promisify(execFile);

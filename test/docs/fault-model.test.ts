@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { RULES } from './rules.ts';
 
 const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 const FOLDERS = ['docs', 'src', 'test', 'scripts', 'bench', 'examples', 'keys'];
 const files = FOLDERS.flatMap((folder) =>

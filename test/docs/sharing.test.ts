@@ -14,7 +14,8 @@ import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
-import { CLI_MAIN_PATH, RealCluster } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { BLOCKS } from './blocks.ts';
 
 const COMPANIES = ['acme', 'beta', 'gamma', 'delta', 'omega'];

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 const exec = promisify(execFile);
 

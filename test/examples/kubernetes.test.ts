@@ -11,7 +11,7 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Folder } from './folder.ts';
 
 const page = readFileSync(path.join(REPO_ROOT, 'examples/deploy/README.md'), 'utf8');

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { groupOf } from '../../examples/links/links.js';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Folder } from './folder.ts';
 
 const PATIENCE = { timeout: 60_000 };

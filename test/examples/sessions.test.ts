@@ -6,7 +6,7 @@ import { sessions, TIMES } from '../../examples/sessions/machine.js';
 import { open, seal } from '../../examples/sessions/tokens.js';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/library/index.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Browser, findBrowser, type Tab } from '../docs/browser.ts';
 import { Folder } from './folder.ts';
 

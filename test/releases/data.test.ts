@@ -16,7 +16,8 @@ import { readCluster } from '../../src/network/cluster-directory.ts';
 import { startNode } from '../../src/server/node.ts';
 import { testSecretKey } from '../../scripts/sim/simulator/fake-ed25519.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { RealCluster, REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 /** Unpacks the stopped cluster of a release. */
 async function left(release: string): Promise<RealCluster> {

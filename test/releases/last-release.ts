@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { root, run } from '../../scripts/run.mjs';
+import { root, run } from '../../scripts/lib/run.mjs';
 import type * as Library from '../../src/library/index.ts';
 
 export const LAST_RELEASE = {

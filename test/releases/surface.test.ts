@@ -13,7 +13,7 @@ import { selectAttacks } from '../../scripts/attack/catalogue.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
-import { REPO_ROOT } from '../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { AdminPortFixture } from '../monitoring/port/admin-port-fixture.ts';
 
 /** Lists are texts with spaces between their items. */

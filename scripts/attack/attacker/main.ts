@@ -6,7 +6,7 @@ import process from 'node:process';
 import { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { readKeyFile } from '../../../src/storage/key-files.ts';
-import { RealCluster } from '../../cluster/real-cluster.ts';
+import { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import { clientKeyOf, STOLEN_CLIENT, STOLEN_READER_CLIENT } from '../lab/cluster.ts';
 import type { LabAttack, OutsiderContext, OutsiderAttack, AttackerReport } from '../attack.ts';
 import { attackNamed } from '../catalogue.ts';
@@ -16,8 +16,8 @@ import {
   toScriptError,
   type CompiledScript,
   type ScriptError,
-} from '../script-file.ts';
-import { serveParent } from '../../../bench/cluster/worker.ts';
+} from '../../lib/attack-script-file.ts';
+import { serveParent } from '../../lib/processes/worker.ts';
 import { TraitorMembers } from './members.ts';
 import { AttackRecorder } from './recorder.ts';
 

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../src/base/random.ts';
 import { EXIT_CODES } from '../../../src/cli/exit-codes.ts';
-import type { NodeProcess, RealCluster } from '../../cluster/real-cluster.ts';
+import type { NodeProcess, RealCluster } from '../../lib/cluster/real-cluster.ts';
 import type { AttackReporter } from '../reporter.ts';
 
 /** See `src/storage/data-directory.ts`. */

@@ -1,7 +1,7 @@
 /** Has the load process compare the records and logs of the honest nodes with what its clients did. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
-import type { RealCluster } from '../../cluster/real-cluster.ts';
+import type { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import type { LabAttack } from '../attack.ts';
 import type { DataAuditResult } from '../load/audit.ts';
 import type { LogAuditResult } from '../load/log-audit.ts';

@@ -1,5 +1,5 @@
 /** How much CPU time attacker and honest nodes use. Only Linux provides these figures. */
-import { sampleMachineCpu, sampleProcess } from '../../../bench/host/proc.ts';
+import { sampleMachineCpu, sampleProcess } from '../../lib/host/proc.ts';
 
 /** Average numbers of busy or idle cores; null if the system does not provide them. */
 export interface CpuUsage {

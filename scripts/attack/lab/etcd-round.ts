@@ -2,9 +2,9 @@
  * W19: repeats an attack against a cluster with the etcd service, while a client reads, writes and watches through a
  * gateway.
  */
-import type { WorkerProcess } from '../../../bench/cluster/worker.ts';
-import { RealCluster } from '../../cluster/real-cluster.ts';
-import { RealGateway } from '../../cluster/real-gateway.ts';
+import type { WorkerProcess } from '../../lib/processes/worker.ts';
+import { RealCluster } from '../../lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../lib/cluster/real-gateway.ts';
 import type { AttackerReport } from '../attack.ts';
 import type { AttackerRequest, AttackerSetup } from '../attacker/main.ts';
 import { AttackRecorder } from '../attacker/recorder.ts';

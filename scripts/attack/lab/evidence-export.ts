@@ -1,7 +1,7 @@
 /** Saves the evidence that the nodes of a round have collected. */
 import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import type { RealCluster } from '../../cluster/real-cluster.ts';
+import type { RealCluster } from '../../lib/cluster/real-cluster.ts';
 
 /**
  * Exports the evidence as an operator does, so that a user can show and verify it. Writes no file if there is no

@@ -1,10 +1,10 @@
 /** Follows an attack script in the attacker's process: whether it fails, and what it prints. */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { WorkerProcess } from '../../../bench/cluster/worker.ts';
+import type { WorkerProcess } from '../../lib/processes/worker.ts';
 import { sanitize } from '../../../src/base/text.ts';
 import type { AttackerRequest } from '../attacker/main.ts';
-import { describeHungHook, HOOK_LIMIT_MS, type CompiledScript } from '../script-file.ts';
+import { describeHungHook, HOOK_LIMIT_MS, type CompiledScript } from '../../lib/attack-script-file.ts';
 
 const CHECK_MS = 500;
 

@@ -2,7 +2,7 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { findFreePorts } from '../../../src/network/free-ports.ts';
-import type { RealCluster } from '../../cluster/real-cluster.ts';
+import type { RealCluster } from '../../lib/cluster/real-cluster.ts';
 
 export interface VoterReplacements {
   /** The convicted nodes that lost their votes, and the standbys that replaced them. */

@@ -1,5 +1,5 @@
 /** Computes the result of one attack from its rounds. */
-import { median } from '../../../bench/figures/statistics.ts';
+import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
 import { controlledMemberCount, attackScriptOf, type LabAttack } from '../attack.ts';
 import { THROUGHPUT_BIN_MS } from '../load/figures.ts';

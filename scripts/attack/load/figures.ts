@@ -1,5 +1,5 @@
 /** Computes throughput and latency for a time interval. Times are `performance.now()` in the load process. */
-import { percentile } from '../../../bench/figures/statistics.ts';
+import { percentile } from '../../lib/figures/statistics.ts';
 import type { LoadClient } from './client.ts';
 
 /** The parts of a client that the figures need. */

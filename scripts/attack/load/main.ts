@@ -5,10 +5,10 @@
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { serveParent } from '../../../bench/cluster/worker.ts';
+import { serveParent } from '../../lib/processes/worker.ts';
 import { errorText } from '../../../src/base/text.ts';
 import { nodeClientDeps } from '../../../src/network/client-transport.ts';
-import { RealCluster } from '../../cluster/real-cluster.ts';
+import { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import { clientKeyOf, RECONNECTING_CLIENT, type LoadClientSpec } from '../lab/cluster.ts';
 import type { TimeLimits } from '../lab/targets.ts';
 import { auditRecords, type DataAuditOptions, type DataAuditResult } from './audit.ts';

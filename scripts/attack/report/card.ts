@@ -1,5 +1,5 @@
 /** The HTML section for one attack: its description, throughput chart and outcome. */
-import { element, type Markup } from '../../../bench/html/svg.ts';
+import { element, type Markup } from '../../lib/html/svg.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { AttackResult, LabRunOptions } from '../result.ts';
 import { formatRoundCommand } from './command.ts';

@@ -1,7 +1,7 @@
 /** A chart of the throughput before, during and after an attack. */
-import { median } from '../../../bench/figures/statistics.ts';
-import { lineChart, type ChartSeries } from '../../../bench/html/line-chart.ts';
-import { roundTickStep } from '../../../bench/html/scale.ts';
+import { median } from '../../lib/figures/statistics.ts';
+import { lineChart, type ChartSeries } from '../../lib/html/line-chart.ts';
+import { roundTickStep } from '../../lib/html/scale.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { AttackResult, RoundResult } from '../result.ts';
 import { protocolLabel } from './words.ts';

@@ -1,7 +1,7 @@
 /** The results as one HTML page, with the curve of each attack. */
-import { htmlDocument, htmlTable } from '../../../bench/html/document.ts';
-import { element, type Markup } from '../../../bench/html/svg.ts';
-import { formatHostInfo } from '../../../bench/host/info.ts';
+import { htmlDocument, htmlTable } from '../../lib/html/document.ts';
+import { element, type Markup } from '../../lib/html/svg.ts';
+import { formatHostInfo } from '../../lib/host/info.ts';
 import { currentAttackName } from '../../sim/simulator/adversary/former-names.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard, type AttackCardData } from './card.ts';

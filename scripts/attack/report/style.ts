@@ -1,5 +1,5 @@
 /** The styles of the lab's page, in addition to those that all pages share. */
-import { element, type Markup } from '../../../bench/html/svg.ts';
+import { element, type Markup } from '../../lib/html/svg.ts';
 import type { AttackVerdict } from '../result.ts';
 
 export function verdictBadge(verdict: AttackVerdict): Markup {

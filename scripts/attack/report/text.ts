@@ -1,6 +1,6 @@
 /** The results for a terminal: a table, and a sentence for everything that did not hold. */
-import { formatHostInfo } from '../../../bench/host/info.ts';
-import { formatTable, wrapText } from '../../../bench/text/table.ts';
+import { formatHostInfo } from '../../lib/host/info.ts';
+import { formatTable, wrapText } from '../../lib/text/table.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatReproduceCommand, formatRunCommand } from './command.ts';

@@ -1,5 +1,5 @@
 /** Formats the numbers and sentences that the terminal and HTML reports share. */
-import { median } from '../../../bench/figures/statistics.ts';
+import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
 import type { AttackGroup } from '../attack.ts';
 import { ATTACK_TOLERANCES } from '../lab/targets.ts';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { readLabReport } from '../../../scripts/attack/result.ts';
-import { root, run } from '../../../scripts/run.mjs';
+import { root, run } from '../../../scripts/lib/run.mjs';
 import { HARMS, typeOf, type Harm } from './harms.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-judge-'));

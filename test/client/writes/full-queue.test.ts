@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { run } from '../../cli/fake-world.ts';
-import { REPO_ROOT } from '../../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../../scripts/lib/repository.ts';
 
 const LIBRARY = pathToFileURL(path.join(REPO_ROOT, 'dist/library/index.js')).href;
 const SCRIPT = `

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { loadDashboardFile, type DashboardFileLoader } from '../../../src/monitoring/port/page.ts';
-import { REPO_ROOT } from '../../../scripts/cluster/real-cluster.ts';
+import { REPO_ROOT } from '../../../scripts/lib/repository.ts';
 import { findBrowser } from '../../docs/browser.ts';
 import { CONFIGURATION, CONTRADICTION } from '../health/reports.ts';
 import { AdminPortFixture } from '../port/admin-port-fixture.ts';

@@ -7,32 +7,23 @@ import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listConfigurations } from '../../src/cli/cluster/members.ts';
+import { listConfigurations } from '../../../src/cli/cluster/members.ts';
 import {
   areNodesInSync,
   buildClusterStatus,
   type ClusterStatus,
-} from '../../src/cli/cluster/status.ts';
-import { findFreePorts } from '../../src/network/free-ports.ts';
-import type { SupervisedNodeMessage } from '../../src/cli/dev/supervisor.ts';
-import { TangaroaClient } from '../../src/client/client.ts';
-import type { ClientDeps } from '../../src/client/ports.ts';
-import { nativeDigest } from '../../src/platform/native-crypto.ts';
-import { nodeClientDeps } from '../../src/network/client-transport.ts';
-import { readKeyFile } from '../../src/storage/key-files.ts';
-import { parseGenesis, type Genesis } from '../../src/wire/genesis.ts';
+} from '../../../src/cli/cluster/status.ts';
+import { findFreePorts } from '../../../src/network/free-ports.ts';
+import type { SupervisedNodeMessage } from '../../../src/cli/dev/supervisor.ts';
+import { TangaroaClient } from '../../../src/client/client.ts';
+import type { ClientDeps } from '../../../src/client/ports.ts';
+import { nativeDigest } from '../../../src/platform/native-crypto.ts';
+import { nodeClientDeps } from '../../../src/network/client-transport.ts';
+import { readKeyFile } from '../../../src/storage/key-files.ts';
+import { parseGenesis, type Genesis } from '../../../src/wire/genesis.ts';
+import { CLI_MAIN_PATH } from '../repository.ts';
 
-/** The repository's top folder, even if this file runs as a copy compiled into dist. */
-export const REPO_ROOT: string = folderWith('package.json', import.meta.dirname);
-export const CLI_MAIN_PATH: string = path.join(REPO_ROOT, 'dist/cli/main.js');
 export const DEFAULT_NODE_NAMES: readonly string[] = nodeNames(4);
-
-function folderWith(file: string, from: string): string {
-  if (existsSync(path.join(from, file))) return from;
-  const up = path.dirname(from);
-  if (up === from) throw new Error(`no ${file} above ${import.meta.dirname}`);
-  return folderWith(file, up);
-}
 
 function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `node${at + 1}`);

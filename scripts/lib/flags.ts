@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs, type ParseArgsConfig } from 'node:util';
-import { decodeText } from '../src/platform/text-file.ts';
+import { decodeText } from '../../src/platform/text-file.ts';
 
 export class UsageError extends Error {}
 

@@ -1,7 +1,8 @@
 /** A gateway in its own process, and an etcd client behind it. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { CLI_MAIN_PATH, type RealCluster } from './real-cluster.ts';
+import type { RealCluster } from './real-cluster.ts';
+import { CLI_MAIN_PATH } from '../repository.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const textOf = (value: string | undefined): string => Buffer.from(value ?? '', 'base64').toString();

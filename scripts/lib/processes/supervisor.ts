@@ -1,4 +1,4 @@
-/** All processes that the benchmark starts. None outlives it, and it ends each by its id. */
+/** All processes that a tool starts. None outlives it, and it ends each by its id. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';

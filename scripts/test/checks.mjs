@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { run } from './run.mjs';
+import { run } from '../lib/run.mjs';
 
 /** The status that `run` returns when the time is over. */
 const TIME_OVER = 124;

@@ -8,7 +8,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 /** The repository's top folder, without a slash at the end. */
-export const root = fileURLToPath(new URL('..', import.meta.url)).replace(/[\\/]$/u, '');
+export const root = fileURLToPath(new URL('../..', import.meta.url)).replace(/[\\/]$/u, '');
 
 /** The installed package has these scripts, but no source. */
 export const isClone = existsSync(`${root}/src`);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
 import process from 'node:process';
-import { REPOSITORY_URL } from '../paths.ts';
+import { REPO_ROOT } from '../repository.ts';
 
 export interface HostInfo {
   cpu: string;
@@ -42,7 +42,7 @@ export function readHostInfo(): HostInfo {
     memoryGib: Math.round(totalmem() / 2 ** 30),
     system: `${process.platform} ${process.arch}`,
     node: process.versions.node,
-    commit: commitOf(REPOSITORY_URL),
+    commit: commitOf(REPO_ROOT),
     date: new Date().toISOString(),
     loadAtStart: readLoadAverage(),
   };
