@@ -5,7 +5,7 @@ import type { WireContext } from '../../src/wire/context.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { simClientSecretKey } from '../sim/simulator/clients/clients.ts';
 import { SimCluster } from '../sim/simulator/cluster.ts';
-import { fakeEd25519, testSecretKey } from '../../test/fixtures-crypto.ts';
+import { fakeEd25519, testSecretKey } from '../lib/fixtures/crypto.ts';
 import { Random } from '../../src/base/random.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { toHex } from '../../src/base/bytes.ts';

@@ -21,7 +21,7 @@ import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { decodeNodeToClientMessage, encodeClientMessage } from '../../src/wire/client.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
-import { fakeEd25519 } from '../../test/fixtures-crypto.ts';
+import { fakeEd25519 } from '../lib/fixtures/crypto.ts';
 import { fuzzClusterOf } from './fuzz-cluster.ts';
 import { FuzzInvariantError } from './target.ts';
 

@@ -43,7 +43,7 @@ import { deriveClientId } from '../../src/wire/configuration.ts';
 import { createWireContext, type WireContext } from '../../src/wire/context.ts';
 import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
-import { makeEvidence, signerOf } from '../valid-evidence.ts';
+import { makeEvidence, signerOf } from '../support/valid-evidence.ts';
 
 const ed25519 = bestNativeEd25519();
 

@@ -9,7 +9,7 @@ import { decodePeerMessage } from '../../src/wire/peer.ts';
 import { entryHasherOf } from '../../src/wire/protocol.ts';
 import { binaryFrame, hostileEncodings } from '../../scripts/attack/attacker/frames.ts';
 import { smallOrderSigner } from '../../scripts/attack/attacker/small-order-signer.ts';
-import { makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
+import { makeTestCluster, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 
 test('L3: signatures with a point of small order satisfy only the cofactored equation', () => {
   const secretKey = testSecretKey(1);

@@ -7,7 +7,7 @@ import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
-import { ALL_KEYS, put } from '../storage/records.ts';
+import { ALL_KEYS, put } from '../../scripts/lib/fixtures/records.ts';
 
 let stage: BackupFixture;
 const node = (): string => stage.path('old/node1');

@@ -18,7 +18,7 @@ import {
   itemAt,
   termEntryOn,
   testSecretKey,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 import { acceptedRecord, termRecord } from '../storage/fixtures.ts';
 import {
   CHAIN,

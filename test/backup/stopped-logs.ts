@@ -14,8 +14,8 @@ import {
   makeTestCluster,
   requestOf,
   type TestCluster,
-} from '../fixtures-crypto.ts';
-import { memoryDatabase } from '../machine/support.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
+import { memoryDatabase } from '../../scripts/lib/fixtures/machine.ts';
 import { entryRecords, NOTHING_APPLIED } from '../storage/fixtures.ts';
 
 export const cluster: TestCluster = makeTestCluster();

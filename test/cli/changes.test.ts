@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { AdminCommandFixture } from './fake-cluster.ts';
 
 let stage: AdminCommandFixture;

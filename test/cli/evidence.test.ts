@@ -14,7 +14,7 @@ import { nativeDigest, bestNativeEd25519 } from '../../src/platform/native-crypt
 import { formatEvidenceLine } from '../../src/wire/evidence-file.ts';
 import type { VerifiedEpochs } from '../../src/crypto/epochs.ts';
 import { parseGenesis, type Genesis } from '../../src/wire/genesis.ts';
-import { makeEvidence, signerOf, type EvidencePlan } from '../valid-evidence.ts';
+import { makeEvidence, signerOf, type EvidencePlan } from '../support/valid-evidence.ts';
 import {
   fakeEnvironment,
   run,

@@ -11,7 +11,7 @@ import { bestNativeEd25519 } from '../../src/platform/native-crypto.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { makeReceipt } from '../valid-receipt.ts';
+import { makeReceipt } from '../support/valid-receipt.ts';
 import { run, type CommandRunResult } from './fake-world.ts';
 
 const VECTORS = path.join(REPO_ROOT, 'test/fixtures/receipts');

@@ -11,7 +11,7 @@ import {
 import { editConfiguration, type Edit } from '../../src/client/admin/edit.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { makeTestCluster } from '../fixtures-crypto.ts';
+import { makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 
 const { configuration: BARE } = makeTestCluster(4);
 const keyOf = (digit: number): string => toHex(new Uint8Array(32).fill(digit));

@@ -10,7 +10,7 @@ import { portableDigest } from '../../src/crypto/digest.ts';
 import { openSealer, readSealingKeyFiles } from '../../src/storage/sealing-files.ts';
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
-import { sealingKey } from '../sealing.ts';
+import { sealingKey } from '../support/sealing.ts';
 import { run } from './fake-world.ts';
 
 const PREFIXES = ['acme/', 'acme/staff/'];

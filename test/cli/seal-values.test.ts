@@ -13,8 +13,8 @@ import {
 import { encodeEtcdCommand } from '../../src/etcd/machine/command.ts';
 import { sealValues } from '../../src/cli/cluster/seal-values.ts';
 import { FakeCluster, clusterWithSession } from '../client/fake-cluster.ts';
-import { MemoryNode } from '../etcd/api/memory-node.ts';
-import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
+import { MemoryNode } from '../../scripts/lib/fixtures/etcd-memory-node.ts';
+import { sealerOf, sealingKey, sealingKeys } from '../support/sealing.ts';
 
 const sealer = sealerOf(sealingKeys('a', 'one'));
 const rotated = sealerOf(sealingKeys('a', 'one', 'two'));

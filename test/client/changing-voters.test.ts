@@ -12,8 +12,8 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReadRequest } from '../../src/consensus/model/message.ts';
 import { encodeCustomMachineResult } from '../../src/machine/custom-encoding.ts';
 import { encodeQueryResult } from '../../scripts/sim/simulator/queries.ts';
-import { proveNextEpoch } from '../epochs.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
+import { proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { ADMIN_KEY, clusterWithSession, type FakeCluster } from './fake-cluster.ts';
 import type { FakeNode } from './fake-node.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Member } from '../../src/consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 
 test('C3, execution 14: a client sends a request again at once if nodes answered it in different epochs', async () => {

@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import { AdminClient } from '../../src/client/admin/administration.ts';
 import * as library from '../../src/library/index.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { signerOf, makeEvidence } from '../valid-evidence.ts';
-import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
+import { signerOf, makeEvidence } from '../support/valid-evidence.ts';
+import { fakeEd25519, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { CLIENT_KEY, FakeCluster } from './fake-cluster.ts';
 
 type Call = (...args: unknown[]) => unknown;

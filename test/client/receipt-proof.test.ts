@@ -19,8 +19,8 @@ import { errorResult } from '../../src/machine/error-result.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import { decodeReceipt, encodeReceipt, type Receipt } from '../../src/wire/receipt.ts';
 import { formatReceipt } from '../../src/wire/receipt-file.ts';
-import { fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
-import { makeReceipt, type ReceiptPlan } from '../valid-receipt.ts';
+import { fakeEd25519, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import { makeReceipt, type ReceiptPlan } from '../support/valid-receipt.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { verifyReceiptIndependently, type KnownVoters } from './receipt-by-hand.ts';
 

@@ -5,9 +5,9 @@ import { formatEpochs, parseEpochs } from '../../src/client/epochs.ts';
 import { ClientIdentity } from '../../src/client/identity.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableDigest as digest } from '../../src/crypto/digest.ts';
-import { forgeNextEpoch } from '../epochs.ts';
-import { itemAt, testSecretKey } from '../fixtures-crypto.ts';
-import { makeEvidence, signerOf } from '../valid-evidence.ts';
+import { forgeNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
+import { itemAt, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence, signerOf } from '../support/valid-evidence.ts';
 import { CLIENT_KEY as secretKey, FakeCluster } from './fake-cluster.ts';
 
 const cluster = new FakeCluster(4);

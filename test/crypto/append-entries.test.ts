@@ -18,7 +18,7 @@ import {
   responseOf,
   termEntryOn,
   itemAt,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 import {
   cluster,
   leader,

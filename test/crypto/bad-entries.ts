@@ -20,7 +20,7 @@ import {
   makeTestCluster,
   requestOf,
   itemAt,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 export const cluster = makeTestCluster(4);
 export const leader = itemAt(cluster.nodes, 0);

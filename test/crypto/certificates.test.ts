@@ -28,7 +28,7 @@ import {
   responseOf,
   suspicionOf,
   itemAt,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster(4);
 const { nodes } = cluster;

@@ -20,7 +20,7 @@ import {
   signedReady,
   signedContent,
   immediateEpochProof,
-} from '../changes.ts';
+} from '../support/changes.ts';
 import {
   appendStatement,
   batchOf,
@@ -33,8 +33,8 @@ import {
   requestOf,
   termEntryOn,
   testSecretKey,
-} from '../fixtures-crypto.ts';
-import { makeEvidence } from '../valid-evidence.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence } from '../support/valid-evidence.ts';
 
 const cluster = makeTestCluster(4, {
   administrators: 3,

@@ -28,7 +28,7 @@ import { makeClientSigner } from '../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { encodeResults } from '../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
-import { itemAt, makeTestCluster, requestOf } from '../fixtures-crypto.ts';
+import { itemAt, makeTestCluster, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster(4);
 const [alice, bob] = cluster.clients as [(typeof cluster.clients)[0], (typeof cluster.clients)[0]];

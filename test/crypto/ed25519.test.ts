@@ -13,7 +13,7 @@ import {
   type NativeEd25519,
 } from '../../src/crypto/ed25519.ts';
 import { loadSodium, nativeDigest, nodeCryptoEd25519 } from '../../src/platform/native-crypto.ts';
-import { hex, itemAt, testSecretKey } from '../fixtures-crypto.ts';
+import { hex, itemAt, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { ED25519_VECTORS } from './ed25519-vectors.ts';
 
 const sodium = loadSodium();

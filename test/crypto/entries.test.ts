@@ -17,7 +17,7 @@ import {
   makeTestCluster,
   requestOf,
   termEntryOn,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 import {
   cluster,
   leader,

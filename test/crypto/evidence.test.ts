@@ -16,7 +16,7 @@ import {
   requestOf,
   responseOf,
   itemAt,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster(4);
 const [culprit, other] = cluster.nodes as [NodeId, NodeId];

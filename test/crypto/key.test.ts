@@ -8,7 +8,7 @@ import {
   isCanonicalPoint,
   publicKeyProblem,
 } from '../../src/crypto/key.ts';
-import { hex, itemAt, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
+import { hex, itemAt, makeTestCluster, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 
 const reasonOf = (text: string): string | null => publicKeyProblem(hex(text));
 /**

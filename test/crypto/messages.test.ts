@@ -24,7 +24,7 @@ import type {
   SuspectStatement,
   TransferLeadershipStatement,
 } from '../../src/consensus/model/statement.ts';
-import { signedReady } from '../changes.ts';
+import { signedReady } from '../support/changes.ts';
 import {
   appendStatement,
   batchOf,
@@ -37,7 +37,7 @@ import {
   suspicionOf,
   itemAt,
   testSecretKey,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster(4);
 const [n0, n1] = cluster.nodes as [NodeId, NodeId];

@@ -6,7 +6,7 @@ import type { HashFunction } from '../../src/consensus/model/ids.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { decodeRequest } from '../../src/wire/request.ts';
-import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
+import { makeTestCluster, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
 
 test('M6: a node hashes a request twice, and checks its signature once', () => {
   const cluster = makeTestCluster(4);

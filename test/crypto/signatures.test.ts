@@ -31,7 +31,7 @@ import {
   suspicionOf,
   testSecretKey,
   itemAt,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 /** An Ed25519 library that counts its checks. */
 function counting(): { readonly ed25519: Ed25519; count: number } {

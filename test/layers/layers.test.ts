@@ -8,6 +8,10 @@ test('the sources follow the rules for modules', () => {
   expect(checkModules(here('../..'))).toEqual([]);
 });
 
+test('nothing outside test/ imports from it', () => {
+  expect(importsFromTests(here('../..'))).toEqual([]);
+});
+
 test('the check finds each error in a test folder', () => {
   expect(checkModules(here('../fixtures/modules'))).toEqual([
     'scripts/playground/files.ts: imports node:fs, which only modules on Node may',

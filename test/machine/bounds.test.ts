@@ -36,7 +36,7 @@ import {
   runCommands,
   scan,
   resultKind,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 let machine: ReplicatedStateMachine;
 beforeEach(async () => {

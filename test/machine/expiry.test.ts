@@ -26,7 +26,7 @@ import {
   valueOf,
   resultKind,
   type MemoryDatabase,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const put = (
   name: string,

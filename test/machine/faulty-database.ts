@@ -4,7 +4,7 @@ import type {
   DatabaseSnapshot,
   MachineDatabase,
 } from '../../src/machine/database.ts';
-import type { MemoryDatabase } from './support.ts';
+import type { MemoryDatabase } from '../../scripts/lib/fixtures/machine.ts';
 
 /** A database with batches that a test controls. Everything else is that of the real one. */
 export class FaultyDatabase implements MachineDatabase {

@@ -27,7 +27,7 @@ import {
   valueOf,
   resultKind,
   firstResultKind,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 let machine: ReplicatedStateMachine;
 beforeEach(async () => {

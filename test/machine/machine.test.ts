@@ -14,7 +14,7 @@ import {
   open,
   put,
   request,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 describe('an entry', () => {
   test('out of order is an internal error', async () => {

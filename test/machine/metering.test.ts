@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
-import { EtcdMachineFixture, put as etcdPut, txn } from '../etcd/machine/support.ts';
+import { EtcdMachineFixture, put as etcdPut, txn } from '../../scripts/lib/fixtures/etcd-machine.ts';
 import {
   ALICE,
   BOB,
@@ -17,7 +17,7 @@ import {
   resultsOf,
   runCommands,
   scan,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const LARGE = 'x'.repeat(limits.valueBytesMax);
 /** Reads the large value, and has a small result. */

@@ -21,7 +21,7 @@ import {
   sha256,
   timeOf,
   type MemoryDatabase,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 type Sent = RequestToExecute & { readonly plain: readonly KeyValueCommand[] };
 interface Step {

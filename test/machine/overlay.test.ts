@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { WriteOverlay } from '../../src/machine/overlay.ts';
-import { memoryDatabase, sha256 } from './support.ts';
+import { memoryDatabase, sha256 } from '../../scripts/lib/fixtures/machine.ts';
 
 const key = fc.constantFrom(
   ...[[], [0], [0, 0], [1], [255]].map((bytes) => Uint8Array.from(bytes)),

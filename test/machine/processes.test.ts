@@ -20,7 +20,7 @@ import {
   firstResultKind,
   type MemoryDatabase,
   type RequestParts,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const [ONE, TWO] = ['11'.repeat(8), '22'.repeat(8)];
 

@@ -12,7 +12,7 @@ import {
   put,
   request,
   scan,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 describe('C5: a local read', () => {
   test('a scan sees the state at its index, although entries are applied meanwhile', async () => {

@@ -12,7 +12,7 @@ import {
   resultsOf,
   scan,
   resultKind,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const SCAN = scan('', null, 5);
 

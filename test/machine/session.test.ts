@@ -14,7 +14,7 @@ import {
   request,
   firstResultKind,
   type MemoryDatabase,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 let database: MemoryDatabase;
 let machine: ReplicatedStateMachine;

@@ -16,7 +16,7 @@ import {
   request,
   resultsOf,
   resultKind,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const RECORD_BYTES = 64;
 /** In addition to key and value, a record contains its revision and the type of its value. */

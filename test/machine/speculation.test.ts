@@ -15,7 +15,7 @@ import {
   request,
   resultsOf,
   sha256,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 /** An entry that is never applied, with other requests in place of `entry`. */
 function rival(

@@ -12,7 +12,7 @@ import {
   put,
   request,
   type MemoryDatabase,
-} from './support.ts';
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const KEYS = ['a', 'b'].map(utf8);
 

@@ -18,7 +18,7 @@ import { validityWarning } from '../../src/network/tls/expiry.ts';
 import { openNodeTls } from '../../src/network/tls/node-tls.ts';
 import { pemToDer, derToPem } from '../../src/network/tls/pem.ts';
 import { TestCertificates } from './certificates.ts';
-import { epochsAfter } from './harness.ts';
+import { epochsAfter } from '../../scripts/lib/fixtures/handshakes.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -12,7 +12,7 @@ import {
   type HandshakeInitiatorOptions,
   type HandshakeInitiatorStep,
 } from '../../src/crypto/initiator.ts';
-import { CLIENT, CLUSTER, handshakeDeps, sha256 } from './harness.ts';
+import { CLIENT, CLUSTER, handshakeDeps, sha256 } from '../../scripts/lib/fixtures/handshakes.ts';
 
 interface End {
   /** The name from which its key is derived; by default its own. */

@@ -1,104 +1,21 @@
 /** Real nodes with links on loopback, and ends of links that the test controls. */
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { connect, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach } from 'vitest';
 import { WebSocket, type ClientOptions } from 'ws';
-import type { EpochProof } from '../../src/consensus/model/certificate.ts';
-import {
-  DEFAULT_PARAMETERS,
-  GENESIS_DEFAULTS,
-  type Configuration,
-  type Member,
-} from '../../src/consensus/model/configuration.ts';
 import { chainHasher } from '../../src/consensus/model/entry.ts';
 import type { HandshakeFrame, RejectFrame } from '../../src/consensus/model/handshake.ts';
-import type { ClientId, ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import type { Ed25519 } from '../../src/crypto/ed25519.ts';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator, type HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
-import type { HandshakeDeps } from '../../src/crypto/handshake.ts';
 import type { Clock, Logger } from '../../src/replica/ports.ts';
-import { formatAddress, type Address } from '../../src/network/address.ts';
+import type { Address } from '../../src/network/address.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { NodeLinks } from '../../src/network/node-links.ts';
-import {
-  secureRandomBytes,
-  nativeDigest as digest,
-  bestNativeEd25519,
-} from '../../src/platform/native-crypto.ts';
+import { secureRandomBytes, nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { epochsOf, proveNextEpoch } from '../epochs.ts';
-
-export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
-export const CLUSTER = sha256('cluster') as ClusterId;
-export const CLIENT = sha256('client') as ClientId;
-export const LOOPBACK: Address = { host: '127.0.0.1', port: 0 };
-
-export interface TestKeyPair {
-  readonly publicKey: Uint8Array;
-  readonly sign: (message: Uint8Array) => Uint8Array;
-}
-
-export const ed25519: Ed25519 = bestNativeEd25519();
-const secretOf = (name: string): Uint8Array => new Uint8Array(Buffer.from(sha256(name), 'hex'));
-
-/** The key derived from `name`. */
-export function keyOf(name: string): TestKeyPair {
-  const secretKey = secretOf(name);
-  return {
-    publicKey: ed25519.publicKey(secretKey),
-    sign: (message) => ed25519.sign(message, secretKey),
-  };
-}
-
-/** A node, by default with the key derived from its name. */
-export function memberOf(id: string, key: string = id): Member {
-  const port = 22_000 + (id.codePointAt(0) ?? 0);
-  return {
-    id: id as NodeId,
-    publicKey: keyOf(key).publicKey,
-    address: `127.0.0.1:${port}`,
-    nextKey: null,
-  };
-}
-
-/** The voters alpha, beta and gamma, and one client. Each key is derived from the name. */
-export const CONFIGURATION: Configuration = {
-  ...GENESIS_DEFAULTS,
-  voters: ['alpha', 'beta', 'gamma'] as NodeId[],
-  members: ['alpha', 'beta', 'gamma'].map((id) => memberOf(id)),
-  clients: [
-    {
-      id: CLIENT,
-      name: 'client',
-      publicKey: keyOf('client').publicKey,
-      role: 'writer',
-      listed: 0 as Epoch,
-    },
-  ],
-  parameters: DEFAULT_PARAMETERS,
-};
-
-/** The known epochs after changes of that configuration, one for each epoch. */
-export function epochsAfter(...changes: readonly Partial<Configuration>[]): EpochHistory {
-  const epochs = epochsOf(CONFIGURATION);
-  for (const change of changes) epochs.add(nextProof(epochs, change));
-  return epochs;
-}
-
-/** The proof of the epoch after the newest one. */
-export function nextProof(epochs: EpochHistory, change: Partial<Configuration> = {}): EpochProof {
-  return proveNextEpoch(epochs, change, { clusterId: CLUSTER, ed25519, secretOf });
-}
-
-/** The dependencies of an end that has the key of `name`. */
-export function handshakeDeps(name: string, epochs: EpochHistory = epochsAfter()): HandshakeDeps {
-  return {
-    sign: keyOf(name).sign,
-    ...epochs.forHandshakes({ clusterId: CLUSTER, digest }, { ed25519 }),
-  };
-}
+import { CLIENT, CLUSTER, ed25519, epochsAfter, handshakeDeps, keyOf, LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** A node that a test can dial. */
 export interface DialableNode {
@@ -343,35 +260,6 @@ export class TestWebSocket {
 /** Resolves when `holds` returns true. Only the test's timeout limits the wait. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 2));
-}
-
-/** A clock that a test moves. The test also runs the callbacks of `every`. */
-export class SteppedClock implements Clock {
-  #ms = 0;
-  readonly #callbacks = new Set<() => void>();
-  now = (): { monotonicMs: number; wallMs: number } => ({
-    monotonicMs: this.#ms,
-    wallMs: this.#ms,
-  });
-  defer = (callback: () => void): void => void setImmediate(callback);
-  every = (_: number, callback: () => void): (() => void) => {
-    this.#callbacks.add(callback);
-    return () => this.#callbacks.delete(callback);
-  };
-
-  /** Lets `ms` pass in steps of a second, as the timer would. */
-  pass(ms: number): void {
-    for (let passed = 0; passed < ms; passed += 1_000) {
-      this.#ms += 1_000;
-      for (const callback of this.#callbacks) callback();
-    }
-  }
-
-  /** Lets `ms` pass at once, as if the process had hung. */
-  jump(ms: number): void {
-    this.#ms += ms;
-    for (const callback of this.#callbacks) callback();
-  }
 }
 
 /** Lets `server` listen, and returns its address. */

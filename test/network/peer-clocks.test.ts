@@ -1,13 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Clock } from '../../src/replica/ports.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import {
-  LOOPBACK,
-  until,
-  useNetworkFixture,
-  type NetworkFixture,
-  type NetworkTestNode,
-} from './harness.ts';
+import { until, useNetworkFixture, type NetworkFixture, type NetworkTestNode } from './harness.ts';
+import { LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
 let stage: NetworkFixture;
 useNetworkFixture((fresh) => (stage = fresh));

@@ -1,13 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import {
-  SteppedClock,
-  isUp,
-  listenOnLoopback,
-  NetworkFixture,
-  until,
-  type NetworkTestNode,
-} from './harness.ts';
+import { isUp, listenOnLoopback, NetworkFixture, until, type NetworkTestNode } from './harness.ts';
+import { SteppedClock } from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** Proxies in front of nodes. They hold the first connections, and release them together. */
 class Gates {

@@ -4,7 +4,7 @@ import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
-import { certificateOf, chainOf, requestOf } from '../fixtures-crypto.ts';
+import { certificateOf, chainOf, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
 import { cluster, FakeMachine, FakeStore, HostFixture, test } from './harness.ts';
 
 const indexes = (machine: FakeMachine): number[] => machine.entries.map(({ index }) => index);

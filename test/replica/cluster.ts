@@ -1,3 +1,3 @@
-import { makeTestCluster } from '../fixtures-crypto.ts';
+import { makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 
 export const cluster = makeTestCluster();

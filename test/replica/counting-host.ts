@@ -6,7 +6,7 @@ import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
-import { fakeEd25519, itemAt, requestOf, termEntryOn } from '../fixtures-crypto.ts';
+import { fakeEd25519, itemAt, requestOf, termEntryOn } from '../../scripts/lib/fixtures/crypto.ts';
 import { cluster, HostFixture, test as withRig } from './harness.ts';
 
 export class CountingEd25519 implements Ed25519 {

@@ -3,7 +3,7 @@ import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
-import { certificateOf, chainOf } from '../fixtures-crypto.ts';
+import { certificateOf, chainOf } from '../../scripts/lib/fixtures/crypto.ts';
 import { serveProofOf } from './peers/fetch-log.ts';
 import {
   cluster,

@@ -8,7 +8,7 @@ import { limits } from '../../src/base/limits.ts';
 import { newestResponsesFirst } from '../../src/replica/tangaroa.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
-import { batchOf, entryOn, requestOf, termEntryOn } from '../fixtures-crypto.ts';
+import { batchOf, entryOn, requestOf, termEntryOn } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   alice,
   cluster,

@@ -6,7 +6,7 @@ import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import { WORK_COST_US } from '../../src/replica/work.ts';
 import { decodePeerMessage } from '../../src/wire/peer.ts';
-import { batchOf, certificateOf, entryOn } from '../fixtures-crypto.ts';
+import { batchOf, certificateOf, entryOn } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   cluster,
   fourth,

@@ -9,8 +9,8 @@ import {
   completeKeyRotation,
   whyNodeRemoved,
 } from '../../src/server/membership.ts';
-import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../changes.ts';
-import { entryOn, makeTestCluster, testSecretKey } from '../fixtures-crypto.ts';
+import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../support/changes.ts';
+import { entryOn, makeTestCluster, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { SimNodeKeys } from '../../scripts/sim/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });

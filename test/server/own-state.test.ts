@@ -9,8 +9,8 @@ import {
   encodeCustomMachineCommand,
 } from '../../src/machine/custom-encoding.ts';
 import { queryLocalMachine } from '../../src/server/node.ts';
-import { put, range, txn } from '../etcd/machine/support.ts';
-import { applyNext, memoryDatabase, open, request } from '../machine/support.ts';
+import { put, range, txn } from '../../scripts/lib/fixtures/etcd-machine.ts';
+import { applyNext, memoryDatabase, open, request } from '../../scripts/lib/fixtures/machine.ts';
 
 type Parts = Parameters<typeof queryLocalMachine>[0];
 

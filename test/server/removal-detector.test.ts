@@ -7,7 +7,7 @@ import { EpochHistory } from '../../src/crypto/epochs.ts';
 import { whyNodeRemoved } from '../../src/server/membership.ts';
 import { RemovalDetector, type RemovalDetectorDeps } from '../../src/server/removal-detector.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
-import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../changes.ts';
+import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../support/changes.ts';
 import {
   batchOf,
   certificateOf,
@@ -16,8 +16,8 @@ import {
   makeTestCluster,
   requestOf,
   testSecretKey,
-} from '../fixtures-crypto.ts';
-import { SteppedClock } from '../network/harness.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
+import { SteppedClock } from '../../scripts/lib/fixtures/handshakes.ts';
 import { SimNodeKeys } from '../../scripts/sim/simulator/node/keys.ts';
 
 const cluster = makeTestCluster(4, { administrators: 1 });

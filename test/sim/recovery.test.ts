@@ -21,7 +21,7 @@ import type { DiskImage } from '../../scripts/sim/simulator/node/disk.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
-import { memoryDatabase } from '../machine/support.ts';
+import { memoryDatabase } from '../../scripts/lib/fixtures/machine.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 
 const SEEDS = 6;

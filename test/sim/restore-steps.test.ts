@@ -14,7 +14,7 @@ import {
 import { NodeProgressFeed } from '../../src/server/progress.ts';
 import { dropIncompleteState, restoreState } from '../../src/storage/restore-state.ts';
 import type { SnapshotManifest } from '../../src/wire/snapshot.ts';
-import { makeTestCluster } from '../fixtures-crypto.ts';
+import { makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 import { MemoryPartStore } from '../replica/snapshots/memory-parts.ts';
 import { SimDisk, type DiskImage } from '../../scripts/sim/simulator/node/disk.ts';
 import { VirtualTimeScheduler } from '../../scripts/sim/simulator/scheduler.ts';

@@ -10,7 +10,7 @@ import {
   type RawLevelDb,
 } from '../../src/storage/leveldb/safe-level.ts';
 import { filesOf, openLevel } from './levels.ts';
-import { ALL_KEYS } from './records.ts';
+import { ALL_KEYS } from '../../scripts/lib/fixtures/records.ts';
 
 const KEY = Uint8Array.of(1);
 const VALUE_BYTES = 100_000;

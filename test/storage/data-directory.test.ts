@@ -16,7 +16,7 @@ import {
 } from '../../src/storage/disk-error.ts';
 import { KeyFileError, type KeyFileCode } from '../../src/storage/key-files.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
-import { nodeName, testSecretKey } from '../fixtures-crypto.ts';
+import { nodeName, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   DIRECTORY_CONTENT,
   genesis,
@@ -25,7 +25,7 @@ import {
   LOG_OPTIONS,
   termRecord,
 } from './fixtures.ts';
-import { keysOf, put } from './records.ts';
+import { keysOf, put } from '../../scripts/lib/fixtures/records.ts';
 
 let parent: string;
 let path: string;

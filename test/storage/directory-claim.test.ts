@@ -10,7 +10,7 @@ import { createDataDirectory, openDataDirectory } from '../../src/storage/data-d
 import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
 import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
-import { databaseFiles } from './records.ts';
+import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
 
 const BUILT = new URL('../../dist/storage/', import.meta.url).href;
 const REFUSED = { code: 'data-locked', message: expect.stringContaining('this process') as string };

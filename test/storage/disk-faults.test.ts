@@ -15,7 +15,7 @@ import { startNode } from '../../src/server/node.ts';
 import { entryKeyRange } from '../../src/storage/log-records.ts';
 import { BackupFixture } from '../backup/backup-fixture.ts';
 import { classicLevel } from './fixtures.ts';
-import { databaseFiles } from './records.ts';
+import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
 
 const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? 30);
 /** These have both faults, with a node of Tangaroa. */

@@ -31,7 +31,7 @@ import {
   makeTestCluster,
   requestOf,
   testSecretKey,
-} from '../fixtures-crypto.ts';
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 /** The keys are real, because tests open the nodes' directories. */
 const { publicKey: publicKeyOf } = portableEd25519;

@@ -8,8 +8,8 @@ import { makeEntry } from '../../scripts/sim/simulator/make-entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { LogBatch, LogDatabase } from '../../src/storage/log-database.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
-import { evidence as arbitraryEvidence } from '../arbitraries.ts';
-import { chainOf, makeTestCluster } from '../fixtures-crypto.ts';
+import { evidence as arbitraryEvidence } from '../../scripts/lib/fixtures/arbitraries.ts';
+import { chainOf, makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   acceptedRecord,
   chain,

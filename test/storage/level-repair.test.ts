@@ -15,7 +15,7 @@ import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { useTempDirectory } from './fixtures.ts';
-import { ALL_KEYS, databaseFiles, put } from './records.ts';
+import { ALL_KEYS, databaseFiles, put } from '../../scripts/lib/fixtures/records.ts';
 
 let directory = '';
 useTempDirectory((fresh) => (directory = fresh));

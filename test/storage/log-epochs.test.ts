@@ -4,8 +4,8 @@ import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId, PublicKey } from '../../src/consensus/model/ids.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
-import { proveNextEpoch } from '../epochs.ts';
-import { certificateOf, fakeEd25519, testSecretKey } from '../fixtures-crypto.ts';
+import { proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
+import { certificateOf, fakeEd25519, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   acceptedRecord,
   cluster,

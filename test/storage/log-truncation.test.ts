@@ -12,8 +12,8 @@ import {
   entryKeyRange,
   LOG_METADATA_RECORD,
 } from '../../src/storage/log-records.ts';
-import { epochsOf, proveNextEpoch } from '../epochs.ts';
-import { certificateOf, entryOn, itemAt } from '../fixtures-crypto.ts';
+import { epochsOf, proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
+import { certificateOf, entryOn, itemAt } from '../../scripts/lib/fixtures/crypto.ts';
 import { serveProofOf } from '../replica/peers/fetch-log.ts';
 import {
   chain,

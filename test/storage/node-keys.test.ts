@@ -6,7 +6,7 @@ import { beforeEach, expect, test } from 'vitest';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { eraseKeys, NodeKeys } from '../../src/storage/node-keys.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { useTempDirectory } from './fixtures.ts';
 
 let path: string;

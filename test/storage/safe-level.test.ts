@@ -13,7 +13,7 @@ import { SafeLevelDb, SafeLevelDbReader, type RawLevelDb } from '../../src/stora
 import { LevelDbSnapshotTracker } from '../../src/storage/leveldb/open-snapshots.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { filesOf, openLevel } from './levels.ts';
-import { put } from './records.ts';
+import { put } from '../../scripts/lib/fixtures/records.ts';
 
 const [TABLE_BYTES, KEYS, STEPS] = [262_144, 200, 500];
 /** Values are large and cannot be compressed, so that a few hundred writes cause many compactions. */

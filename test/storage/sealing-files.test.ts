@@ -24,7 +24,7 @@ import {
   readSealingKeyFiles,
 } from '../../src/storage/sealing-files.ts';
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
-import { sealerOf, sealingKey, sealingKeys } from '../sealing.ts';
+import { sealerOf, sealingKey, sealingKeys } from '../support/sealing.ts';
 import { useTempDirectory } from './fixtures.ts';
 
 let directory: string;

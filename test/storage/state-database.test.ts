@@ -10,7 +10,7 @@ import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { withAutoCompaction } from '../../src/storage/state-database.ts';
 import { decodeQueryResult, encodeQuery } from '../../scripts/sim/simulator/queries.ts';
-import { ALICE, applyNext, key, open, put, request } from '../machine/support.ts';
+import { ALICE, applyNext, key, open, put, request } from '../../scripts/lib/fixtures/machine.ts';
 
 const ALL = itemDbKeyRange(new Uint8Array(), null);
 const ROWS = 2_000;

@@ -24,7 +24,7 @@ import type {
 } from '../../src/consensus/model/statement.ts';
 import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
-import { context } from '../arbitraries.ts';
+import { context } from '../../scripts/lib/fixtures/arbitraries.ts';
 
 export const epoch = (value: number): Epoch => value as Epoch;
 export const term = (value: number): Term => value as Term;

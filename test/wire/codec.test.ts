@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { peerMessages } from '../arbitrary-messages.ts';
+import { peerMessages } from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 import { codecs, mutatedBytes } from './codecs.ts';
 
 const RUNS = 30;

@@ -56,7 +56,7 @@ import {
   epochProof,
   request,
   evidence,
-} from '../arbitraries.ts';
+} from '../../scripts/lib/fixtures/arbitraries.ts';
 import {
   acceptedRecord,
   bodies,
@@ -66,7 +66,7 @@ import {
   peerMessages,
   termRecord,
   voteRecord,
-} from '../arbitrary-messages.ts';
+} from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 import {
   answers,
   anyKeys,
@@ -75,7 +75,7 @@ import {
   results,
   values as plainValues,
 } from '../machine/arbitraries.ts';
-import { raftContext, raftMessages } from '../consensus/raft/arbitrary.ts';
+import { raftContext, raftMessages } from '../../scripts/lib/fixtures/arbitrary-raft-messages.ts';
 import { headerKindOf, type EntryContent } from '../../src/consensus/model/entry.ts';
 
 /** A value with its bytes and its decoder. The type of the value stays inside. */

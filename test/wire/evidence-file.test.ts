@@ -9,8 +9,8 @@ import { portableDigest } from '../../src/crypto/digest.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { decodeEvidence, encodeEvidence } from '../../src/wire/evidence.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../src/wire/evidence-file.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
-import { makeEvidence, signerOf, type EvidencePlan } from '../valid-evidence.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence, signerOf, type EvidencePlan } from '../support/valid-evidence.ts';
 
 const CLUSTER = 'c1'.repeat(32) as ClusterId;
 const CULPRIT = 'node3' as NodeId;

@@ -19,9 +19,9 @@ import {
   encodeEvidenceAnswer,
   encodeEvidenceQuery,
 } from '../../src/wire/evidence.ts';
-import { evidence as anyEvidence } from '../arbitraries.ts';
-import { testSecretKey } from '../fixtures-crypto.ts';
-import { makeEvidence, signerOf, type EvidencePlan } from '../valid-evidence.ts';
+import { evidence as anyEvidence } from '../../scripts/lib/fixtures/arbitraries.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence, signerOf, type EvidencePlan } from '../support/valid-evidence.ts';
 
 const CLUSTER = 'c1'.repeat(32) as ClusterId;
 const CULPRIT = 'node3' as NodeId;

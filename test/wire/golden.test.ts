@@ -10,7 +10,7 @@ import type { Statement } from '../../src/consensus/model/statement.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
 import { encodeAcceptedRecord, encodeEntryRecord } from '../../src/wire/record.ts';
-import { context } from '../arbitraries.ts';
+import { context } from '../../scripts/lib/fixtures/arbitraries.ts';
 import {
   appendEntries,
   positionAt,

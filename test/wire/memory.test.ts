@@ -10,13 +10,13 @@ import {
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
 import { decodeEntryRecord, encodeEntryRecord } from '../../src/wire/record.ts';
-import { context, entry } from '../arbitraries.ts';
+import { context, entry } from '../../scripts/lib/fixtures/arbitraries.ts';
 import {
   clientMessages,
   handshakeFrames,
   nodeToClientMessages,
   peerMessages,
-} from '../arbitrary-messages.ts';
+} from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 
 /** Every byte array inside a value. */
 function arraysIn(value: unknown): readonly Uint8Array[] {

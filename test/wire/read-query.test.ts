@@ -14,7 +14,7 @@ import { decodeReadQuery, decodeQueuedReadQuery } from '../../src/wire/read-quer
 import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
 import { snapshotQueryCodec } from '../../src/wire/snapshot-query.ts';
 import { encodeWatchQuery } from '../../src/wire/watch-query.ts';
-import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
+import { makeTestCluster, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
 
 const MACHINE = { type: 'machine' };
 const id = 'ab'.repeat(32) as EvidenceId;

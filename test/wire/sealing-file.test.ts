@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { formatSealingFile, parseSealingFile } from '../../src/wire/sealing-file.ts';
-import { sealingKey, sealingKeys } from '../sealing.ts';
+import { sealingKey, sealingKeys } from '../support/sealing.ts';
 
 const parse = (text: string) => parseSealingFile(text, portableDigest);
 const text = formatSealingFile(sealingKeys('acme/', 'one', 'two'), portableDigest);

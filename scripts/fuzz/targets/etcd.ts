@@ -21,8 +21,8 @@ import {
   encodeCustomMachineCommand,
 } from '../../../src/machine/custom-encoding.ts';
 import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
-import { singleKey, put, range, txn } from '../../../test/etcd/machine/support.ts';
-import { ALICE, applyNext, memoryDatabase, open, request } from '../../../test/machine/support.ts';
+import { singleKey, put, range, txn } from '../../lib/fixtures/etcd-machine.ts';
+import { ALICE, applyNext, memoryDatabase, open, request } from '../../lib/fixtures/machine.ts';
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
 import {
   FuzzInvariantError,

@@ -19,9 +19,9 @@ import {
   clientMessages,
   nodeToClientMessages,
   peerMessages,
-} from '../../../test/arbitrary-messages.ts';
-import { fakeEd25519 } from '../../../test/fixtures-crypto.ts';
-import { raftMessages } from '../../../test/consensus/raft/arbitrary.ts';
+} from '../../lib/fixtures/arbitrary-messages.ts';
+import { fakeEd25519 } from '../../lib/fixtures/crypto.ts';
+import { raftMessages } from '../../lib/fixtures/arbitrary-raft-messages.ts';
 import { fuzzClusterOf, samples } from '../fuzz-cluster.ts';
 import { resealFrame } from '../reseal.ts';
 import { decoderAllocationLimit, type Mutation, type FuzzTarget } from '../target.ts';

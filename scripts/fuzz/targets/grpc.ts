@@ -11,7 +11,7 @@ import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import type { HttpProtocolServer } from '../../../src/etcd/api/net/listener.ts';
 import { MemoryPools } from '../../../src/etcd/api/pool.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
-import { MemoryNode } from '../../../test/etcd/api/memory-node.ts';
+import { MemoryNode } from '../../lib/fixtures/etcd-memory-node.ts';
 import { UncaughtErrorCollector } from '../oracles.ts';
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
 import { FuzzInvariantError, type FuzzTarget, type FuzzVerdict } from '../target.ts';

@@ -9,7 +9,7 @@ import { readJournal, recordsOfWrite } from '../../../src/storage/leveldb/journa
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
 import { FuzzInvariantError, type FuzzTarget, type FuzzVerdict } from '../target.ts';
 import { scanLogRange } from '../../../src/storage/log-database.ts';
-import { ALL_KEYS } from '../../../test/storage/records.ts';
+import { ALL_KEYS } from '../../lib/fixtures/records.ts';
 
 const OPEN = { keyEncoding: 'view', valueEncoding: 'view' } as const;
 type Database = ClassicLevel<Uint8Array, Uint8Array>;

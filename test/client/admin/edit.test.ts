@@ -12,7 +12,7 @@ import {
   type Configuration,
 } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 
 const { configuration: PRESENT } = makeTestCluster(4, { administrators: 2 });
 const KEY = toHex(new Uint8Array(32).fill(7));

@@ -16,8 +16,8 @@ import {
   encodeEvidenceAnswer,
 } from '../../../src/wire/evidence.ts';
 import { formatEvidenceLine } from '../../../src/wire/evidence-file.ts';
-import { fakeEd25519, testSecretKey } from '../../fixtures-crypto.ts';
-import { makeEvidence, signerOf, type EvidencePlan } from '../../valid-evidence.ts';
+import { fakeEd25519, testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence, signerOf, type EvidencePlan } from '../../support/valid-evidence.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 

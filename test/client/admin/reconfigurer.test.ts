@@ -7,7 +7,7 @@ import type { Edit } from '../../../src/client/admin/edit.ts';
 import type { Configuration, Member } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { portableEd25519 } from '../../../src/crypto/ed25519.ts';
-import { testSecretKey } from '../../fixtures-crypto.ts';
+import { testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
 import { makeGenesisNonce } from '../../../src/wire/genesis.ts';
 import { ADMIN_KEY, CLIENT_KEY, FakeCluster, type FakeClusterOptions } from '../fake-cluster.ts';
 import { ReconfigurableFakeCluster } from '../reconfigurable-cluster.ts';

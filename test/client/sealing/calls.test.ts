@@ -12,8 +12,8 @@ import type { TangaroaClient } from '../../../src/client/client.ts';
 import type { TangaroaError } from '../../../src/client/errors.ts';
 import { verifyReceipt } from '../../../src/client/receipt-proof.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
-import { fakeEd25519 } from '../../fixtures-crypto.ts';
-import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
+import { fakeEd25519 } from '../../../scripts/lib/fixtures/crypto.ts';
+import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../support/sealing.ts';
 import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
 
 const acme = sealingKeys('a', 'one');

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { fromHex, toHex, utf8 } from '../../../src/base/bytes.ts';
 import { isSealed } from '../../../src/base/sealed-value.ts';
 import { Sealer, type SealerDeps } from '../../../src/client/sealing/sealer.ts';
-import { sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
+import { sealerOf, sealingKey, sealingKeys } from '../../support/sealing.ts';
 
 const [key, other] = [utf8('acme/a'), utf8('acme/b')];
 const acme = sealingKeys('acme/', 'one');

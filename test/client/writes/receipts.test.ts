@@ -13,7 +13,7 @@ import { portableDigest } from '../../../src/crypto/digest.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
 import { decodeClientMessage } from '../../../src/wire/client.ts';
 import { RECEIPT_OPCODE } from '../../../src/wire/receipt.ts';
-import { fakeEd25519 } from '../../fixtures-crypto.ts';
+import { fakeEd25519 } from '../../../scripts/lib/fixtures/crypto.ts';
 import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Term } from '../../../src/consensus/model/ids.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
-import { testSecretKey } from '../../fixtures-crypto.ts';
+import { testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 

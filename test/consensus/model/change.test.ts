@@ -11,8 +11,8 @@ import {
 import type { Configuration, Member } from '../../../src/consensus/model/configuration.ts';
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { ReadyToVoteStatement } from '../../../src/consensus/model/statement.ts';
-import { nextConfiguration, signedReady } from '../../changes.ts';
-import { itemAt, makeTestCluster, nodeName } from '../../fixtures-crypto.ts';
+import { nextConfiguration, signedReady } from '../../support/changes.ts';
+import { itemAt, makeTestCluster, nodeName } from '../../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster(4, { administrators: 2 });
 const present = cluster.configuration;

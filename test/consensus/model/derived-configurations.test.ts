@@ -10,7 +10,7 @@ import type { Configuration } from '../../../src/consensus/model/configuration.t
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { applyVoterReplacement } from '../../../src/consensus/model/voter-replacement.ts';
 import { checkConfiguration } from '../../../src/wire/configuration-check.ts';
-import { configuration } from '../../arbitraries.ts';
+import { configuration } from '../../../scripts/lib/fixtures/arbitraries.ts';
 
 /** The capacity is near the bounds that the numbers of voters could impose. */
 const accepted = fc

@@ -13,9 +13,9 @@ import {
 import type { Epoch, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { SilentVoterStatement } from '../../../src/consensus/model/statement.ts';
 import { checkConfiguration } from '../../../src/wire/configuration-check.ts';
-import { signedReady } from '../../changes.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
-import { makeEvidence } from '../../valid-evidence.ts';
+import { signedReady } from '../../support/changes.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
+import { makeEvidence } from '../../support/valid-evidence.ts';
 
 const cluster = makeTestCluster(6, {
   learners: 2,

@@ -21,7 +21,7 @@ import {
   LogMatchingChecker,
   StateMachineSafetyChecker,
 } from '../../../scripts/sim/simulator/raft/checkers/figure-3.ts';
-import { makeConfiguration } from '../tangaroa/cluster.ts';
+import { makeConfiguration } from '../../../scripts/lib/cores/cluster.ts';
 import {
   CoreHarness,
   idOf,
@@ -29,8 +29,8 @@ import {
   assumeVerified,
   type NodeRef,
   type SentMessage,
-} from '../tangaroa/cores.ts';
-import type { TestNode } from '../tangaroa/node.ts';
+} from '../../../scripts/lib/cores/cores.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 import { makeGenesisEntry, nextRequest } from './entries.ts';
 
 type RaftCore = InspectableCore<RaftMessage, RaftState>;

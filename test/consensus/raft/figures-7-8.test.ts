@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Term } from '../../../src/consensus/model/ids.ts';
-import { idOf } from '../tangaroa/cores.ts';
+import { idOf } from '../../../scripts/lib/cores/cores.ts';
 import { RaftTestCluster, onlyBetween, termsOf } from './cluster.ts';
 import { entriesOf, positionAt } from './entries.ts';
 

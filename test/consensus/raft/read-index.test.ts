@@ -1,7 +1,7 @@
 /** Tests ReadIndex (dissertation 6.4). Null means that the read has to go through the log. */
 import { describe, expect, test } from 'vitest';
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import type { SentMessage } from '../tangaroa/cores.ts';
+import type { SentMessage } from '../../../scripts/lib/cores/cores.ts';
 import { RaftTestCluster, type RaftNode } from './cluster.ts';
 
 /** Returns a cluster with one committed write, and its nodes, the leader first. */

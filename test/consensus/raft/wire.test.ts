@@ -7,9 +7,9 @@ import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { RaftAppendEntries, RaftMessage } from '../../../src/consensus/raft/message.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/wire/peer.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '../../../src/wire/raft.ts';
-import { context } from '../../arbitraries.ts';
+import { context } from '../../../scripts/lib/fixtures/arbitraries.ts';
 import { requestOf, signedBy, vote as tangaroaVote } from '../../wire/build.ts';
-import { raftContext } from './arbitrary.ts';
+import { raftContext } from '../../../scripts/lib/fixtures/arbitrary-raft-messages.ts';
 import { entriesOf, positionAt } from './entries.ts';
 
 const term = 3 as Term;

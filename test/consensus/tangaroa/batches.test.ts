@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import { BatchScheduler } from '../../../src/consensus/pool/batches.ts';
-import { makeRequest } from './cluster.ts';
+import { makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 
 const QUARTER_MS = DEFAULT_PARAMETERS.heartbeatIntervalMs / 4;
 

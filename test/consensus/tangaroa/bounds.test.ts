@@ -5,7 +5,7 @@ import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import { UNCOMMITTED_ENTRIES_PER_BACKOFF } from '../../../src/consensus/tangaroa/accept.ts';
 import type { EntryTree } from '../../../src/consensus/tangaroa/entry-tree.ts';
 import { ResponseTally } from '../../../src/consensus/tangaroa/tally.ts';
-import { idOf, makeRequest } from './cluster.ts';
+import { idOf, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 const MEGABYTES = 2_000_000;

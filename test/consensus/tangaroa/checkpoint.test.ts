@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { checkpointOf, type CheckpointCertificate } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
-import { TangaroaTestCluster, idOf, signAs } from './cluster.ts';
-import type { TestNode } from './node.ts';
+import { TangaroaTestCluster, idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 function checkpointsAt(index: number, epoch = 0): CheckpointCertificate {
   const statement = {

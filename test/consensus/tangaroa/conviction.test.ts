@@ -18,7 +18,7 @@ import {
   makeRequest,
   signAs,
   type TangaroaTestCluster,
-} from './cluster.ts';
+} from '../../../scripts/lib/cores/cluster.ts';
 
 /** Voters n1 to `size`, and further nodes as standbys. */
 function standing(

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Certificate } from '../../../src/consensus/model/certificate.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
-import { TangaroaTestCluster } from './cluster.ts';
+import { TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A node that has prepared the second entry of term 1, and accepted the third. */

@@ -12,8 +12,8 @@ import {
   beginVoterChange,
   startedCluster,
 } from './reconfiguration.ts';
-import { idOf, makeConfiguration, makeRequest, type TangaroaTestCluster } from './cluster.ts';
-import type { TestNode } from './node.ts';
+import { idOf, makeConfiguration, makeRequest, type TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 const NEXT = [5, 6, 7, 8];
 const isNext = (id: NodeId): boolean => NEXT.map(idOf).includes(id);

@@ -5,7 +5,7 @@ import { Random } from '../../../src/base/random.ts';
 import { isSameEvidence } from '../../../src/consensus/model/evidence.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { EvidenceBody } from '../../../src/consensus/model/equivocation.ts';
-import { TangaroaTestCluster, idOf, trust } from './cluster.ts';
+import { TangaroaTestCluster, idOf, trust } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** Evidence that another node found, about an AppendEntries of term 1 by default. */

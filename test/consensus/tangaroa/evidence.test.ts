@@ -12,7 +12,7 @@ import {
 } from '../../../src/consensus/tangaroa/equivocation.ts';
 import { checkEvidence } from '../../../src/crypto/evidence.ts';
 import type { SignatureChecker } from '../../../src/crypto/signatures.ts';
-import { digest, idOf, makeRequest, trust } from './cluster.ts';
+import { digest, idOf, makeRequest, trust } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** The signature checker of the crypto module, for which all signatures are valid. */

@@ -4,7 +4,7 @@ import { limits } from '../../../src/base/limits.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../../../src/consensus/model/message.ts';
-import { idOf, makeRequest } from './cluster.ts';
+import { idOf, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A head that no node has. */

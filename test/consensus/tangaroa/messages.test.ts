@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { TangaroaTestCluster, idOf, makeRequest } from './cluster.ts';
+import { TangaroaTestCluster, idOf, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 test('M2: the sequence grows with each AppendEntries, including heartbeats', () => {

@@ -4,7 +4,7 @@ import { limits } from '../../../src/base/limits.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { NO_POSITION } from '../../../src/consensus/model/position.ts';
-import { TangaroaTestCluster, makeRequest, trust } from './cluster.ts';
+import { TangaroaTestCluster, makeRequest, trust } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A cluster whose first leader has begun its term. */

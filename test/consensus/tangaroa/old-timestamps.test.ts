@@ -1,7 +1,7 @@
 /** N2, X1: tests that a leader cannot backdate a write, whose value would then expire early. */
 import { expect, test } from 'vitest';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import { makeRequest } from './cluster.ts';
+import { makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 const HOUR_MS = 3_600_000;

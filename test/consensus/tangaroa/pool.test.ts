@@ -6,7 +6,7 @@ import type { FinishedRequest } from '../../../src/consensus/core.ts';
 import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { RequestPool } from '../../../src/consensus/pool/pool.ts';
-import { idOf } from './cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { WORK_COST_US } from '../../../src/replica/work.ts';
 
 const SELF = idOf(1);

@@ -8,7 +8,7 @@ import { Random } from '../../../src/base/random.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
 import { selectEntryChain } from '../../../src/storage/log-entries.ts';
-import { TangaroaTestCluster } from './cluster.ts';
+import { TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
 import { runRandomFaults } from './random-faults.ts';
 
 /**

@@ -2,8 +2,8 @@
 import type { Core } from '../../../src/consensus/core.ts';
 import type { Random } from '../../../src/base/random.ts';
 import type { Hash } from '../../../src/consensus/model/ids.ts';
-import type { CoreHarness } from './cores.ts';
-import type { TestNode } from './node.ts';
+import type { CoreHarness } from '../../../scripts/lib/cores/cores.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 /**
  * Runs rounds of faults, and calls `everyRound` after each. Then it ends all faults. Every node must then execute

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { FORWARD_RETRY_LIMITS } from '../../../src/consensus/tangaroa/forward.ts';
-import { TangaroaTestCluster, makeRequest } from './cluster.ts';
+import { TangaroaTestCluster, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 test('C2: a node neither keeps nor orders an executed request again, but answers it', () => {

@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { ResponseStatement } from '../../../src/consensus/model/statement.ts';
 import { ResponseHistory } from '../../../src/consensus/tangaroa/response-history.ts';
-import { TangaroaTestCluster } from './cluster.ts';
-import type { TestNode } from './node.ts';
+import { TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 /** A cluster whose nodes check whether they are old copies. */
 function started(): TangaroaTestCluster {

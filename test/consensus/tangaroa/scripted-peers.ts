@@ -16,8 +16,8 @@ import type { FetchedEntriesBody, PeerMessage } from '../../../src/consensus/mod
 import type { Position } from '../../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { ResponseStatement } from '../../../src/consensus/model/statement.ts';
-import { idOf, makeRequest, trust } from './cluster.ts';
-import { TICK_MS, type NodeRef } from './cores.ts';
+import { idOf, makeRequest, trust } from '../../../scripts/lib/cores/cluster.ts';
+import { TICK_MS, type NodeRef } from '../../../scripts/lib/cores/cores.ts';
 import {
   PeerMessageBuilder,
   toPosition,
@@ -25,7 +25,7 @@ import {
   type PeerMessageKind,
   type PeerMessageOfKind,
 } from './message-builder.ts';
-import type { TestNode } from './node.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
-import { idOf, signAs } from './cluster.ts';
-import { TICK_MS } from './cores.ts';
+import { idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import { TICK_MS } from '../../../scripts/lib/cores/cores.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** A leader that is always late reaches the limit of its accumulated delay in four thirds of the request timeout. */

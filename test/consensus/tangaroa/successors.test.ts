@@ -6,7 +6,7 @@ import type { EpochChangeReason } from '../../../src/consensus/model/change.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, Hash } from '../../../src/consensus/model/ids.ts';
-import { idOf } from './cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 const SIGNED: EpochChangeReason = {

@@ -1,7 +1,7 @@
 /** S6: suspicions end when their reason is gone. */
 import { describe, expect, test } from 'vitest';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { idOf, signAs } from './cluster.ts';
+import { idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 const ELECTION_MS = 800;

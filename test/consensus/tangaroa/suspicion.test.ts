@@ -6,9 +6,9 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { TangaroaTestCluster, depsOf, idOf, makeRequest, signAs } from './cluster.ts';
-import { TICK_MS, type SentMessage } from './cores.ts';
-import type { TestNode } from './node.ts';
+import { TangaroaTestCluster, depsOf, idOf, makeRequest, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import { TICK_MS, type SentMessage } from '../../../scripts/lib/cores/cores.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 const ELECTION_MS = 800;

@@ -28,10 +28,10 @@ import {
   suspicionOf,
   termEntryOn,
   testSecretKey,
-} from '../../fixtures-crypto.ts';
-import { TICK_MS, type SentMessage } from './cores.ts';
-import type { TestNode } from './node.ts';
-import { SigningCoreHarness } from './signed.ts';
+} from '../../../scripts/lib/fixtures/crypto.ts';
+import { TICK_MS, type SentMessage } from '../../../scripts/lib/cores/cores.ts';
+import type { TestNode } from '../../../scripts/lib/cores/node.ts';
+import { SigningCoreHarness } from '../../../scripts/lib/cores/signed.ts';
 
 const cluster = makeTestCluster(4, { ed25519: bestNativeEd25519() });
 const [traitor, second, third, fourth] = cluster.nodes as [NodeId, NodeId, NodeId, NodeId];

@@ -9,7 +9,7 @@ import {
 } from '../../../src/etcd/api/open.ts';
 import type { ClusterClient, EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { EtcdClient } from './etcd-client.ts';
-import { MemoryNode } from './memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 export class EtcdApiFixture extends EtcdClient implements AsyncDisposable {
   readonly node: MemoryNode;

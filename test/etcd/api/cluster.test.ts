@@ -6,7 +6,7 @@ import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
-import { MemoryNode } from './memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
 const GRANT = { type: 'grant', lease: 1n, ttl: 60 } as const;

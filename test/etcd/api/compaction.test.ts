@@ -3,7 +3,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { HistoryCompactor } from '../../../src/etcd/api/compaction.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
-import { MemoryNode } from './memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 const MINUTE = 60_000;
 

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
-import { MemoryNode } from './memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 const TTL = 4;
 /** Additional polls after the TTL: one, plus those by which other servers wait for the server on the leader's node. */

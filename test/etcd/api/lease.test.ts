@@ -7,8 +7,8 @@ import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { toProtoInt64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
-import { put, txn } from '../machine/support.ts';
-import { MemoryNode } from './memory-node.ts';
+import { put, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
 const NOT_FOUND = 5;

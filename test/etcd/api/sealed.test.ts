@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { describeMissingSealingKey } from '../../../src/client/sealing/seal-error.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
-import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../sealing.ts';
+import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../support/sealing.ts';
 import { makeGatewayNode } from '../gateway/voters.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 

@@ -15,7 +15,7 @@ import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
 import { WatchOutbox, type WatchOutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
 import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
-import { MemoryNode } from './memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const RANGES: readonly KeySelector[] = [

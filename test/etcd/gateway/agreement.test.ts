@@ -16,7 +16,7 @@ import {
   agreedRevision,
   agreedWritesById,
 } from '../../../src/etcd/gateway/agreement.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../machine/support.ts';
+import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 import {
   queryVoter,
   distortAnswer,

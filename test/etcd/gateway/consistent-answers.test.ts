@@ -6,7 +6,7 @@ import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
-import { MemoryNode } from '../api/memory-node.ts';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';
 
 async function putElsewhere(node: MemoryNode, key: string, value: string): Promise<void> {

@@ -9,7 +9,7 @@ import {
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import type { EtcdTestStream } from '../api/etcd-client.ts';
-import type { MemoryNode } from '../api/memory-node.ts';
+import type { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
 import { voterResultOf } from './voter-results.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';

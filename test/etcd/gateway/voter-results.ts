@@ -7,7 +7,7 @@ import {
   type EtcdAnswer,
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
-import type { EtcdMachineFixture } from '../machine/support.ts';
+import type { EtcdMachineFixture } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 export function voterResultOf(applied: number, answer: EtcdAnswer): VoterQueryResult {
   return {

@@ -13,7 +13,7 @@ import { ByteWriter } from '../../../src/base/writer.ts';
 import { Rejected } from '../../../src/machine/api.ts';
 import type { CustomMachineResult } from '../../../src/machine/custom-encoding.ts';
 import { GatewayBackend } from '../../../src/etcd/gateway/backend.ts';
-import type { MemoryNode } from '../api/memory-node.ts';
+import type { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 /** Adds false content to an answer, and hides some of the true content. */
 function lieAbout(answer: EtcdAnswer): EtcdAnswer {

@@ -9,7 +9,7 @@ import type {
   EtcdOperation,
   EtcdTransaction,
 } from '../../../src/etcd/machine/transaction-layout.ts';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from './support.ts';
+import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const nested = (levels: number): EtcdTransaction =>
   txn([levels === 0 ? put('deep', '') : nested(levels - 1)]);

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { limits } from '../../../src/base/limits.ts';
 import type { DatabaseIterator, MachineDatabase } from '../../../src/machine/database.ts';
-import { memoryDatabase } from '../support.ts';
+import { memoryDatabase } from '../../../scripts/lib/fixtures/machine.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;

@@ -8,7 +8,7 @@ import { COMMAND_CODE } from '../../../src/key-value/command.ts';
 import { encodeBuiltInQuery } from '../../../src/machine/built-in-query.ts';
 import { CustomMachineStore } from '../../../src/machine/custom-store.ts';
 import type { EntryToExecute } from '../../../src/machine/machine.ts';
-import { ALICE, entryAt, open, request, sha256 } from '../support.ts';
+import { ALICE, entryAt, open, request, sha256 } from '../../../scripts/lib/fixtures/machine.ts';
 import { MeasuredDatabase, type Usage } from './measured-database.ts';
 import {
   CUSTOM,

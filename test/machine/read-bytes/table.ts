@@ -12,7 +12,7 @@ import type { Reader, Store } from '../../../src/machine/api.ts';
 import { toRawMachine } from '../../../src/machine/custom-adapter.ts';
 import { encodeCustomMachineCommand } from '../../../src/machine/custom-encoding.ts';
 import type { RawMachine } from '../../../src/machine/raw.ts';
-import { txn } from '../../etcd/machine/support.ts';
+import { txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 export interface State {
   readonly writes: number;

@@ -12,7 +12,7 @@ import {
   encodeReplyModeQuery,
   type EarlyReply,
 } from '../../../src/wire/early-reply.ts';
-import { batchOf, chainOf, entryOn, requestOf, termEntryOn } from '../../fixtures-crypto.ts';
+import { batchOf, chainOf, entryOn, requestOf, termEntryOn } from '../../../scripts/lib/fixtures/crypto.ts';
 import { afterClientFrame, sendRead } from './client-frames.ts';
 import { alice, cluster, HostFixture, test as withRig } from '../harness.ts';
 

@@ -4,7 +4,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { encodeMinIndexQuery } from '../../../src/wire/min-index-query.ts';
 import type { NodeToClientMessage } from '../../../src/consensus/model/message.ts';
-import { chainOf } from '../../fixtures-crypto.ts';
+import { chainOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import { sendRead, nonceOf, readOf } from './client-frames.ts';
 import { alice, cluster, type HostFixture, test } from '../harness.ts';
 

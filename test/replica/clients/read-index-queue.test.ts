@@ -5,7 +5,7 @@ import { limits } from '../../../src/base/limits.ts';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import { readErrorCode } from '../../../src/machine/error-result.ts';
 import { encodeReadIndexQuery } from '../../../src/wire/read-query.ts';
-import { chainOf } from '../../fixtures-crypto.ts';
+import { chainOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import { cluster, type HostFixture, test } from '../harness.ts';
 import { nonceOf, sendRead, sendReads } from './client-frames.ts';
 

@@ -11,8 +11,8 @@ import {
   encodeEvidenceAnswer,
   encodeEvidenceQuery,
 } from '../../../src/wire/evidence.ts';
-import { makeEvidence } from '../../valid-evidence.ts';
-import { chainOf, requestOf } from '../../fixtures-crypto.ts';
+import { makeEvidence } from '../../support/valid-evidence.ts';
+import { chainOf, requestOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import {
   afterClientFrame,
   sendRead,

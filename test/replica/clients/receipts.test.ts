@@ -12,7 +12,7 @@ import {
   encodeReceiptQuery,
   RECEIPT_OPCODE,
 } from '../../../src/wire/receipt.ts';
-import { batchOf, chainOf, entryOn, requestOf } from '../../fixtures-crypto.ts';
+import { batchOf, chainOf, entryOn, requestOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import { sendRead, singleReply } from './client-frames.ts';
 import { bob, cluster, HostFixture } from '../harness.ts';
 

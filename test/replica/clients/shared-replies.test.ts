@@ -22,7 +22,7 @@ import {
   nonceOfSession,
   type ReplyMode,
 } from '../../../src/wire/early-reply.ts';
-import { batchOf, entryOn, requestOf, termEntryOn } from '../../fixtures-crypto.ts';
+import { batchOf, entryOn, requestOf, termEntryOn } from '../../../scripts/lib/fixtures/crypto.ts';
 import { afterClientFrame, sendRead } from './client-frames.ts';
 import { bob, cluster, HostFixture, test } from '../harness.ts';
 

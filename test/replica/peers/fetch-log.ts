@@ -7,7 +7,7 @@ import {
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { LogStore } from '../../../src/replica/ports.ts';
-import { certificateOf, chainOf } from '../../fixtures-crypto.ts';
+import { certificateOf, chainOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import { FetchServer, type FetchServerDeps } from '../../../src/replica/peers/fetch-server.ts';
 import { PeerRateLimiter } from '../../../src/replica/peers/peer-rate-limiter.ts';
 import { cluster, FakeStore } from '../harness.ts';

@@ -6,7 +6,7 @@ import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
 import { SnapshotRangeTracker } from '../../../src/replica/snapshots/snapshot-layout.ts';
 import type { SnapshotSizeSettings } from '../../../src/replica/snapshots/ports.ts';
 import { SnapshotBuilder } from '../../../src/replica/snapshots/snapshot-builder.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 import { MemoryPartStore } from './memory-parts.ts';
 import type { DueSnapshot } from '../../../src/replica/snapshots/schedule.ts';
 

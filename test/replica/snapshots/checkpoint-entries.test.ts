@@ -4,7 +4,7 @@ import type { Member } from '../../../src/consensus/model/configuration.ts';
 import { checkpointOf } from '../../../src/consensus/model/entry.ts';
 import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 import {
   SnapshotTestNetwork,
   nodes,

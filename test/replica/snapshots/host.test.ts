@@ -15,8 +15,8 @@ import type { NextEpochStartState } from '../../../src/replica/replica.ts';
 import type { SnapshotManager } from '../../../src/replica/snapshots/snapshots.ts';
 import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
-import { epochsOf, proveNextEpoch } from '../../epochs.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { epochsOf, proveNextEpoch } from '../../../scripts/lib/fixtures/epochs.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 
 const cluster = makeTestCluster();
 const arrived = { manifest: {}, checkpoints: [] } as unknown as DownloadedSnapshot;

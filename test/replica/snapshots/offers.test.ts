@@ -13,7 +13,7 @@ import {
   encodeSnapshotFrame,
   type SnapshotOffer,
 } from '../../../src/wire/snapshot.ts';
-import { entryOn } from '../../fixtures-crypto.ts';
+import { entryOn } from '../../../scripts/lib/fixtures/crypto.ts';
 import {
   certificateFor,
   cluster,

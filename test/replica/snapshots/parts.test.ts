@@ -17,7 +17,7 @@ import {
   encodeSnapshotFrame,
   type SnapshotManifest,
 } from '../../../src/wire/snapshot.ts';
-import { makeTestCluster } from '../../fixtures-crypto.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 
 function partsOf(records: readonly StateRecord[]): readonly Uint8Array[] {
   const cutter = new SnapshotChunker();

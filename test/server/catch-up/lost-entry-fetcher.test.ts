@@ -13,8 +13,8 @@ import {
 } from '../../../src/server/catch-up/lost-entry-fetcher.ts';
 import { entryKey } from '../../../src/storage/log-records.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/wire/peer.ts';
-import { itemAt } from '../../fixtures-crypto.ts';
-import { SteppedClock } from '../../network/harness.ts';
+import { itemAt } from '../../../scripts/lib/fixtures/crypto.ts';
+import { SteppedClock } from '../../../scripts/lib/fixtures/handshakes.ts';
 import {
   chain,
   cluster,

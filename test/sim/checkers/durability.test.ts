@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch } from '../../../src/consensus/model/ids.ts';
-import { idOf } from '../../consensus/tangaroa/cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from '../../consensus/tangaroa/scripted-peers.ts';
 import { DurabilityChecker } from '../../../scripts/sim/simulator/checkers/durability.ts';
 

@@ -5,7 +5,7 @@ import type { CoreStatus } from '../../../src/consensus/core.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { idOf, signAs } from '../../consensus/tangaroa/cluster.ts';
+import { idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from '../../consensus/tangaroa/scripted-peers.ts';
 import { InvariantViolation } from '../../../scripts/sim/simulator/checkers/checker.ts';
 import { EquivocationChecker } from '../../../scripts/sim/simulator/checkers/equivocation.ts';

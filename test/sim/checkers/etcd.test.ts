@@ -14,7 +14,7 @@ import type {
   EtcdModelResponse,
 } from '../../../scripts/sim/simulator/checkers/etcd-model.ts';
 import { EtcdWatchChecker } from '../../../scripts/sim/simulator/checkers/etcd-watches.ts';
-import { singleKey, put, range, txn } from '../../etcd/machine/support.ts';
+import { singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const NODE = 'n1' as NodeId;
 const DONE = encodeCustomMachineResult({ type: 'answer', bytes: new Uint8Array() });

@@ -14,8 +14,8 @@ import {
   open,
   put,
   request,
-} from '../../machine/support.ts';
-import { idOf } from '../../consensus/tangaroa/cluster.ts';
+} from '../../../scripts/lib/fixtures/machine.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 
 const node = idOf(1);
 const [write, read, other] = [

@@ -9,7 +9,7 @@ import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
 import type { LocalNodeStatus } from '../../../src/replica/clients/status.ts';
 import type { QueueSizes } from '../../../src/wire/report.ts';
-import { idOf } from '../../consensus/tangaroa/cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from '../../consensus/tangaroa/scripted-peers.ts';
 import { MemoryBoundChecker } from '../../../scripts/sim/simulator/checkers/memory.ts';
 import { tangaroaMemoryBounds } from '../../../scripts/sim/simulator/checkers/memory-bounds.ts';

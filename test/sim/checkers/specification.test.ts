@@ -13,7 +13,7 @@ import type {
   StoreRecord,
 } from '../../../src/consensus/model/record.ts';
 import { SpecificationChecker } from '../../../scripts/sim/simulator/checkers/specification.ts';
-import { idOf } from '../../consensus/tangaroa/cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from '../../consensus/tangaroa/scripted-peers.ts';
 
 const p = new ScriptedPeers(1);

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { TimestampChecker } from '../../../scripts/sim/simulator/checkers/timestamps.ts';
-import { idOf } from '../../consensus/tangaroa/cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from '../../consensus/tangaroa/scripted-peers.ts';
 
 test('no entry may be committed ahead of the clocks of all nodes', () => {

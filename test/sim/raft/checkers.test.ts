@@ -16,7 +16,7 @@ import {
 } from '../../../scripts/sim/simulator/raft/checkers/figure-3.ts';
 import { RaftPersistenceChecker } from '../../../scripts/sim/simulator/raft/checkers/persistence.ts';
 import { entriesOf, makeGenesisEntry, nextRequest } from '../../consensus/raft/entries.ts';
-import { idOf, makeConfiguration } from '../../consensus/tangaroa/cluster.ts';
+import { idOf, makeConfiguration } from '../../../scripts/lib/cores/cluster.ts';
 
 const genesis: Entry = makeGenesisEntry(makeConfiguration(3));
 

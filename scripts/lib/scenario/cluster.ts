@@ -2,17 +2,17 @@
  * The cluster of a scenario. Honest nodes are real cores behind the real verifier, which checks N5, E2 and V1. Traitors
  * have no core: they see every frame, and send the messages of the script. Whatever they do, the invariants must hold.
  */
-import { assert } from '../../src/base/assert.ts';
-import type { Effect } from '../../src/consensus/core.ts';
-import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
-import type { Epoch, Hash, NodeId, Term } from '../../src/consensus/model/ids.ts';
-import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { RecoveredState, StoreRecord } from '../../src/consensus/model/record.ts';
-import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
-import { makeTestCluster, requestOf } from '../fixtures-crypto.ts';
-import { idOf, type MessageFilter, type SentMessage } from '../consensus/tangaroa/cores.ts';
-import type { TestNode } from '../consensus/tangaroa/node.ts';
-import { SigningCoreHarness } from '../consensus/tangaroa/signed.ts';
+import { assert } from '../../../src/base/assert.ts';
+import type { Effect } from '../../../src/consensus/core.ts';
+import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
+import type { Epoch, Hash, NodeId, Term } from '../../../src/consensus/model/ids.ts';
+import type { PeerMessage } from '../../../src/consensus/model/message.ts';
+import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
+import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
+import { makeTestCluster, requestOf } from '../fixtures/crypto.ts';
+import { idOf, type MessageFilter, type SentMessage } from '../cores/cores.ts';
+import type { TestNode } from '../cores/node.ts';
+import { SigningCoreHarness } from '../cores/signed.ts';
 import { ScenarioRegistry } from './registry.ts';
 import type { ScenarioCondition } from './conditions.ts';
 import { ScenarioInvariants } from './invariants.ts';

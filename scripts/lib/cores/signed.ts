@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
 import type { MessageVerifier } from '../../../src/crypto/verify.ts';
 import { encodeEntryContent } from '../../../src/wire/payload.ts';
-import type { TestCluster } from '../../fixtures-crypto.ts';
+import type { TestCluster } from '../fixtures/crypto.ts';
 import { TangaroaCoreHarness } from './cluster.ts';
 import type { SentMessage } from './cores.ts';
 import type { TestNode } from './node.ts';

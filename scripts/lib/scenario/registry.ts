@@ -7,14 +7,14 @@ import {
   certifiedPosition,
   type Certificate,
   type SuspicionCertificate,
-} from '../../src/consensus/model/certificate.ts';
-import { positionOf, type Entry, type VoteBundle } from '../../src/consensus/model/entry.ts';
-import { replacedVoterOf } from '../../src/consensus/model/voter-replacement.ts';
-import type { Hash, LogIndex } from '../../src/consensus/model/ids.ts';
-import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { Position } from '../../src/consensus/model/position.ts';
-import type { ClientRequest } from '../../src/consensus/model/request.ts';
-import type { ResponseStatement, Signed } from '../../src/consensus/model/statement.ts';
+} from '../../../src/consensus/model/certificate.ts';
+import { positionOf, type Entry, type VoteBundle } from '../../../src/consensus/model/entry.ts';
+import { replacedVoterOf } from '../../../src/consensus/model/voter-replacement.ts';
+import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
+import type { PeerMessage } from '../../../src/consensus/model/message.ts';
+import type { Position } from '../../../src/consensus/model/position.ts';
+import type { ClientRequest } from '../../../src/consensus/model/request.ts';
+import type { ResponseStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { ImpossibleActionError, ScriptError } from './tokenizer.ts';
 
 const GENESIS = 'genesis';

@@ -1,20 +1,20 @@
 /** The invariants, which must hold whatever the traitors do. The simulator's checkers throw an `InvariantViolation`. */
-import type { Effect } from '../../src/consensus/core.ts';
-import { leaderRotation } from '../../src/consensus/model/configuration.ts';
-import type { Entry } from '../../src/consensus/model/entry.ts';
-import type { EpochProof } from '../../src/consensus/model/certificate.ts';
-import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import type { EpochHistory } from '../../src/crypto/epochs.ts';
-import type { ProofVerifier } from '../../scripts/sim/simulator/proof-verifier.ts';
-import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { RecoveredState, StoreRecord } from '../../src/consensus/model/record.ts';
-import { AgreementChecker } from '../../scripts/sim/simulator/checkers/agreement.ts';
-import { CertificateChecker } from '../../scripts/sim/simulator/checkers/certificates.ts';
-import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
-import { FalseConvictionChecker } from '../../scripts/sim/simulator/checkers/convictions.ts';
-import { SpecificationChecker } from '../../scripts/sim/simulator/checkers/specification.ts';
-import type { TestCluster } from '../fixtures-crypto.ts';
-import type { TestNode } from '../consensus/tangaroa/node.ts';
+import type { Effect } from '../../../src/consensus/core.ts';
+import { leaderRotation } from '../../../src/consensus/model/configuration.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
+import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
+import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
+import type { EpochHistory } from '../../../src/crypto/epochs.ts';
+import type { ProofVerifier } from '../../sim/simulator/proof-verifier.ts';
+import type { PeerMessage } from '../../../src/consensus/model/message.ts';
+import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
+import { AgreementChecker } from '../../sim/simulator/checkers/agreement.ts';
+import { CertificateChecker } from '../../sim/simulator/checkers/certificates.ts';
+import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
+import { FalseConvictionChecker } from '../../sim/simulator/checkers/convictions.ts';
+import { SpecificationChecker } from '../../sim/simulator/checkers/specification.ts';
+import type { TestCluster } from '../fixtures/crypto.ts';
+import type { TestNode } from '../cores/node.ts';
 
 export class ScenarioInvariants {
   readonly agreement = new AgreementChecker();

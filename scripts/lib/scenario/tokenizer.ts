@@ -1,5 +1,5 @@
 /** Reads the words of one line. Errors name the file, the line and the expected word. */
-import type { NodeId, Term } from '../../src/consensus/model/ids.ts';
+import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
 import type { ScenarioCluster } from './cluster.ts';
 
 /** An error in a script, found when it is read or run. */

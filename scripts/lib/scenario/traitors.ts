@@ -7,13 +7,13 @@ import {
   electionBaseOf,
   type Certificate,
   type CommitCertificate,
-} from '../../src/consensus/model/certificate.ts';
-import { positionOf, type EntryContent, type Entry } from '../../src/consensus/model/entry.ts';
-import type { NodeId, AppendEntriesSequence, Term } from '../../src/consensus/model/ids.ts';
-import type { PeerMessage, TermProof } from '../../src/consensus/model/message.ts';
-import { NO_POSITION, type Position } from '../../src/consensus/model/position.ts';
-import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
-import { entryOn } from '../fixtures-crypto.ts';
+} from '../../../src/consensus/model/certificate.ts';
+import { positionOf, type EntryContent, type Entry } from '../../../src/consensus/model/entry.ts';
+import type { NodeId, AppendEntriesSequence, Term } from '../../../src/consensus/model/ids.ts';
+import type { PeerMessage, TermProof } from '../../../src/consensus/model/message.ts';
+import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
+import { SUSPECT_REASONS } from '../../../src/consensus/model/statement.ts';
+import { entryOn } from '../fixtures/crypto.ts';
 import {
   EPOCH,
   assembleBundle,

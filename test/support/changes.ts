@@ -1,13 +1,13 @@
 /** Makes valid changes of a test cluster's configuration, signed by its administrators or by ready nodes. */
-import type { ConfigurationChange } from '../src/consensus/model/change.ts';
-import type { CommitCertificate, EpochProof } from '../src/consensus/model/certificate.ts';
-import type { Configuration } from '../src/consensus/model/configuration.ts';
-import type { EntryContent, Entry } from '../src/consensus/model/entry.ts';
-import type { Epoch, LogIndex, NodeId } from '../src/consensus/model/ids.ts';
-import type { ReadyToVoteStatement, Signed } from '../src/consensus/model/statement.ts';
-import { makeClientSigner } from '../src/crypto/sign.ts';
-import { configurationDigest } from '../src/wire/change.ts';
-import { certificateOf, entryOn, itemAt, type TestCluster } from './fixtures-crypto.ts';
+import type { ConfigurationChange } from '../../src/consensus/model/change.ts';
+import type { CommitCertificate, EpochProof } from '../../src/consensus/model/certificate.ts';
+import type { Configuration } from '../../src/consensus/model/configuration.ts';
+import type { EntryContent, Entry } from '../../src/consensus/model/entry.ts';
+import type { Epoch, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
+import type { ReadyToVoteStatement, Signed } from '../../src/consensus/model/statement.ts';
+import { makeClientSigner } from '../../src/crypto/sign.ts';
+import { configurationDigest } from '../../src/wire/change.ts';
+import { certificateOf, entryOn, itemAt, type TestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 
 type Successor = Extract<EntryContent, { kind: 'configuration' }>;
 

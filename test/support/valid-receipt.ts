@@ -1,22 +1,22 @@
 /** Makes valid receipts (R3), as the voters of a cluster would sign them for an executed request. */
-import type { Epoch, Hash, LogIndex, NodeId, Term } from '../src/consensus/model/ids.ts';
-import type { EntryHeader } from '../src/consensus/model/header.ts';
-import { quorumSize } from '../src/consensus/model/quorum.ts';
-import type { RequestStatement } from '../src/consensus/model/statement.ts';
-import { portableDigest as digest } from '../src/crypto/digest.ts';
-import type { Ed25519 } from '../src/crypto/ed25519.ts';
-import { encodeCommand, type KeyValueCommand } from '../src/key-value/command.ts';
-import { encodeResult, type KeyValueResult } from '../src/key-value/result.ts';
-import { utf8 } from '../src/base/bytes.ts';
-import type { Genesis } from '../src/wire/genesis.ts';
+import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../src/consensus/model/ids.ts';
+import type { EntryHeader } from '../../src/consensus/model/header.ts';
+import { quorumSize } from '../../src/consensus/model/quorum.ts';
+import type { RequestStatement } from '../../src/consensus/model/statement.ts';
+import { portableDigest as digest } from '../../src/crypto/digest.ts';
+import type { Ed25519 } from '../../src/crypto/ed25519.ts';
+import { encodeCommand, type KeyValueCommand } from '../../src/key-value/command.ts';
+import { encodeResult, type KeyValueResult } from '../../src/key-value/result.ts';
+import { utf8 } from '../../src/base/bytes.ts';
+import type { Genesis } from '../../src/wire/genesis.ts';
 import {
   encodeExecutionRecord,
   encodeReceiptQuery,
   type Receipt,
   type ReceiptSignature,
-} from '../src/wire/receipt.ts';
-import { encodeCommands } from '../src/wire/request.ts';
-import { testSecretKey } from './fixtures-crypto.ts';
+} from '../../src/wire/receipt.ts';
+import { encodeCommands } from '../../src/wire/request.ts';
+import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { signerOf } from './valid-evidence.ts';
 
 export interface ReceiptPlan {

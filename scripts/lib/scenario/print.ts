@@ -1,13 +1,13 @@
 /** Describes messages and the state of nodes in words. */
-import { certifiedPosition, type Certificate } from '../../src/consensus/model/certificate.ts';
-import { positionOf } from '../../src/consensus/model/entry.ts';
+import { certifiedPosition, type Certificate } from '../../../src/consensus/model/certificate.ts';
+import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type {
   AppendEntries,
   FetchedEntriesBody,
   PeerMessage,
   TermProof,
-} from '../../src/consensus/model/message.ts';
-import type { TestNode } from '../consensus/tangaroa/node.ts';
+} from '../../../src/consensus/model/message.ts';
+import type { TestNode } from '../cores/node.ts';
 import type { ScenarioRegistry } from './registry.ts';
 import type { ScenarioEvent } from './cluster.ts';
 

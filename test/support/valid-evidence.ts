@@ -1,8 +1,8 @@
 /** Makes valid evidence: the statements that a node with this key would sign if it contradicted itself. */
-import { utf8 } from '../src/base/bytes.ts';
-import { hashHeader, type EntryHeader } from '../src/consensus/model/header.ts';
-import type { EvidenceKind } from '../src/consensus/model/evidence.ts';
-import type { EvidenceBody, ConflictingStatement } from '../src/consensus/model/equivocation.ts';
+import { utf8 } from '../../src/base/bytes.ts';
+import { hashHeader, type EntryHeader } from '../../src/consensus/model/header.ts';
+import type { EvidenceKind } from '../../src/consensus/model/evidence.ts';
+import type { EvidenceBody, ConflictingStatement } from '../../src/consensus/model/equivocation.ts';
 import type {
   Epoch,
   Hash,
@@ -10,12 +10,12 @@ import type {
   NodeId,
   AppendEntriesSequence,
   Term,
-} from '../src/consensus/model/ids.ts';
-import { NO_POSITION, type Position } from '../src/consensus/model/position.ts';
-import { nativeDigest } from '../src/platform/native-crypto.ts';
-import type { Ed25519 } from '../src/crypto/ed25519.ts';
-import { makeSigner, type NodeSigner, type SignerOptions } from '../src/crypto/sign.ts';
-import { encodeBody } from '../src/wire/body.ts';
+} from '../../src/consensus/model/ids.ts';
+import { NO_POSITION, type Position } from '../../src/consensus/model/position.ts';
+import { nativeDigest } from '../../src/platform/native-crypto.ts';
+import type { Ed25519 } from '../../src/crypto/ed25519.ts';
+import { makeSigner, type NodeSigner, type SignerOptions } from '../../src/crypto/sign.ts';
+import { encodeBody } from '../../src/wire/body.ts';
 
 export interface EvidencePlan {
   readonly epoch?: number;

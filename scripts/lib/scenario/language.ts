@@ -11,8 +11,8 @@
  * - A file begins with a description in a comment, the mutants that it breaks (`breaks: no-rotation`) and the number of
  *   `nodes` and `standbys`, and ends with `live`. With the mutant some line must fail, and without it none.
  */
-import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
-import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
+import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { readCondition } from './conditions.ts';
 import { checkLiveness } from './liveness.ts';
 import { readSelection } from './selection.ts';

@@ -7,17 +7,17 @@ import {
   type ElectionBase,
   type Certificate,
   type SuspicionCertificate,
-} from '../../src/consensus/model/certificate.ts';
-import { positionOf, type Entry, type VoteBundle } from '../../src/consensus/model/entry.ts';
-import type { NodeId, Term } from '../../src/consensus/model/ids.ts';
-import { NO_POSITION, type Position } from '../../src/consensus/model/position.ts';
-import { isQuorum } from '../../src/consensus/model/quorum.ts';
+} from '../../../src/consensus/model/certificate.ts';
+import { positionOf, type Entry, type VoteBundle } from '../../../src/consensus/model/entry.ts';
+import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
+import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
+import { isQuorum } from '../../../src/consensus/model/quorum.ts';
 import type {
   NodeStatement,
   ResponseStatement,
   Signed,
-} from '../../src/consensus/model/statement.ts';
-import { electionBaseKey } from '../../src/consensus/tangaroa/term.ts';
+} from '../../../src/consensus/model/statement.ts';
+import { electionBaseKey } from '../../../src/consensus/tangaroa/term.ts';
 import type { ScenarioRegistry } from './registry.ts';
 import { ImpossibleActionError } from './tokenizer.ts';
 import type { ScenarioCluster } from './cluster.ts';
