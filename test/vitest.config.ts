@@ -25,12 +25,8 @@ export default defineConfig(({ mode }) => ({
     teardownTimeout: 10_000,
     // A third worker keeps two cores busy while tests wait for disks and timers. Long tests keep them busy anyway.
     maxWorkers: mode === 'long' ? 2 : 3,
-    execArgv: [
-      // The standard WebSocket, which Node.js has without this option from version 22 on.
-      '--experimental-websocket',
-      // Short tests end before inlining has repaid the compiler's time.
-      ...(mode === 'long' ? [] : ['--no-turbo-inlining']),
-    ],
+    // The standard WebSocket, which Node.js has without this option from version 22 on.
+    execArgv: ['--experimental-websocket'],
     // Test files share a worker with its loaded modules, because no module keeps state, and a new worker needs half a
     // second to start.
     isolate: false,

@@ -1,13 +1,10 @@
-/** Runs before each test file. The modules that it imports run once in each worker. */
+/** Runs before each test file. */
+import process from 'node:process';
 import fc from 'fast-check';
 import './byte-equality.ts';
-import { disablePromiseHooks } from './promise-hooks.ts';
 
-disablePromiseHooks();
-
-// Property tests use a fixed seed, so that a new failure comes from a change of the code, and not from new random
-// values.
-fc.configureGlobal({ seed: 20_261 });
+// In `npm test` the seed is fixed, so that a new failure comes from a change of the code. `npm run check` draws one.
+fc.configureGlobal({ seed: Number(process.env['TANGAROA_PROPERTY_SEED'] ?? 20_261) });
 
 // Vitest records 100 frames for each error, and many tests provoke thousands of errors.
 Error.stackTraceLimit = 15;
