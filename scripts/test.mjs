@@ -3,6 +3,7 @@
  * their time limits. Each check prints a line, and the last line has the totals. Further arguments go to vitest:
  * `npm test -- test/wire` runs a part of the tests.
  */
+import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
 import process from 'node:process';
 import { Checks } from './test/checks.mjs';
@@ -81,6 +82,8 @@ const [extent, minutes, ...filters] = process.argv.slice(2);
 const isAll = extent === 'all';
 // Each process would read these certificates for a tenth of a second. Only long tests may need them, to install packages.
 if (!isAll) delete process.env['NODE_EXTRA_CA_CERTS'];
+// Each `npm run check` tries new values in the properties.
+if (isAll) process.env['TANGAROA_PROPERTY_SEED'] ??= String(randomInt(2 ** 31));
 const checks = new Checks(Number(minutes) * 60_000);
 
 /** @param {readonly Check[]} list */
@@ -89,11 +92,14 @@ async function runEach(list) {
 }
 
 /** @param {readonly string[]} selection */
-function runTests(selection) {
+async function runTests(selection) {
   const suite = isAll ? '--mode=long' : '--tags-filter=!long';
   const args = ['run', '--config=test/vitest.config.ts', suite, ...selection];
   const command = isAll ? 'npm run check --' : 'npm test --';
-  return checks.runTests({ ...tool('tests', 'vitest/vitest.mjs', ...args), command });
+  await checks.runTests({ ...tool('tests', 'vitest/vitest.mjs', ...args), command });
+  const seed = process.env['TANGAROA_PROPERTY_SEED'];
+  if (seed !== undefined)
+    console.log(`to repeat the properties' values: TANGAROA_PROPERTY_SEED=${seed} ${command} FILE`);
 }
 
 if (filters.length > 0 || extent === 'unit') {

@@ -122,7 +122,7 @@ test('every difference between two configurations is reported', () => {
       const isSame = JSON.stringify(before) === JSON.stringify(after);
       expect(describeConfigChanges(before, after).join() === 'nothing changes').toBe(isSame);
     }),
-    { seed: 1, numRuns: 5_000 },
+    { numRuns: 5_000 },
   );
 });
 
@@ -171,6 +171,6 @@ test('G3: any difference in any field is shown with its new value, whatever else
         if (text !== 'true' && text !== 'false') expect(shown).toContain(text);
       }
     }),
-    { seed: 1, numRuns: 40 },
+    { numRuns: 40 },
   );
 });

@@ -74,5 +74,5 @@ test('no bytes make the decoder throw', () => {
   const property = fc.property(codes, fc.uint8Array({ maxLength: 100 }), (code, rest) => {
     expect(() => decodeReadQuery(Uint8Array.of(code, ...rest))).not.toThrow();
   });
-  fc.assert(property, { seed: 1 });
+  fc.assert(property);
 });

@@ -63,6 +63,6 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
         silent++;
       }
     }),
-    { numRuns: 60, seed: 1 },
+    { numRuns: 60 },
   );
 });

@@ -181,6 +181,6 @@ test('W12: in any schedule, a watch gets every event once and in order', async (
       hub.close();
       expect(watches.map(({ listener }) => listener.heard)).toEqual(expected);
     }),
-    { numRuns: 150, seed: 1 },
+    { numRuns: 150 },
   );
 });

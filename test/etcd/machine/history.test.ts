@@ -145,6 +145,6 @@ test('W2 to W5: the machine and a simple model agree at every remaining revision
         expect(told).toEqual(model.events.slice(since).flat());
       }
     }),
-    { numRuns: 60, seed: 1 },
+    { numRuns: 60 },
   );
 });

@@ -53,6 +53,6 @@ test('W3, W7: the answer is the same without marks, and for a query in the log',
       // Each key has at most one write.
       expect(await etcd.marks()).toBeLessThanOrEqual(3);
     }),
-    { numRuns: 30, seed: 1 },
+    { numRuns: 30 },
   );
 });

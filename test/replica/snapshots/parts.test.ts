@@ -59,7 +59,7 @@ describe('K1: a state in parts', () => {
           expect(length).toBeLessThanOrEqual(limits.snapshotPartBytesMax);
         }
       }),
-      { numRuns: 60, seed: 1 },
+      { numRuns: 60 },
     );
   });
 

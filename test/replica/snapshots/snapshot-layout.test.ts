@@ -41,7 +41,7 @@ test('nodes agree on snapshots, whatever is written between them, during one, or
         expect(await cut).toBe(await expected);
       }
     }),
-    { numRuns: 400, seed: 1 },
+    { numRuns: 400 },
   );
 });
 
