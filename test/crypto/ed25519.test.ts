@@ -37,8 +37,9 @@ function littleEndian(bytes: Uint8Array): bigint {
   return bytes.reduceRight((value, byte) => (value << 8n) | BigInt(byte), 0n);
 }
 
-it.skipIf(sodium === null)('L3: libsodium is installed here, so that the tests include it', () => {
-  expect(natives.map(({ name }) => name)).toEqual(['libsodium', 'node:crypto']);
+it('L3: libsodium is installed here, so that the tests include it', () => {
+  const advice = 'The optional package sodium-native is missing, or does not support this platform';
+  expect(natives.map(({ name }) => name), advice).toEqual(['libsodium', 'node:crypto']);
 });
 
 describe.each(backends)('L3: %s', (_, ed25519) => {
