@@ -1,5 +1,5 @@
 /** C7: tests replies to requests that this voter has only prepared. */
-import { describe, expect } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { Term } from '../../../src/consensus/model/ids.ts';
@@ -56,6 +56,17 @@ function told(rig: HostFixture): readonly (EarlyReply | number)[] {
 }
 
 describe('C7: a client that asks for early replies', () => {
+  test('A7: gets an ordinary reply if the speculative execution gives up', async ({ asker: rig }) => {
+    const [first, second] = entries();
+    await commit(rig, [first]);
+    const execute = vi.spyOn(rig.machine, 'execute').mockResolvedValueOnce(null);
+    await prepare(rig, [second]);
+    expect(execute).toHaveBeenCalledOnce();
+    expect(told(rig)).toEqual([]);
+    await commit(rig, [second]);
+    expect(told(rig)).toEqual([3]);
+  });
+
   test('C7: gets one with the term when its request is prepared, and no other when the entry commits', async ({
     asker: rig,
   }) => {

@@ -25,6 +25,10 @@ class Voter {
   readonly values = new Map([['a', '1']]);
   nowMs = 0;
   hasRoom = true;
+  /** The operations that a query costs. */
+  work = 1;
+  /** How often a subscription has waited in the queue of reads. */
+  turns = 0;
   /** When the first value of an answer expires. */
   expiresMs = Infinity;
   readonly watched: WatchSubscriptions;
@@ -36,7 +40,8 @@ class Voter {
       const result = utf8([...this.values].filter(([name]) => name.startsWith(key)).join());
       const leftMs = this.expiresMs - this.nowMs;
       const holdsMs = leftMs > 0 ? leftMs : Infinity;
-      return Promise.resolve({ applied: this.machine.applied.index, result, work: 1, holdsMs });
+      const { work, machine } = this;
+      return Promise.resolve({ applied: machine.applied.index, result, work, holdsMs });
     };
     const deps = {
       machine: this.machine,
@@ -50,7 +55,10 @@ class Voter {
           if (changed.ok) this.told.push(changed.value);
         },
       },
-      enqueueRead: (_: unknown, { run, refuse }: QueuedRead) => (this.hasRoom ? run() : refuse()),
+      enqueueRead: (_: unknown, { run, refuse }: QueuedRead) => {
+ this.turns++;
+ return this.hasRoom ? run() : refuse();
+},
     } as unknown as WatchSubscriptionsDeps;
     this.watched = new WatchSubscriptions(deps);
     this.machine.onItem((key) => this.watched.wrote(key));
@@ -292,4 +300,15 @@ test('C9: a write costs no more steps, however many other prefixes are watched',
   const prefixes = Array.from({ length: 50 }, (_, length) => `${'p'.repeat(length)}/`);
   await voter.ask(Object.fromEntries(prefixes.map((prefix) => [prefix, ''] as const)));
   expect(lookups()).toBe(before);
+});
+
+test.each([
+  { work: 1, turns: 1 },
+  { work: limits.entryReadsMax, turns: 2 },
+])('L2: two queries of $work operations take $turns turns', async ({ work, turns }) => {
+  const voter = new Voter();
+  voter.work = work;
+  await voter.ask({ a: 'outdated', b: 'outdated' }, 0);
+  expect([voter.queries, voter.turns]).toEqual([['a', 'b'], turns]);
+  expect(voter.told.flat()).toEqual([0, 1]);
 });
