@@ -16,6 +16,7 @@ import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { Value } from '../../src/client/api.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
+import type { TangaroaError } from '../../src/client/errors.ts';
 import * as thisLibrary from '../../src/library/index.ts';
 import { RELEASE } from '../../src/platform/release.ts';
 import { buildLastRelease, type Release } from './last-release.ts';
@@ -87,10 +88,10 @@ class Workload {
     const batched = () => client.get(key, PATIENT);
     // A read with a receipt is ordered in the log.
     // R2: a voter that lags by seconds no longer has the result. Only then is the read repeated.
-    const ordered = (): Promise<{ readonly value: Value | null }> =>
-      client.get(key, { timeoutMs: 30_000, receipt: true }).catch((error: Error) => {
-        if (!error.message.includes('have signed the receipt')) throw error;
-        return ordered();
+    const ordered = (repeats = 3): Promise<{ readonly value: Value | null }> =>
+      client.get(key, { timeoutMs: 30_000, receipt: true }).catch((error: TangaroaError) => {
+        if (error.code !== 'no-receipt' || repeats === 0) throw error;
+        return ordered(repeats - 1);
       });
     const transacted = async () => {
       const { results } = await client.transaction(
