@@ -6,6 +6,7 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 import { limits } from '../../src/base/limits.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { ServiceName } from '../../src/wire/service.ts';
@@ -64,13 +65,15 @@ const KEY_VALUE_PHASES: Phases = {
   'changes of nodes': changeNodes,
   'a new node': replaceNode,
   'backups and their restore': backUpAndRestore,
+  'a certificate authority': certify,
 };
 const ETCD_PHASES: Phases = {
   'repair, rebuild, leases and revisions': useEtcd,
+  'a gateway': useGateway,
   'a backup and its restore': restoreEtcd,
 };
 /** `npm test` leaves these out, even at the quick size. */
-const SLOW_PHASES = new Set([follow, changeClients, changeNodes, restoreEtcd]);
+const SLOW_PHASES = new Set([follow, changeClients, changeNodes, useGateway, restoreEtcd]);
 const ETCD: Age = { ...QUICK, convictions: 0 };
 
 describePhases('key-value', 'quick', QUICK, KEY_VALUE_PHASES);
@@ -298,6 +301,15 @@ async function backUpAndRestore(scene: Scene): Promise<void> {
   expect(await operator.do('get', 'last', '--cluster', restored)).toBe(`${age.recentWrites}\n`);
 }
 
+async function certify({ operator }: Scene): Promise<void> {
+  await operator.do('cert', 'create');
+  const [store, file] = [operator.path('old', 'node1'), operator.path('certificate.json')];
+  writeFileSync(file, await operator.do('cert', 'request', store));
+  writeFileSync(file, await operator.do('cert', 'issue', file));
+  await operator.do('cert', 'accept', store, file);
+  expect(existsSync(operator.path('old', 'ca.pem'))).toBe(true);
+}
+
 async function restoreToOneNode(operator: Operator, source: string): Promise<string> {
   const to = operator.path('new');
   const address = `node1=127.0.0.1:${await freePort()}`;
@@ -353,6 +365,16 @@ async function useEtcd({ operator, age }: Scene): Promise<void> {
   await call('lease/revoke', { ID: 1 });
   await call('kv/compaction', { revision, physical: true });
   expect((await call('kv/range', SESSIONS)).count).toBe(`${age.sessions - 1}`);
+}
+
+async function useGateway({ operator, age }: Scene): Promise<void> {
+  await operator.start('gateway', operator.path('old', 'node1'));
+  await using gateway = await RealGateway.start({ directory: operator.path('old') }, 'writer');
+  const changes = await gateway.watch('last');
+  expect(await gateway.get('last')).toBe(`${age.recentWrites}`);
+  await gateway.put('last', 'through a gateway');
+  expect((await changes.next()).value).toBe('through a gateway');
+  await changes.return();
 }
 
 async function restoreEtcd({ operator, age }: Scene): Promise<void> {
