@@ -1,7 +1,12 @@
 /** The command line of the benchmark. */
 import { parseDuration } from '../src/cli/input/values.ts';
 import { KEY_DISTRIBUTIONS, type KeyDistribution } from './contract.ts';
-import { parseFlags, parseIntegerFlag, parsePositiveFlag, UsageError } from '../scripts/lib/flags.ts';
+import {
+  parseFlags,
+  parseIntegerFlag,
+  parsePositiveFlag,
+  UsageError,
+} from '../scripts/lib/flags.ts';
 
 /** An option is null if its flag was not given. The report's default then applies. */
 export type BenchOptions = ReturnType<typeof parseBenchArguments>;

@@ -110,7 +110,11 @@ if (filters.length > 0 || extent === 'unit') {
   // Tests of real processes often wait, so the other checks run beside them.
   await Promise.all([
     runTests(isAll ? [] : TOOL_TESTS),
-    runEach([SCRIPT_TYPES, PAGE_TYPES, ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT)]),
+    runEach([
+      SCRIPT_TYPES,
+      PAGE_TYPES,
+      ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT),
+    ]),
   ]);
   if (isAll) for (const check of LONG) await checks.run(check, { inherit: true });
 }

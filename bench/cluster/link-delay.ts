@@ -7,7 +7,10 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { BenchSubject } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import { withCompanionProcess } from './process-cluster.ts';
-import type { ProcessSupervisor, SupervisedProcess } from '../../scripts/lib/processes/supervisor.ts';
+import type {
+  ProcessSupervisor,
+  SupervisedProcess,
+} from '../../scripts/lib/processes/supervisor.ts';
 
 const RELAY = fileURLToPath(compiledModuleUrl('cluster/relay'));
 

@@ -7,7 +7,10 @@ import type { RunningCluster } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
 import type { ControlRequest } from './preload.ts';
 import { startProcessCluster } from './process-cluster.ts';
-import type { ProcessSupervisor, SupervisedProcess } from '../../scripts/lib/processes/supervisor.ts';
+import type {
+  ProcessSupervisor,
+  SupervisedProcess,
+} from '../../scripts/lib/processes/supervisor.ts';
 
 const PRELOAD = compiledModuleUrl('cluster/preload').href;
 const CONTROL_MS = 5_000;

@@ -1,6 +1,10 @@
 /** The figures of each row, and how they follow from the measurements. */
 import type { ProcessUse, RoundMeasurement } from '../load/measurement.ts';
-import { hasEnoughSamples, medianAndRange, type MedianAndRange } from '../../scripts/lib/figures/statistics.ts';
+import {
+  hasEnoughSamples,
+  medianAndRange,
+  type MedianAndRange,
+} from '../../scripts/lib/figures/statistics.ts';
 
 interface FigureKind {
   key: string;

@@ -11,7 +11,12 @@ import {
 } from '../load/throttle.ts';
 import { FAILOVER_IN_FLIGHT, runFailovers } from '../run/failovers.ts';
 import type { FailoverResult } from '../run/result.ts';
-import { describeRatio, formatNumber, formatRatio, RATIO_LEGEND } from '../../scripts/lib/text/format.ts';
+import {
+  describeRatio,
+  formatNumber,
+  formatRatio,
+  RATIO_LEGEND,
+} from '../../scripts/lib/text/format.ts';
 import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { closedLoopWorkload, DEFAULT_VALUE_BYTES } from '../workloads.ts';
 import { requireEtcd } from './peers.ts';

@@ -1,7 +1,11 @@
 /** Plots of measured rows. Plots by operations in flight take only rows with a closed loop. */
 import type { Workload } from '../contract.ts';
 import { latencySamples } from '../figures/figures.ts';
-import { hasEnoughSamples, LATENCY_CURVE_PERCENTILES, median } from '../../scripts/lib/figures/statistics.ts';
+import {
+  hasEnoughSamples,
+  LATENCY_CURVE_PERCENTILES,
+  median,
+} from '../../scripts/lib/figures/statistics.ts';
 import { barChart } from '../html/bar-chart.ts';
 import { lineChart, type ChartPoint, type ChartSeries } from '../../scripts/lib/html/line-chart.ts';
 import { SERIES_COLOR_COUNT } from '../../scripts/lib/html/style.ts';

@@ -4,11 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { ScriptError, type CompiledScript } from '../lib/attack-script-file.ts';
 import type { SimPlanOverrides } from './simulator/plan.ts';
-import {
-  formatReplayCommand,
-  SimFailure,
-  type SimRunResult,
-} from './simulator/run.ts';
+import { formatReplayCommand, SimFailure, type SimRunResult } from './simulator/run.ts';
 import { createHookMarker, hungHookError, markHook, watchHooks } from './hook-watchdog.ts';
 import { runScripted, type ScriptWatchers } from './run-scripted.ts';
 import { shrink } from './shrink.ts';

@@ -5,7 +5,12 @@ import { readStoppedNodeLog } from '../../src/backup/offline-log.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
-import { certificateOf, itemAt, termEntryOn, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import {
+  certificateOf,
+  itemAt,
+  termEntryOn,
+  testSecretKey,
+} from '../../scripts/lib/fixtures/crypto.ts';
 import { termRecord } from '../storage/fixtures.ts';
 import { makeEvidence, signerOf } from '../support/valid-evidence.ts';
 import {

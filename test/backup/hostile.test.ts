@@ -20,7 +20,13 @@ import { readGenesis } from '../../src/storage/data-directory.ts';
 import { readEpochsFile, writeEpochsFile } from '../../src/storage/epochs-file.ts';
 import { run } from '../cli/fake-world.ts';
 import { forgeNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
-import { batchOf, certificateOf, entryOn, itemAt, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
+import {
+  batchOf,
+  certificateOf,
+  entryOn,
+  itemAt,
+  requestOf,
+} from '../../scripts/lib/fixtures/crypto.ts';
 import { COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
 import {
   CHAIN,

@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { linearTicks, logTicks, makeAxisScale, roundTickStep } from '../../scripts/lib/html/scale.ts';
+import {
+  linearTicks,
+  logTicks,
+  makeAxisScale,
+  roundTickStep,
+} from '../../scripts/lib/html/scale.ts';
 import { element, escapeHtml } from '../../scripts/lib/html/svg.ts';
 
 describe('text', () => {

@@ -39,7 +39,10 @@ function littleEndian(bytes: Uint8Array): bigint {
 
 it('L3: libsodium is installed here, so that the tests include it', () => {
   const advice = 'The optional package sodium-native is missing, or does not support this platform';
-  expect(natives.map(({ name }) => name), advice).toEqual(['libsodium', 'node:crypto']);
+  expect(
+    natives.map(({ name }) => name),
+    advice,
+  ).toEqual(['libsodium', 'node:crypto']);
 });
 
 describe.each(backends)('L3: %s', (_, ed25519) => {

@@ -5,7 +5,12 @@ import { configurationOfEntry, positionOf } from '../../src/consensus/model/entr
 import type { Epoch, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import { EpochHistory } from '../../src/crypto/epochs.ts';
-import { signedChange, epochProofOf, nextConfiguration, immediateEpochProof } from '../support/changes.ts';
+import {
+  signedChange,
+  epochProofOf,
+  nextConfiguration,
+  immediateEpochProof,
+} from '../support/changes.ts';
 import { proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
 import { fakeEd25519, makeTestCluster, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 

@@ -31,7 +31,9 @@ export function checkModules(root: string): string[] {
 export function importsFromTests(root: string): string[] {
   return checkFolders(root, OTHER_FOLDERS, (path, text) =>
     importsOf(text)
-      .filter((specifier) => specifier.startsWith('.') && resolve(path, specifier).startsWith('test/'))
+      .filter(
+        (specifier) => specifier.startsWith('.') && resolve(path, specifier).startsWith('test/'),
+      )
       .map((specifier) => `imports ${specifier}`),
   );
 }

@@ -141,7 +141,14 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   },
   // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.
   'scripts/sim/simulator/etcd': {
-    imports: [...HOST, 'etcd/machine', 'etcd/api', 'etcd/gateway', 'server', 'scripts/sim/simulator'],
+    imports: [
+      ...HOST,
+      'etcd/machine',
+      'etcd/api',
+      'etcd/gateway',
+      'server',
+      'scripts/sim/simulator',
+    ],
     packages: [],
   },
   // A page that shows simulated clusters.

@@ -57,8 +57,8 @@ function unboundedSpreads(path: string, text: string): string[] {
 
 test('the product spreads no collection of unbounded size into the arguments of a call', () => {
   const source = fileURLToPath(new URL('../../src', import.meta.url));
-  const shipped = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter(
-    (path) => path.endsWith('.ts'),
+  const shipped = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((path) =>
+    path.endsWith('.ts'),
   );
   expect(shipped).not.toEqual([]);
   const found = shipped.flatMap((path) => {

@@ -10,7 +10,15 @@ import {
 } from '../../src/machine/custom-encoding.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { FaultyDatabase } from './faulty-database.ts';
-import { ALICE, applyNext, BOB, entryAt, memoryDatabase, open, request } from '../../scripts/lib/fixtures/machine.ts';
+import {
+  ALICE,
+  applyNext,
+  BOB,
+  entryAt,
+  memoryDatabase,
+  open,
+  request,
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const shown = (bytes: Uint8Array | undefined): string => {
   const decoded = decodeCustomMachineResult(bytes ?? new Uint8Array());

@@ -17,7 +17,13 @@ import type {
 } from '../../src/machine/machine.ts';
 import { encodeQuery, type SimQuery } from '../../scripts/sim/simulator/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
-import { entryAt, memoryDatabase, open, request, sha256 } from '../../scripts/lib/fixtures/machine.ts';
+import {
+  entryAt,
+  memoryDatabase,
+  open,
+  request,
+  sha256,
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const CLIENTS = ['alice', 'bob', 'carol', 'dave'].map((name) => sha256(utf8(name)));
 const ROLES = ['writer', 'writer', 'writer', 'admin', 'reader', 'none'];

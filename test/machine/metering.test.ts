@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
-import { EtcdMachineFixture, put as etcdPut, txn } from '../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  put as etcdPut,
+  txn,
+} from '../../scripts/lib/fixtures/etcd-machine.ts';
 import {
   ALICE,
   BOB,

@@ -10,7 +10,13 @@ import { encodeCustomMachineCommand } from '../../src/machine/custom-encoding.ts
 import { toRawMachine } from '../../src/machine/custom-adapter.ts';
 import { QueryTimeout, type QueryTimeLimit } from '../../src/machine/query-limit.ts';
 import { CrossThreadStateReader } from '../../src/machine/state-reader.ts';
-import { ALICE, applyNext, memoryDatabase, request, sha256 } from '../../scripts/lib/fixtures/machine.ts';
+import {
+  ALICE,
+  applyNext,
+  memoryDatabase,
+  request,
+  sha256,
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const NEVER = new Promise<never>(() => undefined);
 const QUERY = encodeCustomMachineCommand('query', utf8(''));

@@ -4,7 +4,14 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { formatSealed, SEAL_NONCE_BYTES } from '../../src/base/sealed-value.ts';
 import { requireSealedValues } from '../../src/client/refusals.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../src/key-value/command.ts';
-import { entryAt, memoryDatabase, open, request, resultsOf, resultKind } from '../../scripts/lib/fixtures/machine.ts';
+import {
+  entryAt,
+  memoryDatabase,
+  open,
+  request,
+  resultsOf,
+  resultKind,
+} from '../../scripts/lib/fixtures/machine.ts';
 
 const SEALED = formatSealed({
   keyId: '0123abcd',

@@ -3,8 +3,22 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { initiator, isUp, until, useNetworkFixture, type TestWebSocket, type NetworkFixture } from './harness.ts';
-import { CONFIGURATION, epochsAfter, SteppedClock, LOOPBACK, memberOf, nextProof } from '../../scripts/lib/fixtures/handshakes.ts';
+import {
+  initiator,
+  isUp,
+  until,
+  useNetworkFixture,
+  type TestWebSocket,
+  type NetworkFixture,
+} from './harness.ts';
+import {
+  CONFIGURATION,
+  epochsAfter,
+  SteppedClock,
+  LOOPBACK,
+  memberOf,
+  nextProof,
+} from '../../scripts/lib/fixtures/handshakes.ts';
 
 const [ALPHA, BETA, DELTA, GAMMA] = ['alpha', 'beta', 'delta', 'gamma'] as [
   NodeId,

@@ -6,7 +6,13 @@ import type { HandshakeFrame } from '../../src/consensus/model/handshake.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import type { HandshakeAcceptor } from '../../src/crypto/acceptor.ts';
 import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
-import { CLIENT, CONFIGURATION, epochsAfter, memberOf, nextProof } from '../../scripts/lib/fixtures/handshakes.ts';
+import {
+  CLIENT,
+  CONFIGURATION,
+  epochsAfter,
+  memberOf,
+  nextProof,
+} from '../../scripts/lib/fixtures/handshakes.ts';
 
 const { members } = CONFIGURATION;
 /** A configuration with delta as a learner, which did not list it before. */

@@ -8,7 +8,13 @@ import {
 } from '../../src/consensus/model/handshake.ts';
 import type { ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
-import { CLIENT, CLUSTER, epochsAfter, keyOf, sha256 } from '../../scripts/lib/fixtures/handshakes.ts';
+import {
+  CLIENT,
+  CLUSTER,
+  epochsAfter,
+  keyOf,
+  sha256,
+} from '../../scripts/lib/fixtures/handshakes.ts';
 
 const channel = sha256('channel');
 const GAMMA = 'gamma' as NodeId;

@@ -9,13 +9,21 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator, type HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
 import type { Clock, Logger } from '../../src/replica/ports.ts';
-import type { Address } from '../../src/network/address.ts';
+import { formatAddress, type Address } from '../../src/network/address.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { NodeLinks } from '../../src/network/node-links.ts';
 import { secureRandomBytes, nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { CLIENT, CLUSTER, ed25519, epochsAfter, handshakeDeps, keyOf, LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
+import {
+  CLIENT,
+  CLUSTER,
+  ed25519,
+  epochsAfter,
+  handshakeDeps,
+  keyOf,
+  LOOPBACK,
+} from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** A node that a test can dial. */
 export interface DialableNode {

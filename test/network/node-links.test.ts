@@ -7,7 +7,14 @@ import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { dialDelayMs } from '../../src/network/dialer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
-import { initiator, isUp, listenOnLoopback, until, useNetworkFixture, type NetworkFixture } from './harness.ts';
+import {
+  initiator,
+  isUp,
+  listenOnLoopback,
+  until,
+  useNetworkFixture,
+  type NetworkFixture,
+} from './harness.ts';
 import { CLIENT, SteppedClock } from '../../scripts/lib/fixtures/handshakes.ts';
 import { makeAcceptor } from './handshakes.ts';
 

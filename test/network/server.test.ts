@@ -2,7 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toListenError } from '../../src/network/address.ts';
-import { initiator, sendRawText, until, useNetworkFixture, type TestWebSocket, type NetworkFixture, type NetworkTestNode } from './harness.ts';
+import {
+  initiator,
+  sendRawText,
+  until,
+  useNetworkFixture,
+  type TestWebSocket,
+  type NetworkFixture,
+  type NetworkTestNode,
+} from './harness.ts';
 import { CLIENT, SteppedClock, sha256 } from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** The number of attempts that one address may make at once. */

@@ -17,7 +17,15 @@ import {
 } from '../../src/network/tls/channel.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { TestCertificates } from './certificates.ts';
-import { initiator, isUp, listenOnLoopback, NetworkFixture, until, type TestWebSocket, type NetworkTestNode } from './harness.ts';
+import {
+  initiator,
+  isUp,
+  listenOnLoopback,
+  NetworkFixture,
+  until,
+  type TestWebSocket,
+  type NetworkTestNode,
+} from './harness.ts';
 import { SteppedClock, LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
 let stage: NetworkFixture;

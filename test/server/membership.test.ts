@@ -9,7 +9,12 @@ import {
   completeKeyRotation,
   whyNodeRemoved,
 } from '../../src/server/membership.ts';
-import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../support/changes.ts';
+import {
+  signedChange,
+  epochProofOf,
+  nextConfiguration,
+  signedContent,
+} from '../support/changes.ts';
 import { entryOn, makeTestCluster, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { SimNodeKeys } from '../../scripts/sim/simulator/node/keys.ts';
 

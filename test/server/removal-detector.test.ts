@@ -7,7 +7,12 @@ import { EpochHistory } from '../../src/crypto/epochs.ts';
 import { whyNodeRemoved } from '../../src/server/membership.ts';
 import { RemovalDetector, type RemovalDetectorDeps } from '../../src/server/removal-detector.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
-import { signedChange, epochProofOf, nextConfiguration, signedContent } from '../support/changes.ts';
+import {
+  signedChange,
+  epochProofOf,
+  nextConfiguration,
+  signedContent,
+} from '../support/changes.ts';
 import {
   batchOf,
   certificateOf,

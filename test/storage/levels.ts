@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { onTestFinished } from 'vitest';
-import { LEVELDB_WRITE_BUFFER_BYTES, type RawLevelDb } from '../../src/storage/leveldb/safe-level.ts';
+import {
+  LEVELDB_WRITE_BUFFER_BYTES,
+  type RawLevelDb,
+} from '../../src/storage/leveldb/safe-level.ts';
 
 export async function openLevel(writeBufferSize = LEVELDB_WRITE_BUFFER_BYTES): Promise<RawLevelDb> {
   const directory = mkdtempSync(join(tmpdir(), 'tangaroa-level-'));

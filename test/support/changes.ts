@@ -7,7 +7,12 @@ import type { Epoch, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReadyToVoteStatement, Signed } from '../../src/consensus/model/statement.ts';
 import { makeClientSigner } from '../../src/crypto/sign.ts';
 import { configurationDigest } from '../../src/wire/change.ts';
-import { certificateOf, entryOn, itemAt, type TestCluster } from '../../scripts/lib/fixtures/crypto.ts';
+import {
+  certificateOf,
+  entryOn,
+  itemAt,
+  type TestCluster,
+} from '../../scripts/lib/fixtures/crypto.ts';
 
 type Successor = Extract<EntryContent, { kind: 'configuration' }>;
 

@@ -3,7 +3,11 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { Sealer, type SealingKeyFileState } from '../../src/client/sealing/sealer.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { secureRandomBytes } from '../../src/platform/native-crypto.ts';
-import { makeSealingKey, type SealingKey, type SealingKeyFile } from '../../src/wire/sealing-file.ts';
+import {
+  makeSealingKey,
+  type SealingKey,
+  type SealingKeyFile,
+} from '../../src/wire/sealing-file.ts';
 
 /** A sealing key whose secret is the digest of a text. */
 export function sealingKey(name: string, fromMs = 0): SealingKey {

@@ -25,7 +25,11 @@ import { decodePeerMessage, encodePeerMessage } from '../../src/wire/peer.ts';
 import { encodeCertificateRecord, decodeCommitRecord } from '../../src/wire/record.ts';
 import { decodeRequest } from '../../src/wire/request.ts';
 import { context } from '../../scripts/lib/fixtures/arbitraries.ts';
-import { clientMessages, nodeToClientMessages, peerMessages } from '../../scripts/lib/fixtures/arbitrary-messages.ts';
+import {
+  clientMessages,
+  nodeToClientMessages,
+  peerMessages,
+} from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 import {
   LARGEST_COMMAND,
   appendEntries,

@@ -10,7 +10,13 @@ import {
   encodeEntryRecord,
   encodeTermRecord,
 } from '../../src/wire/record.ts';
-import { anyCertificate, context, entry, term, epoch } from '../../scripts/lib/fixtures/arbitraries.ts';
+import {
+  anyCertificate,
+  context,
+  entry,
+  term,
+  epoch,
+} from '../../scripts/lib/fixtures/arbitraries.ts';
 import { acceptedRecord, termRecord } from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 import { hashOf } from './build.ts';
 import { codecs } from './codecs.ts';

@@ -18,10 +18,7 @@ import type { AttackScheduler } from '../../sim/simulator/adversary/base-traitor
 import { Traitor } from '../../sim/simulator/adversary/traitor.ts';
 import { getRaftAttackByName } from '../../sim/simulator/raft/adversary/catalogue.ts';
 import { ObservedRaftTraffic } from '../../sim/simulator/raft/adversary/observed-traffic.ts';
-import {
-  RaftTraitor,
-  tryDecodeRaftMessage,
-} from '../../sim/simulator/raft/adversary/traitor.ts';
+import { RaftTraitor, tryDecodeRaftMessage } from '../../sim/simulator/raft/adversary/traitor.ts';
 import { HaltedError } from '../../../src/storage/log-errors.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
 import { createWireContext } from '../../../src/wire/context.ts';

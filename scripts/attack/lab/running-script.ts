@@ -4,7 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { WorkerProcess } from '../../lib/processes/worker.ts';
 import { sanitize } from '../../../src/base/text.ts';
 import type { AttackerRequest } from '../attacker/main.ts';
-import { describeHungHook, HOOK_LIMIT_MS, type CompiledScript } from '../../lib/attack-script-file.ts';
+import {
+  describeHungHook,
+  HOOK_LIMIT_MS,
+  type CompiledScript,
+} from '../../lib/attack-script-file.ts';
 
 const CHECK_MS = 500;
 

@@ -15,10 +15,7 @@ import { formatRevision } from '../../../src/client/readable.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
 import type { KeyValueResult } from '../../../src/key-value/result.ts';
 import type { Value } from '../../../src/key-value/value.ts';
-import type {
-  KeyValueModel,
-  KeyValueModelItem,
-} from '../../sim/simulator/checkers/model.ts';
+import type { KeyValueModel, KeyValueModelItem } from '../../sim/simulator/checkers/model.ts';
 import { LOAD_TTL_MS } from './workload.ts';
 
 export type LoadAnswer = AnswerByCommandType[KeyValueCommand['type']];

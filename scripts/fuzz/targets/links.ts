@@ -8,7 +8,16 @@ import { HandshakeAcceptor, type HandshakeAcceptorStep } from '../../../src/cryp
 import { HandshakeInitiator, type HandshakeInitiatorStep } from '../../../src/crypto/initiator.ts';
 import { NodeLinks } from '../../../src/network/node-links.ts';
 import { encodeHandshake } from '../../../src/wire/handshake.ts';
-import { CLIENT, CLUSTER, ed25519, epochsAfter, SteppedClock, handshakeDeps, keyOf, LOOPBACK } from '../../lib/fixtures/handshakes.ts';
+import {
+  CLIENT,
+  CLUSTER,
+  ed25519,
+  epochsAfter,
+  SteppedClock,
+  handshakeDeps,
+  keyOf,
+  LOOPBACK,
+} from '../../lib/fixtures/handshakes.ts';
 import { UncaughtErrorCollector } from '../oracles.ts';
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
 import { FuzzInvariantError, type FuzzTarget, type FuzzVerdict } from '../target.ts';

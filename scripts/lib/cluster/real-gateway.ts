@@ -26,7 +26,11 @@ export class RealGateway implements AsyncDisposable {
   }
 
   /** Starts a gateway with the key of this client. @throws Error with its log if it ends before it listens */
-  static async start(cluster: Pick<RealCluster, 'directory'>, key: string, port = 0): Promise<RealGateway> {
+  static async start(
+    cluster: Pick<RealCluster, 'directory'>,
+    key: string,
+    port = 0,
+  ): Promise<RealGateway> {
     const args = ['gateway', '--cluster', cluster.directory, '--key', key, '--etcd', `${port}`];
     const child = fork(CLI_MAIN_PATH, args, {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

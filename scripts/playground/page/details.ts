@@ -65,7 +65,7 @@ export class MessageDetailsPanel {
       htmlElement(
         'p',
         { class: 'rule' },
-        rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/protocol.md`,
+        rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/rules.md`,
       ),
     );
   }

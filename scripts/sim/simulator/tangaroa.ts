@@ -9,7 +9,11 @@ import { configurationOfEntry, type Entry } from '../../../src/consensus/model/e
 import type { ClientId, Epoch, NodeId, Signature } from '../../../src/consensus/model/ids.ts';
 import type { CoreStatus } from '../../../src/consensus/core.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { blockingSetSize, faultsTolerated, quorumSize } from '../../../src/consensus/model/quorum.ts';
+import {
+  blockingSetSize,
+  faultsTolerated,
+  quorumSize,
+} from '../../../src/consensus/model/quorum.ts';
 import type { ClientStatement, Signed } from '../../../src/consensus/model/statement.ts';
 import { createTangaroa } from '../../../src/consensus/tangaroa/core.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';

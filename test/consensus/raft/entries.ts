@@ -4,7 +4,10 @@ import { createEntry, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { Epoch, LogIndex, Term } from '../../../src/consensus/model/ids.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
-import { makeGenesisEntry as makeAnyGenesis, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  makeGenesisEntry as makeAnyGenesis,
+  makeRequest,
+} from '../../../scripts/lib/cores/cluster.ts';
 import { raftEntryHash, raftHasher } from '../../../src/consensus/raft/entry-hash.ts';
 
 export function makeGenesisEntry(configuration: Configuration): Entry {

@@ -12,7 +12,12 @@ import {
   beginVoterChange,
   startedCluster,
 } from './reconfiguration.ts';
-import { idOf, makeConfiguration, makeRequest, type TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  idOf,
+  makeConfiguration,
+  makeRequest,
+  type TangaroaTestCluster,
+} from '../../../scripts/lib/cores/cluster.ts';
 import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 const NEXT = [5, 6, 7, 8];
@@ -227,24 +232,27 @@ describe('G7: a joint epoch', () => {
   test.each([
     { bytes: 100, epoch: 2 },
     { bytes: 600_000, epoch: 1 },
-  ])('is at epoch $epoch while a next voter lacks three entries of $bytes bytes', ({ bytes, epoch }) => {
-    const cluster = moving();
-    let [isReadyHeld, isCutOff] = [true, false];
-    cluster.passes = ({ to, message: { kind } }) =>
-      kind === 'ready' ? !isReadyHeld : !(isCutOff && to === 'n5');
-    cluster.run(1_000);
-    isCutOff = true;
-    for (const client of ['aa', 'bb', 'cc']) {
-      cluster.propose(1, makeRequest(client, 1n, bytes));
-      cluster.run(100);
-    }
-    isReadyHeld = false;
-    cluster.run(300);
-    expect(epochOf(cluster.node(1))).toBe(epoch);
-    cluster.heal();
-    cluster.run(3_000);
-    expect(epochsOf(cluster, 5, 6, 7, 8)).toEqual([2, 2, 2, 2]);
-  });
+  ])(
+    'is at epoch $epoch while a next voter lacks three entries of $bytes bytes',
+    ({ bytes, epoch }) => {
+      const cluster = moving();
+      let [isReadyHeld, isCutOff] = [true, false];
+      cluster.passes = ({ to, message: { kind } }) =>
+        kind === 'ready' ? !isReadyHeld : !(isCutOff && to === 'n5');
+      cluster.run(1_000);
+      isCutOff = true;
+      for (const client of ['aa', 'bb', 'cc']) {
+        cluster.propose(1, makeRequest(client, 1n, bytes));
+        cluster.run(100);
+      }
+      isReadyHeld = false;
+      cluster.run(300);
+      expect(epochOf(cluster.node(1))).toBe(epoch);
+      cluster.heal();
+      cluster.run(3_000);
+      expect(epochsOf(cluster, 5, 6, 7, 8)).toEqual([2, 2, 2, 2]);
+    },
+  );
 
   test('G1, execution 6: does not stop the cluster while the new nodes are missing, and can be cancelled', () => {
     const cluster = startedCluster();

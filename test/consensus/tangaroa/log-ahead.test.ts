@@ -1,7 +1,11 @@
 /** Changes of voters while the log is a day ahead of the clocks. */
 import { expect, test } from 'vitest';
 import { makeChange, beginVoterChange, startedCluster } from './reconfiguration.ts';
-import { idOf, makeConfiguration, type TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  idOf,
+  makeConfiguration,
+  type TangaroaTestCluster,
+} from '../../../scripts/lib/cores/cluster.ts';
 
 const NEXT = [5, 6, 7, 8];
 

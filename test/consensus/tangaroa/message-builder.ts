@@ -34,7 +34,14 @@ import { NO_POSITION, type Position } from '../../../src/consensus/model/positio
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { SuspectReason } from '../../../src/consensus/model/statement.ts';
 import { makeEntry } from '../../../scripts/sim/simulator/make-entry.ts';
-import { TangaroaTestCluster, depsOf, digest, idOf, makeRequest, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  TangaroaTestCluster,
+  depsOf,
+  digest,
+  idOf,
+  makeRequest,
+  signAs,
+} from '../../../scripts/lib/cores/cluster.ts';
 import type { NodeRef } from '../../../scripts/lib/cores/cores.ts';
 
 const EPOCH = 0 as Epoch;

@@ -2,7 +2,11 @@
 import type { ConfigurationChange } from '../../../src/consensus/model/change.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, Hash } from '../../../src/consensus/model/ids.ts';
-import { TangaroaTestCluster, idOf, makeConfiguration } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  TangaroaTestCluster,
+  idOf,
+  makeConfiguration,
+} from '../../../scripts/lib/cores/cluster.ts';
 import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
 /** The next configuration with the given changes, under an administrator's name. No code here checks signatures. */

@@ -6,7 +6,13 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import { TangaroaTestCluster, depsOf, idOf, makeRequest, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  TangaroaTestCluster,
+  depsOf,
+  idOf,
+  makeRequest,
+  signAs,
+} from '../../../scripts/lib/cores/cluster.ts';
 import { TICK_MS, type SentMessage } from '../../../scripts/lib/cores/cores.ts';
 import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 import { ScriptedPeers } from './scripted-peers.ts';

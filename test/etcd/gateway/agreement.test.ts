@@ -16,7 +16,13 @@ import {
   agreedRevision,
   agreedWritesById,
 } from '../../../src/etcd/gateway/agreement.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 import {
   queryVoter,
   distortAnswer,

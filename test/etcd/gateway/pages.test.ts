@@ -13,7 +13,13 @@ import {
 } from '../../../src/etcd/machine/query.ts';
 import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
 import { QuorumStateReader } from '../../../src/etcd/gateway/quorum-state-reader.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 import { queryVoter } from './voter-results.ts';
 
 const NAMES: readonly string[] = Array.from({ length: 2_000 }, (_, at) => `k${10_000 + at}`);

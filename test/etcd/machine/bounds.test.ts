@@ -8,7 +8,13 @@ import type {
   EtcdTransaction,
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const MIB = 'v'.repeat(limits.valueBytesMax);
 

@@ -9,7 +9,14 @@ import type {
   EtcdOperation,
   EtcdTransaction,
 } from '../../../src/etcd/machine/transaction-layout.ts';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  textOf,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const nested = (levels: number): EtcdTransaction =>
   txn([levels === 0 ? put('deep', '') : nested(levels - 1)]);

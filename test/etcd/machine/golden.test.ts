@@ -8,7 +8,13 @@ import type {
   EtcdFormatVersion,
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const KEYS = ['a', 'ab', 'b', 'c', 'd'];
 const LEASES = [0n, 0n, 1n, 2n, -3n];

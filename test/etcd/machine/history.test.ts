@@ -16,7 +16,13 @@ import {
   type EtcdModelItem,
   type EtcdModelState,
 } from '../../../scripts/sim/simulator/checkers/etcd-model.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const names = fc.constantFrom('a', 'b', 'ba', 'c');
 const lease = fc.constantFrom(NO_LEASE, NO_LEASE, 1n, 2n);

@@ -2,7 +2,14 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  textOf,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const RECORD = 64;
 const LIMITS = [

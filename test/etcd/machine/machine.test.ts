@@ -3,7 +3,14 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { EtcdOperation } from '../../../src/etcd/machine/transaction-layout.ts';
 import { CHANGED_KEYS_MAX } from '../../../src/etcd/machine/ranges.ts';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  textOf,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 let etcd: EtcdMachineFixture;
 beforeEach(async () => {

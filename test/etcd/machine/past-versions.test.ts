@@ -3,7 +3,14 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import type { KeySelector } from '../../../src/etcd/machine/write.ts';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  textOf,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const at = (keys: KeySelector, revision: number): EtcdQuery => ({
   type: 'range',

@@ -5,7 +5,13 @@ import type { EtcdCompare } from '../../../src/etcd/machine/transaction-layout.t
 import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
 import { decodeEtcdAnswer, type EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
-import { EtcdMachineFixture, singleKey, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const ROLES = ['writer:a/,reader:b/', 'writer:a', 'reader,writer:a/', 'reader:b/', 'reader', ''];
 

@@ -1,6 +1,13 @@
 /** W16: tests revisions after a restore. */
 import { expect, test } from 'vitest';
-import { EtcdMachineFixture, singleKey, put, range, textOf, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  range,
+  textOf,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../../src/base/bytes.ts';
 import { formatSealed, SEAL_NONCE_BYTES } from '../../../src/base/sealed-value.ts';
-import { EtcdMachineFixture, singleKey, put, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import {
+  EtcdMachineFixture,
+  singleKey,
+  put,
+  txn,
+} from '../../../scripts/lib/fixtures/etcd-machine.ts';
 
 const value = fromUtf8(
   formatSealed({

@@ -12,7 +12,13 @@ import {
   encodeReplyModeQuery,
   type EarlyReply,
 } from '../../../src/wire/early-reply.ts';
-import { batchOf, chainOf, entryOn, requestOf, termEntryOn } from '../../../scripts/lib/fixtures/crypto.ts';
+import {
+  batchOf,
+  chainOf,
+  entryOn,
+  requestOf,
+  termEntryOn,
+} from '../../../scripts/lib/fixtures/crypto.ts';
 import { afterClientFrame, sendRead } from './client-frames.ts';
 import { alice, cluster, HostFixture, test as withRig } from '../harness.ts';
 
@@ -56,7 +62,9 @@ function told(rig: HostFixture): readonly (EarlyReply | number)[] {
 }
 
 describe('C7: a client that asks for early replies', () => {
-  test('A7: gets an ordinary reply if the speculative execution gives up', async ({ asker: rig }) => {
+  test('A7: gets an ordinary reply if the speculative execution gives up', async ({
+    asker: rig,
+  }) => {
     const [first, second] = entries();
     await commit(rig, [first]);
     const execute = vi.spyOn(rig.machine, 'execute').mockResolvedValueOnce(null);

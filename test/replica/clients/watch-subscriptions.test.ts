@@ -56,9 +56,9 @@ class Voter {
         },
       },
       enqueueRead: (_: unknown, { run, refuse }: QueuedRead) => {
- this.turns++;
- return this.hasRoom ? run() : refuse();
-},
+        this.turns++;
+        return this.hasRoom ? run() : refuse();
+      },
     } as unknown as WatchSubscriptionsDeps;
     this.watched = new WatchSubscriptions(deps);
     this.machine.onItem((key) => this.watched.wrote(key));

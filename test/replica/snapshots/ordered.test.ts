@@ -8,7 +8,12 @@ import type { RawMachine } from '../../../src/machine/raw.ts';
 import { EntryApplier } from '../../../src/replica/applier.ts';
 import { createClientRoleLookup } from '../../../src/replica/machine-entry.ts';
 import { snapshotInfoCodec } from '../../../src/wire/snapshot-query.ts';
-import { batchOf, entryOn, makeTestCluster, requestOf } from '../../../scripts/lib/fixtures/crypto.ts';
+import {
+  batchOf,
+  entryOn,
+  makeTestCluster,
+  requestOf,
+} from '../../../scripts/lib/fixtures/crypto.ts';
 import { entryAt, memoryDatabase, open, request } from '../../../scripts/lib/fixtures/machine.ts';
 import { FakeStore } from '../harness.ts';
 import { SnapshotTestNetwork } from './nodes-with-states.ts';

@@ -6,7 +6,10 @@ import type { NodeToClientMessage } from '../../../../src/consensus/model/messag
 import type { Verified } from '../../../../src/consensus/model/verified.ts';
 import type { ClientRequest } from '../../../../src/consensus/model/request.ts';
 import type { Links } from '../../../../src/replica/ports.ts';
-import { decodeNodeToClientMessage, encodeNodeToClientMessage } from '../../../../src/wire/client.ts';
+import {
+  decodeNodeToClientMessage,
+  encodeNodeToClientMessage,
+} from '../../../../src/wire/client.ts';
 import type { WireContext } from '../../../../src/wire/context.ts';
 import {
   decodeSnapshotFrame,

@@ -1,7 +1,10 @@
 /**
  * Creates the traitors' messages, signed with their own keys, and certificates from the real signatures of other nodes.
  */
-import type { Certificate, SuspicionCertificate } from '../../../../src/consensus/model/certificate.ts';
+import type {
+  Certificate,
+  SuspicionCertificate,
+} from '../../../../src/consensus/model/certificate.ts';
 import {
   headerKindOf,
   positionOf,

@@ -3,7 +3,11 @@
  * script changes.
  */
 import { equalBytes } from '../../../../src/base/bytes.ts';
-import { createEntry, type Entry, type EntryContent } from '../../../../src/consensus/model/entry.ts';
+import {
+  createEntry,
+  type Entry,
+  type EntryContent,
+} from '../../../../src/consensus/model/entry.ts';
 import type { Hash } from '../../../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../../../src/consensus/model/request.ts';

@@ -6,8 +6,16 @@ import type { NodeToClientMessage, PeerMessage } from '../../../../src/consensus
 import type { NodeStatement, Signed } from '../../../../src/consensus/model/statement.ts';
 import type { RaftMessage } from '../../../../src/consensus/raft/message.ts';
 import { EMPTY_SIGNATURE } from '../../../../src/crypto/sign.ts';
-import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../../../src/key-value/command.ts';
-import { decodeResult, encodeResult, type KeyValueResult } from '../../../../src/key-value/result.ts';
+import {
+  decodeCommand,
+  encodeCommand,
+  type KeyValueCommand,
+} from '../../../../src/key-value/command.ts';
+import {
+  decodeResult,
+  encodeResult,
+  type KeyValueResult,
+} from '../../../../src/key-value/result.ts';
 import {
   decodeBuiltInQueryResult,
   encodeBuiltInQueryResult,

@@ -3,7 +3,10 @@
  * each epoch's proof gives the keys of the next epoch (G5).
  */
 import type { StoreRecord } from '../../../../src/consensus/model/record.ts';
-import { certificateRankOf, type Certificate } from '../../../../src/consensus/model/certificate.ts';
+import {
+  certificateRankOf,
+  type Certificate,
+} from '../../../../src/consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../../src/consensus/model/entry.ts';
 import type { Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { ProofVerifier } from '../proof-verifier.ts';

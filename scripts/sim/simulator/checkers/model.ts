@@ -10,7 +10,11 @@ import type {
   KeyValueOperation,
 } from '../../../../src/key-value/command.ts';
 import { findForbiddenRange } from '../../../../src/key-value/permission.ts';
-import type { OperationResult, KeyValueResult, ScanResult } from '../../../../src/key-value/result.ts';
+import type {
+  OperationResult,
+  KeyValueResult,
+  ScanResult,
+} from '../../../../src/key-value/result.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,

@@ -3,8 +3,16 @@
  * disk alone could bring a peer up to date. The disk needs a complete snapshot that an honest node signed, the proof of
  * that snapshot's checkpoint entry, and all committed entries above the truncated ones.
  */
-import { certifiedPosition, certificateRankOf } from '../../../../src/consensus/model/certificate.ts';
-import { checkpointOf, endsEpoch, positionOf, type Entry } from '../../../../src/consensus/model/entry.ts';
+import {
+  certifiedPosition,
+  certificateRankOf,
+} from '../../../../src/consensus/model/certificate.ts';
+import {
+  checkpointOf,
+  endsEpoch,
+  positionOf,
+  type Entry,
+} from '../../../../src/consensus/model/entry.ts';
 import type {
   CompactionRecord,
   RecoveredState,

@@ -9,7 +9,10 @@ import type {
 } from '../../../../src/consensus/model/record.ts';
 import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { AppendEntriesResponse, PeerMessage } from '../../../../src/consensus/model/message.ts';
+import type {
+  AppendEntriesResponse,
+  PeerMessage,
+} from '../../../../src/consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../../src/consensus/model/statement.ts';
 import {
   SpecConformanceTracker,

@@ -15,7 +15,10 @@ import type { AnyReplica, ReplicaHost } from '../../../../src/replica/host.ts';
 import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
 import { openExecutor } from '../../../../src/machine/executor.ts';
 import { completeKeyRotation, whyNodeRemoved } from '../../../../src/server/membership.ts';
-import { createReplicaHost, type CreateReplicaHostDeps } from '../../../../src/server/create-host.ts';
+import {
+  createReplicaHost,
+  type CreateReplicaHostDeps,
+} from '../../../../src/server/create-host.ts';
 import { NodeProgressFeed } from '../../../../src/server/progress.ts';
 import { NodeSnapshots } from '../../../../src/server/snapshots.ts';
 import { openNodeLog } from '../../../../src/storage/level-log.ts';

@@ -9,7 +9,11 @@ import {
   type CommitCertificate,
   type SuspicionCertificate,
 } from '../../../../../src/consensus/model/certificate.ts';
-import { positionOf, type Entry, type VoteBundle } from '../../../../../src/consensus/model/entry.ts';
+import {
+  positionOf,
+  type Entry,
+  type VoteBundle,
+} from '../../../../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../../../../src/consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../../../../src/consensus/model/message.ts';
 import type { NodeStatement, Signed } from '../../../../../src/consensus/model/statement.ts';

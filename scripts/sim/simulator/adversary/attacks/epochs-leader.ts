@@ -5,7 +5,11 @@
 import { leaveJointConfiguration } from '../../../../../src/consensus/model/change.ts';
 import { applyVoterReplacement } from '../../../../../src/consensus/model/voter-replacement.ts';
 import { compareBySigner } from '../../../../../src/consensus/model/certificate.ts';
-import { endsEpoch, type EntryContent, type Entry } from '../../../../../src/consensus/model/entry.ts';
+import {
+  endsEpoch,
+  type EntryContent,
+  type Entry,
+} from '../../../../../src/consensus/model/entry.ts';
 import type { ReadyToVoteStatement, Signed } from '../../../../../src/consensus/model/statement.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 import type { EntryRewrite } from './leader-chain.ts';

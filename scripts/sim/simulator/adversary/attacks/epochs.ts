@@ -1,7 +1,10 @@
 /** False statements about which nodes are ready or dead, and about epochs (G5, G7, G9). */
 import type { CoreInput } from '../../../../../src/consensus/core.ts';
 import type { Epoch, LogIndex, Term } from '../../../../../src/consensus/model/ids.ts';
-import type { PeerMessage, ReadyToVoteMessage } from '../../../../../src/consensus/model/message.ts';
+import type {
+  PeerMessage,
+  ReadyToVoteMessage,
+} from '../../../../../src/consensus/model/message.ts';
 import { NO_POSITION } from '../../../../../src/consensus/model/position.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 import { throttle } from '../pace.ts';

@@ -15,7 +15,10 @@ import type {
   PeerMessage,
 } from '../../../../../src/consensus/model/message.ts';
 import type { Position } from '../../../../../src/consensus/model/position.ts';
-import type { AppendEntriesStatement, Signed } from '../../../../../src/consensus/model/statement.ts';
+import type {
+  AppendEntriesStatement,
+  Signed,
+} from '../../../../../src/consensus/model/statement.ts';
 import type { IncomingMessage, SenderId } from '../attack.ts';
 import type { Traitor } from '../traitor.ts';
 import { forgeFetchResponse } from './leader-chain.ts';

@@ -9,7 +9,11 @@ import type {
 import type { ClientRequest } from '../../../../../src/consensus/model/request.ts';
 import type { ReplyStatement } from '../../../../../src/consensus/model/statement.ts';
 import { decodeCommand, type KeyValueCommand } from '../../../../../src/key-value/command.ts';
-import { decodeResult, encodeResult, type KeyValueResult } from '../../../../../src/key-value/result.ts';
+import {
+  decodeResult,
+  encodeResult,
+  type KeyValueResult,
+} from '../../../../../src/key-value/result.ts';
 import type { Revision } from '../../../../../src/key-value/value.ts';
 import { errorResult } from '../../../../../src/machine/error-result.ts';
 import { BUILT_IN_QUERY_CODE } from '../../../../../src/machine/built-in-query.ts';

@@ -8,7 +8,10 @@ import {
 import type { Entry, HashedHeader } from '../../../../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../../../../src/consensus/model/header.ts';
 import type { Hash, LogIndex, NodeId } from '../../../../../src/consensus/model/ids.ts';
-import type { FetchedEntriesBody, FetchEntriesBody } from '../../../../../src/consensus/model/message.ts';
+import type {
+  FetchedEntriesBody,
+  FetchEntriesBody,
+} from '../../../../../src/consensus/model/message.ts';
 import type { Position } from '../../../../../src/consensus/model/position.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 import { throttle } from '../pace.ts';

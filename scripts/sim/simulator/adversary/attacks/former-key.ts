@@ -1,6 +1,12 @@
 /** An attacker that has stolen the former keys of honest voters (G10, V1). */
 import { applyVoterReplacement } from '../../../../../src/consensus/model/voter-replacement.ts';
-import type { Epoch, Hash, LogIndex, NodeId, Term } from '../../../../../src/consensus/model/ids.ts';
+import type {
+  Epoch,
+  Hash,
+  LogIndex,
+  NodeId,
+  Term,
+} from '../../../../../src/consensus/model/ids.ts';
 import { NO_POSITION } from '../../../../../src/consensus/model/position.ts';
 import type {
   EvidenceBody,

@@ -1,5 +1,9 @@
 /** A fork of the log within one term. It has one entry for each entry that the traitor's honest core proposes. */
-import { positionOf, type Entry, type HashedHeader } from '../../../../../src/consensus/model/entry.ts';
+import {
+  positionOf,
+  type Entry,
+  type HashedHeader,
+} from '../../../../../src/consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../../../../../src/consensus/model/ids.ts';
 import type {
   AppendEntries,
@@ -7,7 +11,10 @@ import type {
   PeerMessage,
 } from '../../../../../src/consensus/model/message.ts';
 import type { Position } from '../../../../../src/consensus/model/position.ts';
-import type { AppendEntriesStatement, Signed } from '../../../../../src/consensus/model/statement.ts';
+import type {
+  AppendEntriesStatement,
+  Signed,
+} from '../../../../../src/consensus/model/statement.ts';
 import type { Traitor } from '../traitor.ts';
 
 /** Returns the fork's version of an entry, following `parent`. Returning `entry` itself keeps it unchanged. */

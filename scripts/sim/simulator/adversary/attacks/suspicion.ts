@@ -1,6 +1,9 @@
 /** Attacks on the counting of Suspects: the traitor asks for absurd terms, and joins every suspicion. */
 import { limits } from '../../../../../src/base/limits.ts';
-import { SUSPECT_REASONS, type SuspectReason } from '../../../../../src/consensus/model/statement.ts';
+import {
+  SUSPECT_REASONS,
+  type SuspectReason,
+} from '../../../../../src/consensus/model/statement.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
 

@@ -1,6 +1,9 @@
 /** Attacks on clients that watch keys (C9): false change notifications, and withheld ones. */
 import type { ReadReply } from '../../../../../src/consensus/model/message.ts';
-import { decodeWatchNotification, encodeWatchNotification } from '../../../../../src/wire/watch-query.ts';
+import {
+  decodeWatchNotification,
+  encodeWatchNotification,
+} from '../../../../../src/wire/watch-query.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 
 /** The indexes of all queries in a subscription. Simulated subscriptions have at most eight queries. */

@@ -1,7 +1,10 @@
 /** Everything that traitors have learned from the frames in the network, as far as attacks need it. */
 import type { LogIndex, NodeId, Term } from '../../../../../src/consensus/model/ids.ts';
 import type { EntryHeader } from '../../../../../src/consensus/model/header.ts';
-import { lastSequenceNumber, type ClientRequest } from '../../../../../src/consensus/model/request.ts';
+import {
+  lastSequenceNumber,
+  type ClientRequest,
+} from '../../../../../src/consensus/model/request.ts';
 import { entryIdOf, type RaftEntryId } from '../../../../../src/consensus/raft/log.ts';
 import type { RaftAppendEntries, RaftMessage } from '../../../../../src/consensus/raft/message.ts';
 
