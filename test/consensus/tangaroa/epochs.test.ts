@@ -16,7 +16,7 @@ import {
   idOf,
   makeConfiguration,
   makeRequest,
-  type TangaroaTestCluster,
+  TangaroaTestCluster,
 } from '../../../scripts/lib/cores/cluster.ts';
 import type { TestNode } from '../../../scripts/lib/cores/node.ts';
 
@@ -28,6 +28,18 @@ function moving(): TangaroaTestCluster {
   const cluster = startedCluster();
   beginVoterChange(cluster, NEXT);
   return cluster;
+}
+
+/** Its entries are as large as their requests. */
+class FullSizeCluster extends TangaroaTestCluster {
+  override depsOf(id: NodeId): ReturnType<TangaroaTestCluster['depsOf']> {
+    const deps = super.depsOf(id);
+    const encodeContent: typeof deps.encodeContent = (content) =>
+      content.kind === 'batch'
+        ? Buffer.concat(content.requests.map(({ bytes }) => bytes))
+        : deps.encodeContent(content);
+    return { ...deps, encodeContent };
+  }
 }
 
 /** Expects that these nodes execute a request. */
@@ -235,7 +247,9 @@ describe('G7: a joint epoch', () => {
   ])(
     'is at epoch $epoch while a next voter lacks three entries of $bytes bytes',
     ({ bytes, epoch }) => {
-      const cluster = moving();
+      const cluster = new FullSizeCluster(4);
+      cluster.run(200);
+      beginVoterChange(cluster, NEXT);
       let [isReadyHeld, isCutOff] = [true, false];
       cluster.passes = ({ to, message: { kind } }) =>
         kind === 'ready' ? !isReadyHeld : !(isCutOff && to === 'n5');
