@@ -14,6 +14,8 @@ export class RecentCommittedBytes {
   }
 
   add({ header: { index }, payload }: Entry): void {
+    // A node without any entry of this epoch does not follow the leader yet, however little it lacks.
+    this.requiredIndex ||= index;
     this.#entries.push({ index, bytes: payload.length });
     this.#bytes += payload.length;
     for (let oldest = this.#entries[0]; oldest !== undefined; oldest = this.#entries[0]) {

@@ -268,6 +268,16 @@ describe('G7: a joint epoch', () => {
     },
   );
 
+  test('lasts while a next voter has entered it, but lacks all its entries', () => {
+    const cluster = moving();
+    cluster.passes = ({ to }) => to !== 'n5' || epochOf(cluster.node(5)) === 0;
+    cluster.run(1_000);
+    expect(epochsOf(cluster, 1, 5)).toEqual([1, 1]);
+    cluster.heal();
+    cluster.run(3_000);
+    expect(epochsOf(cluster, 5, 6, 7, 8)).toEqual([2, 2, 2, 2]);
+  });
+
   test('G1, execution 6: does not stop the cluster while the new nodes are missing, and can be cancelled', () => {
     const cluster = startedCluster();
     beginVoterChange(cluster, NEXT, false);
