@@ -268,8 +268,8 @@ function provenBy(proof: EpochProof, entries: readonly Entry[]): FetchedEntriesB
 }
 
 export class TangaroaTestCluster extends TangaroaCoreHarness {
-  constructor(size = 4, options: CoreOptions = {}) {
-    const configuration = makeConfiguration(size);
+  constructor(size = 4, options: CoreOptions = {}, parameters = DEFAULT_PARAMETERS) {
+    const configuration = { ...makeConfiguration(size), parameters };
     super(configuration, makeGenesisEntry(configuration), options);
     for (const id of configuration.voters) this.join(id);
   }

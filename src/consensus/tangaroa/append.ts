@@ -4,6 +4,7 @@
  */
 import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
+import { tickIntervalMs } from '../model/configuration.ts';
 import type { LogIndex } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model/statement.ts';
@@ -135,7 +136,10 @@ function reportPrepared(s: TangaroaState, { index, hash }: Position): VotersAwai
   const entries = s.chain.ascend({ index, hash });
   if (entries === null) return 'all';
   s.effects.push({ type: 'prepared', term: s.term, entries });
-  const waiting = s.deps.awaitedBy?.(entries) ?? 'all';
+  const { parameters } = s.configuration;
+  // S1: a tick lasts at least 1 ms, so with the smallest timeouts a deferred Response would make its request overdue.
+  const mayDefer = 4 * TICKS_HELD * tickIntervalMs(parameters) <= parameters.requestTimeoutMs;
+  const waiting = (mayDefer ? s.deps.awaitedBy?.(entries) : null) ?? 'all';
   s.acceptance.ticksHeld = waiting === 'all' ? 0 : TICKS_HELD;
   return waiting;
 }

@@ -1,6 +1,7 @@
 /** Section 3 of the protocol: N1 to N6. `fetching.test.ts` tests how a node fetches missing entries. */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
+import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { NO_POSITION } from '../../../src/consensus/model/position.ts';
@@ -227,6 +228,16 @@ describe('N3: if no client waits for the commit, the Response that an entry is p
     expect(committed(cluster)).toEqual([2, 2, 2, 2]);
     return cluster;
   };
+
+  test('is not deferred if two ticks are more than a quarter of the request timeout', () => {
+    const times = { heartbeatIntervalMs: 1, requestTimeoutMs: 2 };
+    const parameters = { ...DEFAULT_PARAMETERS, ...times };
+    const cluster = new TangaroaTestCluster(4, { awaitedBy: () => new Set() }, parameters);
+    cluster.run(200);
+    cluster.propose(1);
+    cluster.settle();
+    expect(committed(cluster)).toEqual([3, 3, 3, 3]);
+  });
 
   test('is sent with the next entry, which does not wait for it (N1)', () => {
     const cluster = begun();
