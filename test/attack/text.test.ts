@@ -175,6 +175,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
   node4: does not answer
   node3 reports: node4 asks for a new leader in term 2 (stalled)
   audit at node2: 4,000 records, 0 lost, 0 changed, 0 foreign
+  log of node2: 99 entries from index 1, 0 requests forged, 0 writes omitted, 0 entries forked
   longest pause 50 ms, longest wait 80 ms (load1); writes took 10 ms on average before the attack and at worst 12 ms during it; the machine stalled for up to 30 % of a second
   taken 0 %; the attacker's process took 0 % of the others' CPU (0.10 of 2 cores); honest nodes used 0.90 cores before and 0.90 during the attack, 1.00 and 0.90 were idle; peak 100 MiB
   said: node1: lies
