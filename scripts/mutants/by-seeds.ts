@@ -102,7 +102,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
         'onExecuted: (entry, outcomes, term) => early.executed(entry, outcomes, term),',
         `onExecuted: (entry, outcomes, term) => {
           early.executed(entry, outcomes, term);
-          shared.send(entry, outcomes);
+          clientSide.shared.send(entry, outcomes);
         },`,
       ],
     ],
