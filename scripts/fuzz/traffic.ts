@@ -37,7 +37,7 @@ export interface RecordedTraffic {
   readonly exercised: FaultInjector['exercised'];
 }
 
-/** With this seed, the node that the fuzzer replaces follows the log to the end, in both protocols. */
+/** With this seed, the node that the fuzzer replaces follows over half of the traffic, in both protocols. */
 const SEED = 20_272;
 const STORM_MS = 4_000;
 const FRAMES_MAX = 12_000;

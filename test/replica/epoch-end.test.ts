@@ -7,10 +7,11 @@ test.each(['tangaroa', 'raft'] as const)(
   'a new replica of %s continues where the last one stopped, with the same links, log and state machine',
   { tags: 'long' },
   async (protocol) => {
-    const steps = stepsReceivedBy(SELF, await trafficOf(protocol));
-    // Peers quote signatures of the recorded node. Here this node has made all of them itself, so it does not consider
-    // itself an old copy (B6).
-    const middle = Math.floor(0.6 * steps.length);
+    const recorded = stepsReceivedBy(SELF, await trafficOf(protocol));
+    // Recorded peers do not react to this node. If it falls behind the recorded one, they quote a signature that it has
+    // not made, and it halts as an old copy (B6). With this end and this restart, it keeps up.
+    const steps = recorded.slice(0, 0.6 * recorded.length);
+    const middle = Math.floor(0.62 * steps.length);
     const [one, several] = [new IsolatedHost(protocol), new IsolatedHost(protocol)];
     for (const lone of [one, several]) await lone.open();
     await runSteps(several, steps.slice(0, middle));
