@@ -1,6 +1,6 @@
 /** K6: tests what remains after a crash, and what readers see, while a state is replaced. */
 import { expect, test } from 'vitest';
-import type { Random } from '../../src/base/random.ts';
+import { Random } from '../../src/base/random.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { Hash, LogIndex } from '../../src/consensus/model/ids.ts';
 import { SnapshotChunker, type StateRecord } from '../../src/replica/snapshots/parts.ts';
@@ -60,7 +60,10 @@ test('K6: a crash while a state is replaced leaves the old one, the new one, or 
   const none: DiskImage = [];
   let writes = Infinity;
   for (let lost = 0; lost < writes; lost++) {
-    const disk = new SimDisk(new VirtualTimeScheduler(), { syncMs: () => 0 });
+    const disk = new SimDisk(new VirtualTimeScheduler(), {
+      syncMs: () => 0,
+      readTiming: new Random(1),
+    });
     await disk.load(before);
     const database = disk.open();
     expect(await restoreState(manifest, digest(Uint8Array.of(2)), { database, store })).toBe(true);
@@ -83,7 +86,10 @@ function isSame(one: DiskImage, other: DiskImage): boolean {
 test('K6: the etcd server knows of a new state as soon as it can read it, before any message says so', async () => {
   const store = new MemoryPartStore();
   const manifest = await snapshotOf(2, store);
-  const disk = new SimDisk(new VirtualTimeScheduler(), { syncMs: () => 0 });
+  const disk = new SimDisk(new VirtualTimeScheduler(), {
+    syncMs: () => 0,
+    readTiming: new Random(1),
+  });
   await disk.load(imageOf(1));
   const database = disk.open();
   const progress = new NodeProgressFeed({

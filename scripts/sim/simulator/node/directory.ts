@@ -37,10 +37,10 @@ export class SimDataDirectory {
 
   constructor(
     scheduler: VirtualTimeScheduler,
-    { syncMs, digest }: SimDiskOptions & { readonly digest: HashFunction },
+    { syncMs, readTiming, digest }: SimDiskOptions & { readonly digest: HashFunction },
   ) {
-    this.log = new SimDisk(scheduler, { syncMs });
-    this.state = new SimDisk(scheduler, { syncMs: () => 0 });
+    this.log = new SimDisk(scheduler, { syncMs, readTiming });
+    this.state = new SimDisk(scheduler, { syncMs: () => 0, readTiming });
     const hasFailed = (): boolean => this.log.failure !== null;
     this.parts = new SimSnapshotDisk({ scheduler, syncMs, digest, hasFailed });
   }

@@ -7,6 +7,7 @@ import type { Random } from '../../../../src/base/random.ts';
 import type { DatabaseSnapshot, MachineDatabase } from '../../../../src/machine/database.ts';
 import type { SeekingIterator } from '../../../../src/storage/restore-state.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
+import { unevenIterator } from './uneven-iterator.ts';
 
 type Key = Uint8Array;
 type Level = MemoryLevel<Uint8Array, Uint8Array>;
@@ -30,6 +31,8 @@ const CLEARED_AT_ONCE = 8;
 export interface SimDiskOptions {
   /** Returns a random duration for one sync. */
   readonly syncMs: () => number;
+  /** Varies the order in which reads end, and the sizes of their batches. */
+  readonly readTiming: Random;
 }
 
 /**
@@ -114,6 +117,11 @@ export class SimDisk {
     return this.#level;
   }
 
+  iterator(range: Range): SeekingIterator {
+    const level: { iterator(options: Range): SeekingIterator } = this.#level;
+    return unevenIterator(level.iterator(range), this.#options.readTiming);
+  }
+
   async write(operations: readonly Operation[], sync: boolean, session: number): Promise<void> {
     if (!this.isOpen(session)) return await never();
     if (this.failure !== null) this.hasFailed = true;
@@ -164,8 +172,7 @@ export class SimDatabase {
   }
 
   iterator(range: Range): SeekingIterator {
-    const level: { iterator(options: Range): SeekingIterator } = this.#disk.level;
-    return level.iterator(range);
+    return this.#disk.iterator(range);
   }
 
   async clear({ gte, lt }: Required<Pick<Range, 'gte' | 'lt'>>): Promise<void> {

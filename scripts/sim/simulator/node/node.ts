@@ -1,5 +1,5 @@
 /** A simulated node. It runs one process after another on the same data directory, with its own clock and disk. */
-import type { Random } from '../../../../src/base/random.ts';
+import { Random } from '../../../../src/base/random.ts';
 import type { CoreStatus } from '../../../../src/consensus/core.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import { memberOf } from '../../../../src/consensus/model/configuration.ts';
@@ -85,11 +85,12 @@ export class SimNode {
       stepped: () => this.steps++,
       trace: (what) => this.trace(what),
     };
-    const draws = random.fork();
+    const seed = random.u32();
+    const [draws, readTiming] = [new Random(seed), new Random(~seed)];
     this.syncMsMax = plan.syncMsMax;
     const syncMs = (): number => draws.between(0, this.syncMsMax);
     this.#makeDirectory = () =>
-      new SimDataDirectory(scheduler, { syncMs, digest: world.context.digest });
+      new SimDataDirectory(scheduler, { syncMs, readTiming, digest: world.context.digest });
     this.#directory = this.#makeDirectory();
     this.skewMs = draws.between(-plan.skewMs, plan.skewMs);
     this.driftPpm = draws.between(-plan.driftPpm, plan.driftPpm);

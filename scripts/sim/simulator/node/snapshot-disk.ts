@@ -7,7 +7,7 @@ import type { SnapshotPartStore } from '../../../../src/replica/snapshots/ports.
 import type { SimDiskOptions } from './disk.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 
-export interface SimSnapshotDiskDeps extends SimDiskOptions {
+export interface SimSnapshotDiskDeps extends Pick<SimDiskOptions, 'syncMs'> {
   readonly scheduler: VirtualTimeScheduler;
   readonly digest: HashFunction;
   readonly hasFailed: () => boolean;
