@@ -95,6 +95,7 @@ function begin(command: KeyValueCommand, context: RawQueryContext): ResultCode |
 
 class KeyValueMachine implements RawMachine {
   readonly raw = true;
+  readonly isSequential = true;
   readonly name = 'key-value';
   /** X2: undefined in format version 1, in which nothing expires. */
   readonly expiryOf?: typeof recordExpiryMs;

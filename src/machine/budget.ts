@@ -169,7 +169,7 @@ export class RequestBudget implements Budget {
   /** Ends a query, whose result is not charged: each query of a batch is answered as if it were alone. */
   endReads(): void {
     const bytes = Math.min(this.#commandBytes, this.#commandBytesMax);
-    // A1: with concurrent scans, nodes reach the limit after different rows. So they charge the limit, and no rows.
+    // A7: a command that reaches its limit of bytes is charged that limit, and no reads. Stored logs depend on this.
     if (bytes === this.#commandBytesMax && bytes > 0) this.#chargeReads(-this.#commandReads);
     const { readBytes } = this.#shared;
     this.#shared.readBytes = readBytes > 0 ? Math.max(0, readBytes - bytes) : readBytes - bytes;

@@ -4,8 +4,9 @@ import type { DatabaseReader } from './database.ts';
 import type { ResultCode } from './error-result.ts';
 import type { EntryExecutionState } from './execution.ts';
 import { parseLocalIndexDbKey, localIndexDbKey, STATE_RECORDS_RANGE } from './layout.ts';
-import type { RequestingClient, KeyRange, RawContext, RawStore } from './raw.ts';
+import type { RequestingClient, KeyRange, RawContext, RawMachine } from './raw.ts';
 import { MachineRecordStore } from './records.ts';
+import { ScanSequencer } from './scan-sequencer.ts';
 
 /**
  * Opening a scan is charged as this many reads, because it waits for a database thread. That takes as long as 16 reads,
@@ -32,7 +33,7 @@ async function firstMark(
 }
 
 export class CommandContext implements RawContext {
-  readonly state: RawStore;
+  readonly state: MachineRecordStore;
   readonly client: RequestingClient;
   readonly budget: RequestBudget;
   readonly findMark: RawContext['findMark'];
@@ -88,6 +89,17 @@ export class CommandContext implements RawContext {
   /** Starts the next command. */
   begin(): void {
     this.#writesBeforeCommand = this.#execution.state.count;
+  }
+
+  /** A1: passes a command or query to the state machine, in such a way that the database's timing has no effect. */
+  run(
+    machine: RawMachine,
+    method: 'apply' | 'query',
+    bytes: Uint8Array,
+  ): Uint8Array | Promise<Uint8Array> {
+    if (machine.isSequential === true) return machine[method](bytes, this);
+    this.state.sequencer = new ScanSequencer();
+    return this.state.sequencer.run(() => machine[method](bytes, this));
   }
 
   undo(): void {

@@ -57,6 +57,7 @@ export function withDeterminismCheck(machine: RawMachine): RawMachine {
   return {
     raw: true,
     name: machine.name,
+    isSequential: machine.isSequential === true,
     ...(machine.sizeOf && { sizeOf: machine.sizeOf }),
     ...(machine.expiryOf && { expiryOf: machine.expiryOf }),
     query: (query, context) => machine.query(query, context),

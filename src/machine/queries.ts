@@ -90,12 +90,10 @@ export class QueryRunner {
         const time = new QueryExpiryClock(snapshot, nowMs);
         const options = { ...QUERY_EXECUTION_OPTIONS, isPast: time.isPast };
         const execution = new EntryExecutionState(snapshot, options);
+        const context = new CommandContext(execution, client, budget, snapshot);
         let result: Uint8Array;
         try {
-          const answer = machine.query(
-            query,
-            new CommandContext(execution, client, budget, snapshot),
-          );
+          const answer = context.run(machine, 'query', query);
           if ('then' in answer) snapshot.take();
           result = 'then' in answer ? await answer : answer;
         } catch (error) {

@@ -14,11 +14,12 @@ import {
 } from './layout.ts';
 import { mergeRowsWithWrites, type DatabaseRow } from './merge.ts';
 import { ReadBudgetError, type KeyRange, type RawStore, type SerializeFunction } from './raw.ts';
-import { PREFETCH_ROWS } from './scan-prefetcher.ts';
+import { PREFETCH_ROWS, type PrefetchedScan } from './scan-prefetcher.ts';
+import type { ScanSequencer } from './scan-sequencer.ts';
 
 /**
  * Each batch of a scan is this many times larger than the previous one. Every batch waits for a database thread, so a
- * long scan should need few batches.
+ * long scan should need few batches. A1: concurrent scans take turns by these sizes, so they must never change.
  */
 const ROWS_GROWTH = 4;
 const ROWS_MAX = 1_024;
@@ -26,6 +27,8 @@ const ROWS_MAX = 1_024;
 export class MachineRecordStore implements RawStore {
   readonly #execution: EntryExecutionState;
   readonly #budget: RequestBudget;
+  /** That of the running command; null if the state machine is sequential. */
+  sequencer: ScanSequencer | null = null;
 
   constructor(execution: EntryExecutionState, budget: RequestBudget) {
     this.#execution = execution;
@@ -94,7 +97,8 @@ export class MachineRecordStore implements RawStore {
   async *#rows(range: KeyRange): AsyncGenerator<DatabaseRow, void, undefined> {
     const { state, scans, commandIndex } = this.#execution;
     this.#budget.countBytes(0);
-    const { iterator, first } = scans.take(range, commandIndex);
+    const begin = (): PrefetchedScan => scans.take(range, commandIndex);
+    const { iterator, first } = this.sequencer?.open(begin) ?? begin();
     try {
       const own = state.range(itemDbKeyRange(range.start, range.end));
       let stored = await first;

@@ -32,7 +32,7 @@ async function runCommands(
     try {
       const answer = isSnapshotCommand(command)
         ? encodeError('invalid-command')
-        : machine.apply(command, context);
+        : context.run(machine, 'apply', command);
       // Awaits only asynchronous commands, so that the others run without yielding to the event loop.
       result = 'then' in answer ? await answer : answer;
     } catch (error) {

@@ -14,7 +14,7 @@ import type { KeyRange, RawMachine } from './raw.ts';
  * writes, which use the same threads.
  */
 const AHEAD = 16;
-/** Most scans end within this many rows. */
+/** Most scans end within this many rows. A1: concurrent scans take turns by this size, so it must never change. */
 export const PREFETCH_ROWS = 64;
 
 export interface PrefetchedScan {

@@ -20,6 +20,7 @@ function isOfEtcd(key: Uint8Array): boolean {
 
 class TwoServices implements RawMachine {
   readonly raw = true;
+  readonly isSequential = true;
   readonly name = 'key-value';
   readonly #keyValue = keyValueMachine();
   readonly #etcd = etcdMachine(SIM_ETCD_FORMAT_VERSION);

@@ -74,6 +74,7 @@ type Result<T> = T | Promise<T>;
 
 class EtcdMachine implements RawMachine {
   readonly raw = true;
+  readonly isSequential = true;
   readonly name = ETCD_FORMAT_NAME;
   readonly sizeOf = sizeOf;
   readonly #format: EtcdFormatVersion;
