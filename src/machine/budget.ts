@@ -142,6 +142,16 @@ export class RequestBudget implements Budget {
     throw new ReadBytesExceeded(this.#shared.readBytes > 0 ? 'too-many-operations' : 'busy');
   }
 
+  /** A4: returns a function that resets the running command's charges to what they are now. */
+  savepoint(): () => void {
+    const [shared, reserve] = [this.#shared.reads, this.#reserve.reads];
+    const own = [this.#operations, this.#work, this.#commandReads, this.#commandBytes] as const;
+    return () => {
+      [this.#shared.reads, this.#reserve.reads] = [shared, reserve];
+      [this.#operations, this.#work, this.#commandReads, this.#commandBytes] = own;
+    };
+  }
+
   #bytesLeftInRequest(): number {
     return this.#resultBytes - SMALL_RESULT_BYTES_MAX * (this.#unanswered - 1);
   }

@@ -1,8 +1,11 @@
 /** A4, for tests: runs each command twice on the same state, and compares the effects. */
+import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
+import { RequestBudget } from './budget.ts';
 import { encodeCustomMachineResult } from './custom-encoding.ts';
-import type { RawContext, RawMachine, RawStore } from './raw.ts';
+import { encodeError } from './error-result.ts';
+import { ReadBytesExceeded, type RawContext, type RawMachine, type RawStore } from './raw.ts';
 
 interface Trial {
   readonly result: Uint8Array;
@@ -53,6 +56,51 @@ async function attempt(
   return { result, writes: writes.finish() };
 }
 
+function isSame(a: Trial, b: Trial): boolean {
+  return equalBytes(a.result, b.result) && equalBytes(a.writes, b.writes);
+}
+
+/**
+ * The first two runs are both charged, because stored logs depend on that. So the second has less of each budget, and
+ * may differ for that reason alone. Then each run is repeated with the budget that it had, and the first one counts.
+ */
+async function applyChecked(
+  machine: RawMachine,
+  command: Uint8Array,
+  context: RawContext,
+): Promise<Uint8Array> {
+  const { budget } = context;
+  assert(budget instanceof RequestBudget, 'the executor calls the check directly');
+  const repeat = async (resetBudget: () => void): Promise<Trial> => {
+    context.undo();
+    resetBudget();
+    try {
+      return await attempt(machine, command, context);
+    } catch (error) {
+      // The client repeats a `busy` command, so that answer can stand.
+      if (!(error instanceof ReadBytesExceeded) || error.code === 'busy') throw error;
+      context.undo();
+      return { result: encodeError(error.code), writes: new Uint8Array() };
+    }
+  };
+  const beforeFirst = budget.savepoint();
+  const first = await attempt(machine, command, context);
+  const beforeSecond = budget.savepoint();
+  const second = await repeat(beforeSecond);
+  if (isSame(first, second)) return second.result;
+  const afterSecond = budget.savepoint();
+  const isDeterministic =
+    isSame(second, await repeat(beforeSecond)) && isSame(first, await repeat(beforeFirst));
+  afterSecond();
+  if (isDeterministic) return first.result;
+  context.undo();
+  return encodeCustomMachineResult({
+    type: 'rejected',
+    code: 'not-deterministic',
+    text: DIFFERENCE,
+  });
+}
+
 export function withDeterminismCheck(machine: RawMachine): RawMachine {
   return {
     raw: true,
@@ -61,19 +109,6 @@ export function withDeterminismCheck(machine: RawMachine): RawMachine {
     ...(machine.sizeOf && { sizeOf: machine.sizeOf }),
     ...(machine.expiryOf && { expiryOf: machine.expiryOf }),
     query: (query, context) => machine.query(query, context),
-    apply: async (command, context) => {
-      const first = await attempt(machine, command, context);
-      context.undo();
-      const second = await attempt(machine, command, context);
-      const isSame =
-        equalBytes(first.result, second.result) && equalBytes(first.writes, second.writes);
-      if (isSame) return second.result;
-      context.undo();
-      return encodeCustomMachineResult({
-        type: 'rejected',
-        code: 'not-deterministic',
-        text: DIFFERENCE,
-      });
-    },
+    apply: (command, context) => applyChecked(machine, command, context),
   };
 }
