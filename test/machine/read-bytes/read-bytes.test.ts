@@ -149,6 +149,20 @@ test('A7: gets of the largest values stay within the limits', async () => {
   expect(await violations(KEY_VALUE, state, { rows: GETS })).toEqual([]);
 });
 
+test.for([
+  ['X2', 'sweeps', true],
+  ['Q3', 'counts', false],
+] as const)(
+  '%s: an entry that is not metered %s beyond the bytes of A7, and holds few records',
+  async ([, , isExpired]) => {
+    const state = { ...STATES['the largest values'], writes: 50, isExpired };
+    const { execute } = await build(KEY_VALUE, state, isExpired);
+    const { read, held } = await execute([], { isMetered: false, limits: SPACE_LIMIT });
+    expect(read).toBeGreaterThan(state.writes * state.valueBytes);
+    expect(held).toBeLessThan(4 * MIB);
+  },
+);
+
 test(
   'negative control: the table reports an entry that is not metered',
   { tags: 'long' },
