@@ -27,7 +27,7 @@ import {
   toAnswerOrReject,
   canResultHaveReceipt,
   isReadCommand,
-  shouldRetryUnbatched,
+  retryModeOf,
   decodeAnyCommandResult,
   singleNodeProvenance,
   type AnswerByCommandType,
@@ -417,16 +417,18 @@ export class RequestPipeline {
     const provenance = this.#deps.identity.trust.verifies
       ? { index: BigInt(index), verified: true, node: null }
       : singleNodeProvenance(signed.signer, index);
+    let wasBusy = false;
     for (const [i, command] of commands.entries()) {
       if (command === null) continue;
       const result = decodeAnyCommandResult(results[i]);
-      const isRetryable =
-        result?.type === 'error' && shouldRetryUnbatched(result.code, commands.length);
-      if (isRetryable) this.#waiting.add(command, true);
+      const retry = retryModeOf(command.type, result, commands.length);
+      wasBusy ||= retry === 'batched';
+      if (retry !== null) this.#waiting.add(command, retry);
       else if (command.wantsReceipt === true && canResultHaveReceipt(result))
         this.receipts.gather(request, command, { result, provenance }, agreed);
       else command.caller.resolve({ result, provenance });
     }
+    this.#waiting.onExecuted(commands.length, wasBusy);
   }
 }
 

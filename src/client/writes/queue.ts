@@ -1,7 +1,7 @@
 /** Commands that wait to be sent in a request. */
 import { limits } from '../../base/limits.ts';
 import { decodeCommand } from '../../key-value/command.ts';
-import type { CommandType, DecodedReply } from '../answers.ts';
+import type { CommandType, DecodedReply, RetryMode } from '../answers.ts';
 import type { ClientOptions } from '../ports.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
 import { queueFullError } from '../error-messages.ts';
@@ -42,6 +42,9 @@ export class CommandQueue<
   #commands = new Set<C>();
   /** Commands that are sent first, each in its own request, because their answers did not fit into a shared one. */
   readonly #alone = new Set<C>();
+  /** A7: commands that were answered with `busy`. They precede new ones, at most `#busyPerRequestMax` in a request. */
+  readonly #busy = new Set<C>();
+  #busyPerRequestMax: number = limits.commandsPerRequestMax;
   #bytes = 0;
 
   constructor({ queueCommandsMax, queueBytesMax }: ClientOptions) {
@@ -50,7 +53,7 @@ export class CommandQueue<
   }
 
   get size(): number {
-    return this.#commands.size + this.#alone.size;
+    return this.#commands.size + this.#alone.size + this.#busy.size;
   }
 
   get fillsRequest(): boolean {
@@ -59,8 +62,25 @@ export class CommandQueue<
 
   /** The first command of the next request. */
   get next(): C | undefined {
-    const [next] = this.#alone.size > 0 ? this.#alone : this.#commands;
+    const [next] = this.#source.commands;
     return next;
+  }
+
+  /** Where the next request gets its commands, and how many it may take. */
+  get #source(): { readonly commands: ReadonlySet<C>; readonly countMax: number } {
+    if (this.#alone.size > 0) return { commands: this.#alone, countMax: 1 };
+    if (this.#busy.size > 0) return { commands: this.#busy, countMax: this.#busyPerRequestMax };
+    return { commands: this.#commands, countMax: Infinity };
+  }
+
+  /**
+   * Halves the batches of repeated commands after a request that did not fit into its entry, and doubles them after one
+   * that did. Otherwise expensive commands would be sent, and stored in the log, again for each few that succeed.
+   */
+  onExecuted(commandsInRequest: number, wasBusy: boolean): void {
+    this.#busyPerRequestMax = wasBusy
+      ? Math.ceil(commandsInRequest / 2)
+      : Math.min(2 * this.#busyPerRequestMax, limits.commandsPerRequestMax);
   }
 
   /** @throws TangaroaError if the queue has no capacity for a command of this size */
@@ -74,20 +94,21 @@ export class CommandQueue<
       throw queueFullError(this.size);
   }
 
-  add(command: C, isAlone = false): void {
-    (isAlone ? this.#alone : this.#commands).add(command);
+  add(command: C, retry?: RetryMode): void {
+    if (retry === undefined) this.#commands.add(command);
+    else (retry === 'alone' ? this.#alone : this.#busy).add(command);
     this.#bytes += command.bytes.length;
   }
 
   delete(command: C): void {
-    if (this.#commands.delete(command) || this.#alone.delete(command))
+    if (this.#commands.delete(command) || this.#alone.delete(command) || this.#busy.delete(command))
       this.#bytes -= command.bytes.length;
   }
 
   /** Takes the commands of the next request: at most `countMax`, of which at most `readsMax` may have large results. */
   take(countMax: number, readsMax: number = READS_MAX): readonly C[] {
-    const [alone] = this.#alone;
-    const bundle = alone === undefined ? this.#bundle(countMax, readsMax) : [alone];
+    const source = this.#source;
+    const bundle = this.#bundle(source.commands, Math.min(countMax, source.countMax), readsMax);
     for (const command of bundle) this.delete(command);
     // The set is copied, because V8's sets keep removed items until the next full garbage collection, which cost a
     // quarter of a write's time.
@@ -96,7 +117,7 @@ export class CommandQueue<
   }
 
   get all(): readonly C[] {
-    return [...this.#alone, ...this.#commands];
+    return [...this.#alone, ...this.#busy, ...this.#commands];
   }
 
   takeAll(): readonly C[] {
@@ -105,11 +126,11 @@ export class CommandQueue<
     return all;
   }
 
-  #bundle(countMax: number, readsMax: number): C[] {
+  #bundle(commands: ReadonlySet<C>, countMax: number, readsMax: number): C[] {
     const bundle: C[] = [];
     let bytes = 0;
     let reads = 0;
-    for (const command of this.#commands) {
+    for (const command of commands) {
       bytes += command.bytes.length + COMMAND_OVERHEAD_BYTES;
       if (READING_TYPES.has(command.type)) reads++;
       const isFull = bytes > BUNDLE_BYTES_MAX || reads > readsMax || bundle.length >= countMax;
