@@ -9,7 +9,7 @@ import type { EpochHistory } from '../../crypto/epochs.ts';
 import { openExecutor, type EntryExecutor } from '../../machine/executor.ts';
 import type { RawMachine } from '../../machine/raw.ts';
 import { rethrowAsReplicaFailure } from '../../replica/failure.ts';
-import type { LoadedLog, Logger } from '../../replica/ports.ts';
+import type { Clock, LoadedLog, Logger } from '../../replica/ports.ts';
 import { SnapshotRangeTracker } from '../../replica/snapshots/snapshot-layout.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import { checkNodeKeyListed } from '../../storage/data-directory.ts';
@@ -37,6 +37,7 @@ export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
 export interface NodeFilesDeps {
   readonly log: Logger;
   readonly ed25519: Ed25519;
+  readonly clock?: Clock;
   /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
   readonly compose?: (data: NodeStorage, ed25519: Ed25519) => ReplicaFactory;
 }
@@ -48,7 +49,7 @@ export async function openNodeFiles(
   deps: NodeFilesDeps,
 ): Promise<OpenedNodeFiles> {
   const { genesis, damage } = data;
-  const { log, ed25519 } = deps;
+  const { log, ed25519, clock = systemClock } = deps;
   checkGenesis(data.path, genesis, log);
   const { naming, makeReplica } = (deps.compose ?? createReplicaFactory)(data, ed25519);
   const context: WireContext = { clusterId: genesis.clusterId, digest: nativeDigest, naming };
@@ -62,7 +63,7 @@ export async function openNodeFiles(
         database,
         digest: nativeDigest,
         machine: raw,
-        wallMs: Date.now,
+        wallMs: () => clock.now().wallMs,
         queryLimit,
         onWrite,
       }),
