@@ -21,6 +21,11 @@ import { fetchAllStatuses, STATUS_TIMEOUT_MS } from './status.ts';
  * scan can read.
  */
 const ENTRIES_MAX = 64;
+/**
+ * A7: a scan also ends early over the large values that its own entry has deleted, which the next read does not meet. The
+ * page looks like one that is full. So a caller that cannot use it reads it again this many times.
+ */
+const REREADS_MAX = 3;
 
 export class ExpirySweeper {
   readonly #engine: ClientEngine;
@@ -73,9 +78,12 @@ export class ExpirySweeper {
     let page = await read(options);
     // A local read is not retried, because it must not append entries to the log.
     if (options?.consistency === 'local') return page;
+    let rereads = 0;
     try {
       for (let round = 0; page.next !== null && page.items.length < scan.limit; round++) {
-        if (!(await this.#sweep(scan.start, before, round, remaining))) break;
+        const hasSwept = await this.#sweep(scan.start, before, round, remaining);
+        const isUsable = mayBeShort && page.items.length > 0;
+        if (!hasSwept && (isUsable || rereads++ === REREADS_MAX)) break;
         before = this.#leftAt;
         page = await read(remaining());
       }
