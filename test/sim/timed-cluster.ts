@@ -63,12 +63,12 @@ export class TimedCluster implements LatencyModel {
   }
 
   /** Starts the nodes, and then the clients. Each has one put of `valueBytes` in flight. */
-  async start(valueBytes = 5): Promise<this> {
+  async start(valueBytes = 5, settledMs = SETTLED_MS): Promise<this> {
     const { world } = this;
     for (const node of world.nodes) node.start();
     this.#ping();
     this.#libraries = this.clientIds.map((id) => openClientInSimulator(id as never, world));
-    await this.run(SETTLED_MS);
+    await this.run(settledMs);
     const value = 'x'.repeat(valueBytes);
     for (const [client, library] of this.#libraries.entries())
       void (async () => {

@@ -130,7 +130,12 @@ export function isRelevantReadyToVote(s: TangaroaState, signer: NodeId): boolean
 }
 
 export function onReadyToVote(s: TangaroaState, { signed }: Verified<ReadyToVoteMessage>): void {
-  // G7: the lag counts at the arrival, because under load every Ready is soon outdated.
-  const isLagging = signed.statement.committed < s.recentBytes.requiredIndex;
+  const { committed } = signed.statement;
+  // G7: a node that keeps up still lacks the entries of the last round trip. One that stands still may be cut off.
+  const isAdvancing =
+    committed > (s.readies.get(signed.signer)?.signed.statement.committed ?? Infinity);
+  const transitMs = isAdvancing ? s.configuration.parameters.requestTimeoutMs / 4 : 0;
+  // The lag counts at the arrival, because under load every Ready is soon outdated.
+  const isLagging = s.recentBytes.isLagging(committed, s.now.monotonicMs - transitMs);
   s.readies.set(signed.signer, { signed, receivedAtMs: s.now.monotonicMs, isLagging });
 }
