@@ -66,6 +66,8 @@ export class CoreState<M> {
   /** Whether some waiting requests may not have been forwarded to the leader. */
   forwarding = false;
   metering: MeteringStage = 'off';
+  /** A9: whether this core has committed or inherited a metered batch, which the node may not have applied yet. */
+  hasMeteredBatch = false;
 
   constructor(options: CoreOptions, { committed }: RecoveredState, now: ClockReadings, term: Term) {
     const { self, configuration, votes = true, eagerEntries = limits.eagerEntries } = options;

@@ -2,7 +2,7 @@
 import { formatList } from '../base/text.ts';
 import type { MeteringStage } from '../consensus/core.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
-import type { NodeId } from '../consensus/model/ids.ts';
+import type { NodeId, Term } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
@@ -14,6 +14,11 @@ import type { Clock, Links, Logger, PeerFeature } from './ports.ts';
  * pose as an earlier release forever.
  */
 const GRACE_MS = 3_600_000;
+/**
+ * A9: how long a leader may lead without metering. Its own wait may have begun only with its term, after a restart. The
+ * five extra minutes cover the election, clock drift and batches in transit.
+ */
+const UNMETERED_TERM_MS_MAX = GRACE_MS + 300_000;
 /**
  * A warning about outdated peers is delayed by this long, because a newly connected peer looks outdated until it has
  * announced its features.
@@ -92,7 +97,11 @@ export class UpgradeGate {
 export class MeteringGate extends UpgradeGate {
   readonly #machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries' | 'applied'>;
   readonly #clock: Pick<Clock, 'now'>;
-  #openedMs: number | null = null;
+  #hasOpened = false;
+  #term: Term | null = null;
+  /** For how long the gate has been open in this term, as of `#checkedMs`. */
+  #openInTermMs = 0;
+  #checkedMs = 0;
 
   constructor(
     deps: UpgradeGateDeps & {
@@ -104,13 +113,19 @@ export class MeteringGate extends UpgradeGate {
     this.#clock = deps.clock;
   }
 
-  stage(): MeteringStage {
+  /** Must be called regularly, with the node's current term. */
+  stage(term: Term): MeteringStage {
     if (this.#machine.hasMeteredEntries) return 'required';
     const nowMs = this.#clock.now().monotonicMs;
-    if (this.#openedMs === null && !this.isOpen(this.#machine.applied.index >= FIRST_TERM_ENTRY))
-      return 'off';
-    this.#openedMs ??= nowMs;
-    // An honest leader's gate opens within this time of ours, even if a faulty node poses as an earlier release to it.
-    return nowMs - this.#openedMs > GRACE_MS ? 'required' : 'allowed';
+    const isOpen = this.isOpen(!this.#hasOpened && this.#machine.applied.index >= FIRST_TERM_ENTRY);
+    // E6: a leader that restarts gives up its term. Time without an upgraded quorum does not count, because an honest
+    // leader cannot begin to meter then.
+    if (term !== this.#term) this.#openInTermMs = 0;
+    else if (isOpen && this.#hasOpened) this.#openInTermMs += nowMs - this.#checkedMs;
+    this.#term = term;
+    this.#checkedMs = nowMs;
+    this.#hasOpened ||= isOpen;
+    if (!this.#hasOpened) return 'off';
+    return this.#openInTermMs > UNMETERED_TERM_MS_MAX ? 'overdue' : 'allowed';
   }
 }

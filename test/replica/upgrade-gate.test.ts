@@ -1,5 +1,6 @@
 /** A9: when a node begins to propose metered entries, and when it requires them. */
 import { expect, test } from 'vitest';
+import type { Term } from '../../src/consensus/model/ids.ts';
 import { MeteringGate } from '../../src/replica/upgrade-gate.ts';
 
 const HOUR_MS = 3_600_000;
@@ -33,25 +34,23 @@ function gateWith(upgraded: readonly string[]) {
   } as unknown as ConstructorParameters<typeof MeteringGate>[0]);
   const stageAt = (nowMs: number) => {
     world.nowMs = nowMs;
-    return gate.stage();
+    return gate.stage(1 as Term);
   };
-  return { world, stageAt };
+  return { world, peers, stageAt };
 }
 
 test.for([
   [
     ['n2', 'n3', 'n4'],
-    ['allowed', 'allowed', 'allowed', 'required'],
+    ['allowed', 'allowed', 'allowed', 'overdue'],
   ],
   [
     ['n2', 'n3'],
-    ['off', 'off', 'allowed', 'required'],
+    ['off', 'off', 'allowed', 'overdue'],
   ],
   [['n2'], ['off', 'off', 'off', 'off']],
-] as const)('A9: with %j upgraded, the stages within two hours are %j', ([upgraded, stages]) => {
-  expect([0, HOUR_MS - 1, HOUR_MS, 2 * HOUR_MS + 1].map(gateWith(upgraded).stageAt)).toEqual(
-    stages,
-  );
+] as const)('A9: with %j upgraded, the stages of one long term are %j', ([upgraded, stages]) => {
+  expect([0, HOUR_MS - 1, HOUR_MS, 2.1 * HOUR_MS].map(gateWith(upgraded).stageAt)).toEqual(stages);
 });
 
 test('A9: a node names the peer that it waits for, and requires metering after the first metered entry', () => {
@@ -60,4 +59,13 @@ test('A9: a node names the peer that it waits for, and requires metering after t
   expect(world.warnings).toEqual([expect.stringContaining('start or upgrade n4')]);
   world.hasMeteredEntries = true;
   expect(stageAt(120_000)).toBe('required');
+});
+
+test('A9: time without an upgraded quorum does not count against the leader', () => {
+  const { peers, stageAt } = gateWith(['n2', 'n3']);
+  expect([0, HOUR_MS].map(stageAt)).toEqual(['off', 'allowed']);
+  const down = peers.splice(0, 1);
+  expect(stageAt(5 * HOUR_MS)).toBe('allowed');
+  peers.push(...down);
+  expect([6 * HOUR_MS, 7 * HOUR_MS].map(stageAt)).toEqual(['allowed', 'overdue']);
 });

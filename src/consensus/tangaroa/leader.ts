@@ -22,6 +22,7 @@ import { provenCommitIndex, type LeadershipState, type TangaroaState } from './s
 import { isPastEpochEnd } from './epoch-end.ts';
 import { emitSendEffect } from '../core-state.ts';
 import { applyTermProof } from './term.ts';
+import { noteMeteredBatches } from './metering.ts';
 
 /** One in this many AppendEntries carries the newest commit certificate (N6). */
 const COMMIT_EVERY = 16;
@@ -37,6 +38,7 @@ export function becomeLeader(s: TangaroaState, base: Position, bundle: VoteBundl
   if (tip === null || carried === null) return haltOnFork(s, null);
   s.chain.follow(base);
   markRequestsOrdered(s, carried);
+  noteMeteredBatches(s, carried);
   const role: LeadershipState = {
     type: 'leader',
     tip,

@@ -17,6 +17,7 @@ import {
 import { emitLogEffect, emitSendEffect } from '../core-state.ts';
 import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
 import { designatedLeader, applyTermProof, sendTermProof } from './term.ts';
+import { awaitsMetering } from './metering.ts';
 
 /** The round trips that a new link takes: TCP, TLS, WebSocket and the handshake (L1). */
 const DIAL_ROUND_TRIPS = 5;
@@ -117,6 +118,7 @@ export function onTransferLeadership(
   const { wanted } = message.signed.statement;
   if (wanted === s.term + 1) return suspectLeader(s, wanted, 'resigned');
   if (wanted <= s.term || wanted >= s.term + s.leaderOrder.length) return;
+  if (awaitsMetering(s)) return;
   const stableMs = timeoutWithBackoff(s, s.configuration.parameters.requestTimeoutMs);
   const isStable = s.now.monotonicMs - s.enteredAtMs >= stableMs && overdueSinceMs(s) === null;
   // S5: the leader must also have no accumulated delay. Otherwise two slow leaders could keep handing over to each

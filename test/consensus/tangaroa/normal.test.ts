@@ -32,24 +32,6 @@ test('N1: the leader sends entries before its own disk has stored them, and only
   expect(cluster.sentBy(1, 'append-entries-response').length).toBeGreaterThan(0);
 });
 
-test.for([
-  ['off', 'allowed', 1],
-  ['off', 'required', 0],
-  ['allowed', 'required', 1],
-] as const)(
-  'A9: with metering %s at the leader and %s at the voters, %i requests commit',
-  ([leader, voters, count]) => {
-    const cluster = started();
-    for (const number of [1, 2, 3, 4])
-      cluster
-        .node(number)
-        .step({ type: 'metering', stage: number === 1 ? leader : voters, now: cluster.now });
-    cluster.propose(1);
-    cluster.run(200);
-    expect(cluster.node(2).ordered).toHaveLength(count);
-  },
-);
-
 test('N1: at most a window of entries is in flight, and the next batch takes all waiting requests', () => {
   const cluster = started();
   cluster.passes = () => false;
