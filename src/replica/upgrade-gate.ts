@@ -6,6 +6,7 @@ import type { NodeId, Term } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
+import type { StatusReport } from '../wire/report.ts';
 import { peersWithFeature } from './features.ts';
 import type { Clock, Links, Logger, PeerFeature } from './ports.ts';
 
@@ -66,19 +67,24 @@ export class UpgradeGate {
     const upgraded = new Set([self, ...peersWithFeature(this.#feature, this.#deps)]);
     const hasQuorum = isQuorum(epochs.configuration.voters, upgraded);
     if (hasQuorum) this.#upgradedMs = Math.min(this.#upgradedMs, nowMs);
-    const outdated = this.#outdated();
-    if (hasQuorum && (outdated.length === 0 || nowMs - this.#upgradedMs >= GRACE_MS)) return true;
+    const outdated = this.outdated();
+    if (hasQuorum && (outdated.length === 0 || nowMs >= this.graceEndMs)) return true;
     const isWaiting = isNeeded && outdated.length > 0;
     this.#waitingSinceMs = isWaiting ? Math.min(this.#waitingSinceMs, nowMs) : Infinity;
     if (nowMs - this.#waitingSinceMs >= WARN_AFTER_MS) this.#warn(outdated);
     return false;
   }
 
+  /** When the wait for outdated peers ends; Infinity until a quorum is upgraded. */
+  protected get graceEndMs(): number {
+    return this.#upgradedMs + GRACE_MS;
+  }
+
   /**
    * The peers that have not announced the feature. Disconnected peers count too, so that an outage does not open the
    * gate. So do those that this process has never heard, because they may have been down since before its upgrade.
    */
-  #outdated(): readonly NodeId[] {
+  protected outdated(): readonly NodeId[] {
     return [...this.#deps.links.peers()].flatMap(([id, { connected, lastHeardMs, knows }]) => {
       const isAwaited = connected || lastHeardMs !== null || !this.#isClusterNew;
       return isAwaited && knows?.has(this.#feature) === false ? [id] : [];
@@ -97,7 +103,8 @@ export class UpgradeGate {
 export class MeteringGate extends UpgradeGate {
   readonly #machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries' | 'applied'>;
   readonly #clock: Pick<Clock, 'now'>;
-  #hasOpened = false;
+  /** When the gate first opened. */
+  #openedMs = Infinity;
   #term: Term | null = null;
   /** For how long the gate has been open in this term, as of `#checkedMs`. */
   #openInTermMs = 0;
@@ -117,15 +124,25 @@ export class MeteringGate extends UpgradeGate {
   stage(term: Term): MeteringStage {
     if (this.#machine.hasMeteredEntries) return 'required';
     const nowMs = this.#clock.now().monotonicMs;
-    const isOpen = this.isOpen(!this.#hasOpened && this.#machine.applied.index >= FIRST_TERM_ENTRY);
+    const hasOpened = this.#openedMs <= nowMs;
+    const isOpen = this.isOpen(!hasOpened && this.#machine.applied.index >= FIRST_TERM_ENTRY);
     // E6: a leader that restarts gives up its term. Time without an upgraded quorum does not count, because an honest
     // leader cannot begin to meter then.
     if (term !== this.#term) this.#openInTermMs = 0;
-    else if (isOpen && this.#hasOpened) this.#openInTermMs += nowMs - this.#checkedMs;
+    else if (isOpen && hasOpened) this.#openInTermMs += nowMs - this.#checkedMs;
     this.#term = term;
     this.#checkedMs = nowMs;
-    this.#hasOpened ||= isOpen;
-    if (!this.#hasOpened) return 'off';
+    if (isOpen && !hasOpened) this.#openedMs = nowMs;
+    if (!isOpen && !hasOpened) return 'off';
     return this.#openInTermMs > UNMETERED_TERM_MS_MAX ? 'overdue' : 'allowed';
+  }
+
+  status(): Pick<StatusReport, 'upgrade'> {
+    if (this.#machine.hasMeteredEntries || this.graceEndMs === Infinity) return {};
+    const outdated = this.outdated();
+    if (outdated.length === 0) return {};
+    const { monotonicMs, wallMs } = this.#clock.now();
+    const remainingMs = Math.min(this.#openedMs, this.graceEndMs) - monotonicMs;
+    return { upgrade: { outdated, deadlineMs: Math.round(wallMs + remainingMs) } };
   }
 }

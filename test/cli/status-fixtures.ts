@@ -37,6 +37,7 @@ export interface NodeReportOverrides {
   readonly certificateEndMs?: unknown;
   readonly ownClient?: unknown;
   readonly release?: string | undefined;
+  readonly upgrade?: unknown;
   readonly dead?: readonly string[];
   readonly disk?: unknown;
   readonly fetching?: unknown;
@@ -73,6 +74,7 @@ export function report(node: string, said: NodeReportOverrides = {}): NodeReport
         certificateEndMs: said.certificateEndMs,
         ownClient: said.ownClient,
         release: said.release,
+        upgrade: said.upgrade,
         disk: said.disk,
         snapshots: { logFrom: 1, stable: null, fetching: said.fetching ?? null },
         stateDigest: said.digest ?? 'abcdef0123456789',

@@ -288,6 +288,15 @@ describe('status', () => {
     expect(told().join()).not.toContain('release');
   });
 
+  test('A9: the status names the deadline of a node that is not upgraded', () => {
+    const clockMs = Date.UTC(2027, 0, 1);
+    const upgrade = { outdated: ['n4'], deadlineMs: clockMs + 600_000 };
+    const reports = IDS.map((id) => report(id, { clockMs, upgrade }));
+    expect(statusNotes(view(reports), RUN).join()).toContain(
+      'upgrade it by 2027-01-01 00:10:00 UTC',
+    );
+  });
+
   test('W1: the status names nodes that serve no etcd clients, and a client certificate that expires', () => {
     const clockMs = Date.UTC(2027, 0, 1);
     const ownClient = {

@@ -86,3 +86,15 @@ test('A9: voters replace a leader that never meters, and its successor meters', 
   expect(await idle.write()).toBe(1);
   expect(new Set(idle.stages())).toEqual(new Set(['required']));
 });
+
+test('A9: nodes report the deadline of an older peer until the first metered batch', async () => {
+  const idle = await idleCluster((peer) => peer === 'n4');
+  const report = () => idle.cluster.world.node('n2' as NodeId).poll();
+  await idle.skip(20);
+  const { upgrade, clockMs = 0 } = report() ?? {};
+  expect(upgrade?.outdated).toEqual(['n4']);
+  expect(((upgrade?.deadlineMs ?? 0) - clockMs) / MINUTE_MS).toBeCloseTo(40, 0);
+  await idle.skip(40);
+  await idle.write();
+  expect(report()).not.toHaveProperty('upgrade');
+});

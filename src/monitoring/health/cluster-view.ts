@@ -180,7 +180,7 @@ export function isNodeUp(view: ClusterView, id: NodeId): boolean {
   return !view.unanswered.has(id) && isConfirmedByEnoughNodes(view, id, isRecent);
 }
 
-function hasRecentContact(view: ClusterView, id: NodeId): boolean {
+export function hasRecentContact(view: ClusterView, id: NodeId): boolean {
   return isConfirmedByEnoughNodes(view, id, (report) => hasLiveLink(report, id));
 }
 

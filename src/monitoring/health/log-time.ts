@@ -2,7 +2,7 @@
  * N1: detects that the log's time, the timestamp of its entries, is ahead of the nodes' clocks. The log's time never
  * goes back, so if wrong clocks are corrected, it stands still until they have caught up.
  */
-import { formatAge } from '../../base/text.ts';
+import { formatAge, formatUtcTime } from '../../base/text.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 
@@ -23,10 +23,7 @@ export function findLogClockSkew(view: ClusterView): LogClockSkew | null {
 }
 
 export function describeLogClockSkew({ aheadMs, untilMs }: LogClockSkew): string {
-  // The Swedish locale formats dates as ISO 8601 does.
-  const style = { timeZone: 'UTC', dateStyle: 'short', timeStyle: 'medium' } as const;
-  const until = `${new Intl.DateTimeFormat('sv', style).format(untilMs)} UTC`;
-  return `the log's time is ${formatAge(aheadMs)} ahead of the clocks, and stands still until ${until}: no value expires before then, and a value with an earlier expiresAtMs expires at once`;
+  return `the log's time is ${formatAge(aheadMs)} ahead of the clocks, and stands still until ${formatUtcTime(untilMs)}: no value expires before then, and a value with an earlier expiresAtMs expires at once`;
 }
 
 export const LOG_CLOCK_SKEW_ADVICE =
