@@ -19,10 +19,7 @@ export async function openAdminPort(
   log: Logger,
 ): Promise<AdminPort> {
   // Loaded on demand, because most nodes have no admin port.
-  const [{ AdminPort: Port }, { loadDashboardFile: page }] = await Promise.all([
-    import('../monitoring/port/admin-port.ts'),
-    import('../monitoring/port/page.ts'),
-  ]);
+  const { AdminPort: Port } = await import('../monitoring/port/admin-port.ts');
   const options = {
     listen: parseListenAddress(listen, 'the admin port'),
     node: self,
@@ -30,7 +27,7 @@ export async function openAdminPort(
     protocol: genesis.document.protocol,
     address: known.addressOf(self),
   };
-  const admin = new Port(options, { log, page });
+  const admin = new Port(options, { log });
   await admin.listen();
   return admin;
 }

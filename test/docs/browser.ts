@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
 import { findProgram } from './installed.ts';
@@ -18,7 +19,19 @@ export function findBrowser(): string | null {
   return findProgram(...NAMES);
 }
 
-const FLAGS = ['--headless', '--disable-gpu', '--disable-dev-shm-usage', '--no-first-run'];
+export const BROWSER_FLAGS: readonly string[] = [
+  '--headless',
+  '--disable-gpu',
+  '--disable-dev-shm-usage',
+  '--no-first-run',
+  // The browser would otherwise contact its maker's servers.
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+  '--disable-quic',
+  // The browser's sandbox does not work for root.
+  ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+];
 
 interface Answer {
   readonly id?: number;
@@ -76,9 +89,8 @@ export class Browser implements AsyncDisposable {
 
   static async start(program: string, url = 'about:blank'): Promise<Browser> {
     const profile = mkdtempSync(path.join(tmpdir(), 'tangaroa-browser-'));
-    // The browser's sandbox does not work for root, and the pages are our own.
-    const own = ['--no-sandbox', `--user-data-dir=${profile}`, '--remote-debugging-port=0'];
-    const running = spawn(program, [...FLAGS, ...own, url], {
+    const own = [`--user-data-dir=${profile}`, '--remote-debugging-port=0'];
+    const running = spawn(program, [...BROWSER_FLAGS, ...own, url], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     let said = '';

@@ -71,7 +71,7 @@ test('exports for programs', async () => {
 });
 
 test('routes of the admin port', async () => {
-  await using stage = await new AdminPortFixture(() => Promise.resolve(null)).start();
+  await using stage = await new AdminPortFixture().start();
   for (const route of released.routes.split(' ')) {
     const { status } = await fetch(stage.url + route, { method: 'HEAD' });
     expect(`${route} ${status}`).toBe(`${route} 200`);

@@ -21,7 +21,7 @@ import type { ServerSentEventHub } from './event-streams.ts';
 import { checkAdminRequest, SECURITY_HEADERS } from './guard.ts';
 import { METRICS_CONTENT_TYPE } from './exposition.ts';
 import { PrometheusMetrics } from './metrics.ts';
-import type { DashboardFileLoader } from './page.ts';
+import { loadDashboardFiles, type DashboardFile } from './page.ts';
 import { NodeMonitor, type MonitoredNode, type NodeMonitorOptions } from './node-monitor.ts';
 
 export interface AdminPortOptions extends NodeMonitorOptions {
@@ -33,7 +33,6 @@ export interface AdminPortOptions extends NodeMonitorOptions {
 
 export interface AdminPortDeps {
   readonly log: Logger;
-  readonly page: DashboardFileLoader;
 }
 
 /** An idle socket is closed after this time. Event streams are never idle. */
@@ -52,6 +51,7 @@ export class AdminPort {
    * Created only at the first scrape, so that garbage collections are not observed unless somebody reads the metrics.
    */
   #metrics: PrometheusMetrics | null = null;
+  #dashboardFiles: ReadonlyMap<string, DashboardFile> | null = null;
   #openingReason = 'the node is checking its log and its state';
 
   constructor(options: AdminPortOptions, deps: AdminPortDeps) {
@@ -190,8 +190,9 @@ export class AdminPort {
           );
         return events.open(response, request.headers['last-event-id']?.toString() ?? null);
       default: {
-        const file = await this.#deps.page(path);
-        if (file === null) return send(response, 404, TEXT, `there is nothing at ${PATHS}\n`);
+        this.#dashboardFiles ??= await loadDashboardFiles();
+        const file = this.#dashboardFiles.get(path);
+        if (file === undefined) return send(response, 404, TEXT, `there is nothing at ${PATHS}\n`);
         return send(response, 200, file.type, file.content);
       }
     }

@@ -2,7 +2,10 @@
  * The dashboard's page. Its scripts (`src/monitoring/dashboard/`) fill the elements with ids. All links are relative, so
  * that a proxy may serve it below a path.
  */
-export const DASHBOARD_HTML = `<!doctype html>
+
+export const DASHBOARD_SCRIPT = 'monitoring/dashboard/main.js';
+
+export const DASHBOARD_HTML: string = `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -11,7 +14,7 @@ export const DASHBOARD_HTML = `<!doctype html>
 <title>Tangaroa</title>
 <link rel="icon" href="data:,">
 <link rel="stylesheet" href="dashboard.css">
-<script type="module" src="monitoring/dashboard/main.js"></script>
+<script type="module" src="${DASHBOARD_SCRIPT}"></script>
 </head>
 <body>
 <header>

@@ -4,14 +4,12 @@
  * @module-tag long
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { loadDashboardFile, type DashboardFileLoader } from '../../../src/monitoring/port/page.ts';
-import { REPO_ROOT } from '../../../scripts/lib/repository.ts';
-import { findBrowser } from '../../docs/browser.ts';
+import { BROWSER_FLAGS, findBrowser } from '../../docs/browser.ts';
 import { CONFIGURATION, CONTRADICTION } from '../health/reports.ts';
 import { AdminPortFixture } from '../port/admin-port-fixture.ts';
 
@@ -19,21 +17,17 @@ const browser = findBrowser();
 const why = browser === null ? ': SKIPPED, no browser in PATH (apt-get install chromium)' : '';
 const run = promisify(execFile);
 
-/** Scripts are compiled, and this test runs from the sources. */
-const compiled: DashboardFileLoader = async (location) => {
-  if (!location.endsWith('.js')) return loadDashboardFile(location);
-  const content = readFileSync(path.join(REPO_ROOT, 'dist', location), 'utf8');
-  return Promise.resolve({ type: 'text/javascript', content });
-};
-
-const FLAGS = ['--headless', '--disable-gpu', '--disable-dev-shm-usage', '--no-first-run'];
-
 /** The text of the page after some seconds. */
 async function visit(url: string): Promise<string> {
   const profile = mkdtempSync(path.join(tmpdir(), 'tangaroa-browser-'));
   try {
-    const own = ['--no-sandbox', `--user-data-dir=${profile}`];
-    const args = [...FLAGS, ...own, '--virtual-time-budget=5000', '--dump-dom', url];
+    const args = [
+      ...BROWSER_FLAGS,
+      `--user-data-dir=${profile}`,
+      '--virtual-time-budget=5000',
+      '--dump-dom',
+      url,
+    ];
     const { stdout } = await run(browser ?? '', args, { timeout: 120_000 });
     return stdout;
   } finally {
@@ -45,7 +39,7 @@ test.skipIf(browser === null)(
   `it names the leader, and shows names as text, not as HTML${why}`,
   async () => {
     const name = '<img src=x onerror=alert(1)>';
-    const stage = new AdminPortFixture(compiled, 0, name);
+    const stage = new AdminPortFixture(0, name);
     stage.node.configuration = {
       ...CONFIGURATION,
       clients: CONFIGURATION.clients.map((client) => ({ ...client, name })),
@@ -66,7 +60,7 @@ test.skipIf(browser === null)(
 test.skipIf(browser === null)(
   `it says which node lacks a link, if only that node lacks it${why}`,
   async () => {
-    const stage = new AdminPortFixture(compiled);
+    const stage = new AdminPortFixture();
     stage.node.said = { leader: 'node2', missing: { node2: { forMs: 9_000 } } };
     await using running = await stage.start();
     expect(await visit(running.url)).toContain('node1 does not reach node2');
@@ -83,7 +77,7 @@ test.skipIf(browser === null)(
 test.skipIf(browser === null)(
   `its title names the nodes that signed contradictions${why}`,
   async () => {
-    const stage = new AdminPortFixture(compiled);
+    const stage = new AdminPortFixture();
     stage.node.said = { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] };
     await using running = await stage.start();
     expect(await visit(running.url)).toContain('Available, but node3 signed contradictions');

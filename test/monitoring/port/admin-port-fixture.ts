@@ -4,7 +4,6 @@ import { text as readAll } from 'node:stream/consumers';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import { NodeMetrics, summarizeMetrics } from '../../../src/replica/node-metrics.ts';
 import { AdminPort } from '../../../src/monitoring/port/admin-port.ts';
-import type { DashboardFileLoader } from '../../../src/monitoring/port/page.ts';
 import type { MonitoredNode } from '../../../src/monitoring/port/node-monitor.ts';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { clusterViewFromOneNode } from '../../../src/monitoring/health/cluster-view.ts';
@@ -58,8 +57,6 @@ export class FakeMonitoredNode implements MonitoredNode {
   };
 }
 
-const noPage: DashboardFileLoader = () => Promise.resolve(null);
-
 /** An admin port on loopback. Its node is open unless the test says otherwise. */
 export class AdminPortFixture implements AsyncDisposable {
   readonly node: FakeMonitoredNode = new FakeMonitoredNode();
@@ -68,7 +65,7 @@ export class AdminPortFixture implements AsyncDisposable {
   /** `http://127.0.0.1:port` */
   url = '';
 
-  constructor(page: DashboardFileLoader = noPage, port = 0, cluster: string = NAMES.cluster) {
+  constructor(port = 0, cluster: string = NAMES.cluster) {
     this.admin = new AdminPort(
       {
         listen: { host: '127.0.0.1', port },
@@ -78,7 +75,6 @@ export class AdminPortFixture implements AsyncDisposable {
         address: 'n1.example.org:7101',
       },
       {
-        page,
         log: (_level, code, said, detail) => {
           this.log.push(`${code}: ${said}`);
           if (code === 'admin-listening') this.url = `http://${String(detail?.['address'])}`;

@@ -155,7 +155,7 @@ test('answers may not be cached, framed or shared with other sites', async () =>
 test('a port in use is an error that names it', async () => {
   await using stage = await new AdminPortFixture().start();
   const port = Number(new URL(stage.url).port);
-  const second = new AdminPortFixture(undefined, port);
+  const second = new AdminPortFixture(port);
   await expect(second.start()).rejects.toMatchObject({
     code: 'address-in-use',
     message: `the admin port: 127.0.0.1:${port} is taken by another process`,
