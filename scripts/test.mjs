@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
 import process from 'node:process';
 import { Checks } from './test/checks.mjs';
+import { describeMissingTools } from './test/tools.mjs';
 import { root } from './lib/run.mjs';
 
 /** @typedef {import('./test/checks.mjs').Check} Check */
@@ -85,6 +86,7 @@ if (!isAll) delete process.env['NODE_EXTRA_CA_CERTS'];
 // Each `npm run check` tries new values in the properties.
 if (isAll) process.env['TANGAROA_PROPERTY_SEED'] ??= String(randomInt(2 ** 31));
 const checks = new Checks(Number(minutes) * 60_000);
+if (isAll) for (const reason of describeMissingTools()) checks.fail(reason);
 
 /** @param {readonly Check[]} list */
 async function runEach(list) {

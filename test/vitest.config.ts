@@ -5,6 +5,7 @@ import { BUILT_FILES, builtSource } from './checks/built-source.ts';
 import { ResultsFileReporter } from './checks/results-file.ts';
 
 const resultsFile = process.env['TANGAROA_TEST_RESULTS'];
+const requiredTest = process.env['TANGAROA_REQUIRED_TEST'] ?? '';
 
 export default defineConfig(({ mode }) => ({
   root: fileURLToPath(new URL('..', import.meta.url)),
@@ -17,7 +18,9 @@ export default defineConfig(({ mode }) => ({
     tags: [{ name: 'long', description: 'only `npm run check` runs it' }],
     reporters: [
       'default',
-      ...(resultsFile === undefined ? [] : [new ResultsFileReporter(resultsFile)]),
+      ...(resultsFile === undefined
+        ? []
+        : [new ResultsFileReporter(resultsFile, { runsLongTests: mode === 'long', requiredTest })]),
     ],
     // Tests wait for events. This limit ends a test whose event never comes, and is long enough for slow machines.
     testTimeout: 300_000,

@@ -56,6 +56,12 @@ export class Checks {
     if (status !== 0 && output !== '') this.#print(output.trimEnd());
   }
 
+  /** Counts and prints a failure that the caller has found. @param {string} reason */
+  fail(reason) {
+    this.count.failed++;
+    this.#print(`FAILED ${reason}`);
+  }
+
   /** Runs vitest, which prints the failures. @param {Check} check its command takes the names of test files */
   async runTests({ name, args, command }) {
     const directory = mkdtempSync(join(tmpdir(), 'tangaroa-test-'));

@@ -2,20 +2,36 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import process from 'node:process';
-import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
+import type { Reporter, TestCase, TestModule, TestSpecification, Vitest } from 'vitest/node';
 import type { Results } from '../../scripts/test/checks.mjs';
 
 /** Longer than any test may take. A test that blocks its process cannot detect its own timeout. */
 const SILENCE_MS = 10 * 60_000;
 
+interface ReporterOptions {
+  readonly runsLongTests?: boolean;
+  /** The full name of a test. The run fails if that test is skipped or absent. */
+  readonly requiredTest?: string;
+}
+
 export class ResultsFileReporter implements Reporter {
   readonly #path: string;
   readonly #results: Results = { passed: 0, failed: 0, skipped: 0, notRun: [] };
   readonly #running = new Set<string>();
+  readonly #runsLongTests: boolean;
+  /** The required test, until it has run; otherwise empty. */
+  #awaitedTest: string;
+  #selectsByName = false;
   #silence: NodeJS.Timeout | undefined;
 
-  constructor(path: string) {
+  constructor(path: string, { runsLongTests = false, requiredTest = '' }: ReporterOptions = {}) {
     this.#path = path;
+    this.#runsLongTests = runsLongTests;
+    this.#awaitedTest = requiredTest;
+  }
+
+  onInit({ config }: Vitest): void {
+    this.#selectsByName = config.testNamePattern !== undefined;
   }
 
   onTestRunStart(files: readonly Pick<TestSpecification, 'moduleId'>[]): void {
@@ -28,9 +44,11 @@ export class ResultsFileReporter implements Reporter {
   }
 
   onTestCaseResult(test: Pick<TestCase, 'result' | 'tags' | 'fullName'>): void {
-    const { state, errors = [] } = test.result();
-    // `npm test` leaves out the tests tagged `long`, so these do not count as skipped.
-    if (state === 'pending' || (state === 'skipped' && test.tags.includes('long'))) return;
+    const result = test.result();
+    if (result.state === 'pending') return;
+    if (result.state === 'skipped') return this.#countSkipped(test, result.note);
+    const { state, errors = [] } = result;
+    if (test.fullName === this.#awaitedTest) this.#awaitedTest = '';
     this.#results[state]++;
     // The other results are saved when their file ends, because there are thousands.
     if (state !== 'failed') return this.#awaitNextResult();
@@ -51,7 +69,21 @@ export class ResultsFileReporter implements Reporter {
   }
 
   onTestRunEnd(): void {
+    if (this.#awaitedTest !== '') {
+      process.stderr.write(`FAILED the required test did not run: ${this.#awaitedTest}\n`);
+      this.#results.failed++;
+      this.#save();
+    }
     clearTimeout(this.#silence);
+  }
+
+  #countSkipped({ tags, fullName }: Pick<TestCase, 'tags' | 'fullName'>, note?: string): void {
+    // `npm test` leaves out the tests tagged `long`, so these do not count as skipped there.
+    if (!this.#runsLongTests && tags.includes('long')) return;
+    this.#results.skipped++;
+    // `-t` skips all tests with other names, which may be thousands.
+    if (this.#selectsByName) return;
+    process.stderr.write(`skipped: ${fullName}${note === undefined ? '' : ` (${note})`}\n`);
   }
 
   #save(): void {

@@ -5,6 +5,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { findTool } from '../../scripts/test/tools.mjs';
 import { createSystemdNotifier } from '../../src/cli/systemd.ts';
 import type { Logger } from '../../src/replica/ports.ts';
 
@@ -75,8 +76,7 @@ test('a node continues if systemd-notify is missing, and logs this', async () =>
 
 const analyze = (...args: readonly string[]) =>
   spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-/** systemd can analyze unit files offline since version 250. */
-const canJudge = Number(/^systemd (\d+)/u.exec(analyze('--version').stdout ?? '')?.[1]) >= 250;
+const canJudge = findTool('systemd-analyze') !== null;
 
 test.runIf(canJudge)('systemd accepts the unit of the examples, and considers it confined', () => {
   const unit = readFileSync(path.join(REPO_ROOT, 'examples/deploy/tangaroa.service'), 'utf8');

@@ -8,10 +8,10 @@ import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { CONTRADICTION, NODES } from '../monitoring/health/reports.ts';
-import { findProgram } from './installed.ts';
+import { findTool } from '../../scripts/test/tools.mjs';
 import { scrape } from './scraped.ts';
 
-const promtool = findProgram('promtool');
+const promtool = findTool('promtool');
 const why = promtool === null ? ': SKIPPED, no promtool in PATH (apt-get install prometheus)' : '';
 
 /**

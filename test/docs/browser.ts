@@ -10,13 +10,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
-import { findProgram } from './installed.ts';
-
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'chrome', 'microsoft-edge'];
+import { findTool } from '../../scripts/test/tools.mjs';
 
 /** The path of a browser; null if none is installed. */
 export function findBrowser(): string | null {
-  return findProgram(...NAMES);
+  return findTool('chromium');
 }
 
 export const BROWSER_FLAGS: readonly string[] = [

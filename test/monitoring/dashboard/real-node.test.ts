@@ -31,6 +31,7 @@ test('a node serves every module that the page imports, and no other file of the
   expect(served.sort()).toEqual(needed.toSorted());
 });
 
+// `.ci/run` requires this test by its name.
 test('a browser shows four nodes on the dashboard', async ({ skip }) => {
   const program = findBrowser() ?? skip('no browser in PATH: apt-get install chromium');
   await using browser = await Browser.start(program);
