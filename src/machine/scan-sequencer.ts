@@ -16,12 +16,22 @@ import { PREFETCH_ROWS, type PrefetchedScan } from './scan-prefetcher.ts';
  * end there in 0.6.0, so a replay takes an order that a node of that release could have taken.
  */
 const PAGE_BYTES = 131_072;
+/**
+ * At the end of a range, LevelDB answers without the disk, and in 0.6.0 after this many microtasks. A command's other
+ * promises advance meanwhile, which decides the order of its writes. So these numbers must never change either.
+ */
+const MICROTASKS_AT_END = { read: 4, closeAfter: { 'last-rows': 7, 'empty-page': 5 } } as const;
 
 declare function setImmediate(callback: () => void): unknown;
 
 /** Resolves when all pending promise callbacks have run. It reads no clock, and built-in machines never need it. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
+}
+
+async function afterMicrotasks<T>(count: number, value: T): Promise<T> {
+  for (let left = count; left > 0; left--) await Promise.resolve();
+  return value;
 }
 
 function never(): Promise<never> {
@@ -35,8 +45,8 @@ class PageReader {
   /** The rest of the last batch, in descending order. */
   #rest: DatabaseRow[] = [];
   #closed: Promise<void> | null = null;
-  /** Whether a page has reached the end of the range. The scan then waits for nothing more. */
-  isExhausted = false;
+  /** A scan ends with an empty page. Once a page has reached the end of the range, the scan needs the disk no more. */
+  progress: 'reading' | 'last-rows' | 'empty-page' = 'reading';
 
   constructor({ iterator, first }: PrefetchedScan) {
     this.#iterator = iterator;
@@ -51,7 +61,7 @@ class PageReader {
       this.#first = null;
       const row = this.#rest.pop();
       if (row === undefined) {
-        this.isExhausted = true;
+        this.progress = page.length > 0 ? 'last-rows' : 'empty-page';
         break;
       }
       page.push(row);
@@ -100,10 +110,15 @@ export class ScanSequencer {
     const pages = new PageReader(begin());
     this.#scans.push(pages);
     const iterator: DatabaseIterator = {
-      nextv: async (size) => (pages.isExhausted ? [] : this.#enqueue(() => pages.read(size))),
-      close: async () => {
-        if (pages.isExhausted) void this.#watch(pages.close());
-        else await this.#enqueue(() => pages.close());
+      nextv: (size) => {
+        if (pages.progress === 'reading') return this.#enqueue(() => pages.read(size));
+        pages.progress = 'empty-page';
+        return afterMicrotasks(MICROTASKS_AT_END.read, []);
+      },
+      close: () => {
+        if (pages.progress === 'reading') return this.#enqueue(() => pages.close());
+        void this.#watch(pages.close());
+        return afterMicrotasks(MICROTASKS_AT_END.closeAfter[pages.progress], undefined);
       },
     };
     return { iterator, first: iterator.nextv(PREFETCH_ROWS) };

@@ -104,10 +104,10 @@ test('A1: nodes agree on writes that a raw state machine has not awaited', async
 
 test('A1: logs of 0.6.0 replay as on a node of that release whose LevelDB answered in the order of the calls', async () => {
   const lines = [];
-  for (let seed = 0; seed < 40; seed++)
+  for (let seed = 0; seed < 100; seed++)
     lines.push(await replay(randomLog(seed), MACHINES.custom, randomDisk(seed)));
-  // 627cba8d computes this digest. If it changes, nodes of different releases diverge.
+  // 627cba8d computes this digest on LevelDB. If it changes, nodes of different releases diverge.
   expect(sha256(utf8(lines.join()))).toBe(
-    'f2d6302e50a45c3823abe93aae54f436d690ddc74d043553d13e65f2a46e0c8c',
+    '6e1889f56a710381c19ba4923ab15424b0ad1f86b734bb4436c87b9cbd855607',
   );
 });

@@ -20,6 +20,8 @@ export type Program =
   | readonly ['get' | 'put' | 'delete', key: string]
   | readonly ['throw']
   | readonly ['wait', microtasks: number]
+  /** Leaves a trace in each microtask, while the program continues. */
+  | readonly ['start', microtasks: number]
   /** Leaves the loop after `rows` rows, and runs `body` at the second one. */
   | readonly ['scan', prefix: string, rows: number, body: Program]
   /** Calls `next` several times at once, and never closes the scan. */
@@ -43,11 +45,12 @@ function randomProgram(random: Random, depth: number): Program {
     );
     return [random.pick(['sequence', 'all', 'allSettled', 'race', 'any'] as const), parts];
   }
-  const kind = random.below(16);
+  const kind = random.below(19);
   if (kind < 7) return ['scan', prefix, random.pick([1, 3, 70, 999]), randomProgram(random, 0)];
   if (kind < 10) return [random.pick(['pull', 'abandon'] as const), prefix, random.between(1, 9)];
   if (kind < 14)
     return [random.pick(['get', 'put', 'delete'] as const), `${prefix}${random.between(1, 5)}`];
+  if (kind > 15) return ['start', random.below(80)];
   return kind === 14 ? ['wait', random.below(80)] : ['throw'];
 }
 
@@ -86,6 +89,10 @@ async function run(program: Program, state: Store, trace: string[]): Promise<unk
     case 'wait':
       for (let left = program[1]; left > 0; left--) await Promise.resolve();
       return trace.push('waited');
+    case 'start':
+      return void (async () => {
+        for (let left = program[1]; left > 0; left--) trace.push(await Promise.resolve('.'));
+      })();
     case 'scan': {
       let rows = 0;
       for await (const [key, value] of list(program[1])) {
