@@ -4,7 +4,7 @@ import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { RequestBudget } from './budget.ts';
 import { encodeCustomMachineResult } from './custom-encoding.ts';
-import { encodeError } from './error-result.ts';
+import { encodeError, readErrorCode } from './error-result.ts';
 import { ReadBytesExceeded, type RawContext, type RawMachine, type RawStore } from './raw.ts';
 
 interface Trial {
@@ -62,7 +62,8 @@ function isSame(a: Trial, b: Trial): boolean {
 
 /**
  * The first two runs are both charged, because stored logs depend on that. So the second has less of each budget, and
- * may differ for that reason alone. Then each run is repeated with the budget that it had, and the first one counts.
+ * may differ for that reason alone. If it is `busy`, the client repeats the command. Otherwise each run is repeated with
+ * the budget that it had, and the first one counts.
  */
 async function applyChecked(
   machine: RawMachine,
@@ -77,8 +78,7 @@ async function applyChecked(
     try {
       return await attempt(machine, command, context);
     } catch (error) {
-      // The client repeats a `busy` command, so that answer can stand.
-      if (!(error instanceof ReadBytesExceeded) || error.code === 'busy') throw error;
+      if (!(error instanceof ReadBytesExceeded)) throw error;
       context.undo();
       return { result: encodeError(error.code), writes: new Uint8Array() };
     }
@@ -87,7 +87,7 @@ async function applyChecked(
   const first = await attempt(machine, command, context);
   const beforeSecond = budget.savepoint();
   const second = await repeat(beforeSecond);
-  if (isSame(first, second)) return second.result;
+  if (isSame(first, second) || readErrorCode(second.result) === 'busy') return second.result;
   const afterSecond = budget.savepoint();
   const isDeterministic =
     isSame(second, await repeat(beforeSecond)) && isSame(first, await repeat(beforeFirst));

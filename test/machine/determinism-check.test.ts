@@ -58,15 +58,20 @@ test.for([
   ['the bytes of a reserve', ['8 large'], '2 large'],
   ['the reads of a reserve', Array<string>(4).fill('4096 none'), '600 none'],
   ['the reads of an entry', Array<string>(4).fill('3400 none'), '4000 none'],
-  ['the bytes of a command', ['0 none'], '201 large'],
-] as const)('A4: a command passes if %s suffice for only one run', async ([, before, command]) => {
-  expect(new Set(await runChecked(read, [...before], [command]))).toEqual(new Set(['ok']));
+] as const)('A4: a command is busy if %s suffice for only one run', async ([, before, command]) => {
+  expect(await runChecked(read, [...before], [command])).toEqual([
+    ...before.map(() => 'ok'),
+    'busy',
+  ]);
+  expect(await runChecked(read, [command])).toEqual(['ok']);
+});
+
+test('A4: a command passes if its own limit of bytes suffices for only one run', async () => {
+  expect(await runChecked(read, ['201 large'])).toEqual(['ok']);
 });
 
 test('A4: two runs are charged, as in the logs of 0.6.0', async () => {
   expect(await runChecked(read, ['8 large', '1 large'])).toEqual(['ok', 'busy']);
-  const [alice, bob] = [Array<string>(4).fill('4096 none'), ['600 none', '1 none']];
-  expect((await runChecked(read, alice, bob)).slice(-2)).toEqual(['ok', 'busy']);
 });
 
 test.for([
@@ -83,9 +88,9 @@ test('A4: a command that is not deterministic is rejected near a limit, too', as
   let runs = 0;
   const apply: Machine['apply'] = async (command, context) => {
     await read(command, context);
-    if (context.client.id === BOB) context.state.put('runs', `${runs++}`);
+    context.state.put('runs', `${runs++}`);
   };
-  expect(await runChecked(apply, ['8 large'], ['2 large'])).toEqual(['ok', 'not-deterministic']);
+  expect(await runChecked(apply, ['201 large'])).toEqual(['not-deterministic']);
 });
 
 test('A4: a scan and a transaction of the key-value service pass if their bytes suffice for only one run', async () => {
