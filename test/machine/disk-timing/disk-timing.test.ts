@@ -26,7 +26,7 @@ function logOf(...commands: Command[]): Log {
 }
 
 const NOTHING: Program = ['wait', 0];
-const list = (prefix: string, body = NOTHING): Program => ['scan', prefix, 999, body];
+const list = (prefix: string, body: Program = NOTHING): Program => ['scan', prefix, 999, body];
 const BOTH = [list('large/'), list('small/')];
 /** Leaves enough to open two scans, and to read a few rows. */
 const MOST_STEPS = limits.commandStepsMax - 140;

@@ -143,7 +143,7 @@ function spending(machine: RawMachine): RawMachine {
 }
 
 const answerRaw: RawMachine['query'] = (command, { state }) =>
-  answer(command.subarray(1), state as Store).catch((error: Error) => {
+  answer(command.subarray(1), state as RawStore).catch((error: Error) => {
     if (error instanceof ReadBytesExceeded) throw error;
     return utf8(error.message);
   });
