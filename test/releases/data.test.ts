@@ -3,7 +3,7 @@
  *
  * The released programs wrote the directories, in clusters of one node. Their keys are those of `testSecretKey`, and
  * are not stored. Each directory is in an archive from `tar -czf`, because a database is not text. From c985bc1 on,
- * the key-value nodes were killed after a backup and one more write, and hold a value that has expired since.
+ * the key-value nodes were killed after a backup and further writes, and hold a value that has expired since.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync } from 'node:fs';
@@ -74,13 +74,14 @@ test.for([
   ['c985bc1', LATEST, true],
   ['2d4acdb', LATEST, true],
   ['f3f6781', LATEST, true],
+  ['627cba8', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
   expect(await readAndWrite(cluster.directory, records)).toBe(canExpire);
 });
 
-test.for(['c985bc1', '2d4acdb', 'f3f6781'])(
+test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8'])(
   'the log of %s replays to its state',
   LONG,
   async (release) => {
@@ -121,7 +122,7 @@ async function useEtcdData(release: string): Promise<void> {
   expect(await call('kv/range', { ...all, count_only: true })).toMatchObject({ count: '1' });
 }
 
-for (const release of ['d914c6d', 'c985bc1', '2d4acdb', 'f3f6781']) {
+for (const release of ['d914c6d', 'c985bc1', '2d4acdb', 'f3f6781', '627cba8']) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
   test(`a backup that ${release} made`, options, () => restoreBackup(release));

@@ -1,5 +1,5 @@
 /**
- * Upgrades four nodes of the last release to this build, as docs/upgrading.md says, while clients of both use them.
+ * Upgrades four nodes of an earlier release to this build, as docs/upgrading.md says, while clients of both use them.
  *
  * @module-tag long
  */
@@ -19,7 +19,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import type { TangaroaError } from '../../src/client/errors.ts';
 import * as thisLibrary from '../../src/library/index.ts';
 import { RELEASE } from '../../src/platform/release.ts';
-import { buildLastRelease, type Release } from './last-release.ts';
+import { buildRelease, type Release } from './build-release.ts';
 
 const THIS_BUILD: Release = { version: RELEASE, program: CLI_MAIN_PATH, library: thisLibrary };
 /** No operation may fail, however busy the machine is. */
@@ -119,15 +119,19 @@ async function underLoad(workloads: readonly Workload[], step: () => Promise<voi
   await Promise.all([...loops, step().finally(() => (isOver = true))]);
 }
 
-test(
-  'a rolling upgrade with kills loses no write, and the releases never diverge',
+test.for([
+  ['0.6.0', 'matches a replay of the log'],
+  // A9: the upgrade alone begins the metering, so this release then refuses the log.
+  ['0.5.0', 'format 5'],
+] as const)(
+  'a rolling upgrade from %s with kills loses no write, and the releases never diverge',
   { timeout: 1_200_000 },
-  async () => {
-    using last = await buildLastRelease();
+  async ([version, earlierAudit]) => {
+    using earlier = await buildRelease(version);
     const flags = ['old:writer', 'new:writer', 'reader:reader', 'admin:admin'].map(
       (client) => `--client=${client}`,
     );
-    await using cluster = await RealCluster.make(4, flags, last.program);
+    await using cluster = await RealCluster.make(4, flags, earlier.program);
     const running = new Map<string, Release>();
     const start = async (id: string, release: Release): Promise<void> => {
       running.set(id, release);
@@ -141,11 +145,11 @@ test(
       const applied = async () => (await reports()).get(id as never)?.applied.index ?? 0;
       await expect.poll(applied, POLL).toBeGreaterThanOrEqual(committed);
     };
-    await Promise.all(cluster.nodes.map((id) => start(id, last)));
+    await Promise.all(cluster.nodes.map((id) => start(id, earlier)));
 
     const open = async ({ library }: Release, name: string) =>
       library.openClient(await library.readCluster(cluster.directory, name));
-    await using oldClient = await open(last, 'old');
+    await using oldClient = await open(earlier, 'old');
     await using newClient = await open(THIS_BUILD, 'new');
     const workloads = [new Workload(oldClient, 'old'), new Workload(newClient, 'new')];
 
@@ -193,11 +197,14 @@ test(
     for (const id of cluster.nodes) {
       const { code, out } = await cluster.run(['audit', cluster.dataDirectory(id)]);
       expect([code, out]).toEqual([0, expect.stringContaining('matches a replay of the log')]);
-      // A9: the upgrade alone has begun the metering, so the last release refuses the log.
-      const old = spawnSync(process.execPath, [last.program, 'audit', cluster.dataDirectory(id)], {
-        encoding: 'utf8',
-      });
-      expect(old.stdout + old.stderr).toContain('format 5');
+      const old = spawnSync(
+        process.execPath,
+        [earlier.program, 'audit', cluster.dataDirectory(id)],
+        {
+          encoding: 'utf8',
+        },
+      );
+      expect(old.stdout + old.stderr).toContain(earlierAudit);
     }
   },
 );
@@ -205,5 +212,5 @@ test(
 test('without the Git history, the upgrade fails and says why', async () => {
   const copy = mkdtempSync(path.join(tmpdir(), 'tangaroa-no-history-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
-  await expect(buildLastRelease(copy)).rejects.toThrow('cannot run without the Git history');
+  await expect(buildRelease('0.6.0', copy)).rejects.toThrow('cannot run without the Git history');
 });

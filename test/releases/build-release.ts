@@ -1,4 +1,4 @@
-/** Builds the last release from the Git history, with the packages of its own lock file. */
+/** Builds a release from the Git history, with the packages of its own lock file. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -6,9 +6,9 @@ import path from 'node:path';
 import { root, run } from '../../scripts/lib/run.mjs';
 import type * as Library from '../../src/library/index.ts';
 
-export const LAST_RELEASE = {
-  version: '0.5.0',
-  commit: 'f3f67818aaae6975504f1188f601d857a8a636ea',
+const COMMITS = {
+  '0.5.0': 'f3f67818aaae6975504f1188f601d857a8a636ea',
+  '0.6.0': '627cba8dc48523d7089a74bd97c314d7280c33bb',
 };
 
 export interface Release {
@@ -19,14 +19,17 @@ export interface Release {
 }
 
 /** @throws Error if the repository lacks the release's commit, or the build fails */
-export async function buildLastRelease(repository = root): Promise<Release & Disposable> {
-  const { version, commit } = LAST_RELEASE;
+export async function buildRelease(
+  version: keyof typeof COMMITS,
+  repository = root,
+): Promise<Release & Disposable> {
+  const commit = COMMITS[version];
   const found = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository });
   if (found.status !== 0)
     throw new Error(
       `this test cannot run without the Git history, because it builds release ${version} from commit ${commit}: use a full clone, or run git fetch --unshallow`,
     );
-  const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-last-release-'));
+  const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-release-build-'));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const step = async (cwd: string, program: string, ...args: string[]): Promise<void> => {
     const { status, output } = await run(program, args, { cwd });
