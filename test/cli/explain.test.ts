@@ -53,8 +53,8 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   expect(unknownOf([...logged, ...SUSPECT_REASONS])).toEqual([]);
 
   const named = [...sourceOf('docs').matchAll(/`([a-z]+(?:-[a-z]+)+)`/gu)];
-  // These are names of attacks, reports and changes. The other exceptions come from RFC 9266, etcdctl, transactions
-  // and outcomes.
+  // These are names of attacks, reports and changes. The other exceptions come from RFC 9266, etcdctl, transactions,
+  // outcomes and Debian.
   const names = sourceOf(
     'scripts/sim/simulator',
     'scripts/attack',
@@ -62,7 +62,15 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'test/scenario/files',
     'src/client/admin',
   );
-  const others = ['tls-exporter', 'tangaroa-encryption', 'make-mirror', 'not-equal', 'not-applied'];
+  const others = [
+    'tls-exporter',
+    'tangaroa-encryption',
+    'make-mirror',
+    'not-equal',
+    'not-applied',
+    'systemd-analyze',
+    'util-linux',
+  ];
   const left = named
     .map(([, word = '']) => word)
     .filter((word) => !others.includes(word) && !names.includes(`'${word}'`));
