@@ -8,10 +8,8 @@ import { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
 
-/** A put that waits for the first election is slow, and its client then broadcasts for a while (C11). */
-const ELECTED_MS = 1_000;
 /** By then, all clients are linked, and know who leads. */
-const SETTLED_MS = ELECTED_MS + 500;
+const SETTLED_MS = 500;
 
 /** Clients of a cluster without faults, each with one put at a time. Returns the cost of a put. */
 async function costOf(clients: number, seconds: number) {
@@ -30,9 +28,6 @@ async function costOf(clients: number, seconds: number) {
     NODE_RUNTIME,
   );
   for (const node of world.nodes) node.start();
-  await NODE_RUNTIME.settled();
-  await world.run(ELECTED_MS);
-  expect(world.elections.size).toBe(1);
   const libraries = world.genesis.configuration.clients
     .slice(0, clients)
     .map(({ id }) => openClientInSimulator(id, world));

@@ -119,7 +119,11 @@ export class SimDisk {
 
   iterator(range: Range): SeekingIterator {
     const level: { iterator(options: Range): SeekingIterator } = this.#level;
-    return unevenIterator(level.iterator(range), this.#options.readTiming);
+    const iterator = level.iterator(range);
+    // All nodes start at time 0, and draw random numbers in the order in which they have read their empty disks. That
+    // order must stay fixed, because tests, lessons and links to the playground name seeds.
+    if (this.#scheduler.nowMs === 0) return iterator;
+    return unevenIterator(iterator, this.#options.readTiming);
   }
 
   async write(operations: readonly Operation[], sync: boolean, session: number): Promise<void> {
