@@ -154,3 +154,19 @@ test('W2 to W5: the machine and a simple model agree at every remaining revision
     { numRuns: 60 },
   );
 });
+
+test('W2: a range deletes the keys that its transaction has created last, as in earlier releases', async () => {
+  const etcd = await EtcdMachineFixture.open();
+  const model = new EtcdModel();
+  const commands = [
+    txn([put('d', 'x'), put('c', 'x')]),
+    txn([put('b', 'x'), put('c', 'y'), put('a', 'x'), { type: 'delete', keys: range('a', null) }]),
+  ];
+  await etcd.runAll(commands);
+  for (const each of commands) model.apply(each, 0);
+  const { writes } = await etcd.ask({ type: 'history', from: { revision: 3, place: 0 } });
+  const events = writes.map(itemOf);
+  const deleted = events.filter(({ value }) => value === null).map(({ key }) => key);
+  expect(deleted).toEqual(['c', 'd', 'b', 'a']);
+  expect(model.events[3]).toEqual(events);
+});

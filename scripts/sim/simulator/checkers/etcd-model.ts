@@ -146,7 +146,10 @@ export function runEtcdModelOperation(
         return put(one);
       case 'delete': {
         const previous = within(items, one.keys);
-        for (const { key } of previous) write(etcdDeletionEvent(key, revision));
+        // W2: keys that this transaction has created come last.
+        const older = previous.filter(({ key }) => before.has(key));
+        const created = events.filter((item) => !before.has(item.key) && previous.includes(item));
+        for (const { key } of [...older, ...created]) write(etcdDeletionEvent(key, revision));
         const shown = one.isCurious === true ? previous : [];
         return { type: 'delete', deleted: previous.length, previous: shown };
       }
