@@ -34,6 +34,8 @@ export interface AttackerSetup {
 
 export type AttackerRequest =
   | ({ readonly type: 'prepare' } & AttackerSetup)
+  /** Restarts a member that leads, but should attack as a follower. */
+  | { readonly type: 'restart'; readonly id: string }
   | { readonly type: 'attack' }
   /** Fails if the script has thrown an error, as do all later requests. */
   | { readonly type: 'check' }
@@ -44,6 +46,7 @@ export type AttackerRequest =
 const CLOSE_MS = 90_000;
 
 interface Attacker {
+  readonly members?: TraitorMembers;
   readonly begin: () => void;
   readonly cease: () => Promise<void>;
 }
@@ -81,6 +84,7 @@ async function prepare(setting: AttackerSetup): Promise<void> {
       const members = new TraitorMembers(captured, attack, deps);
       await members.start();
       attacker = {
+        members,
         begin: () => (isOn = true),
         cease: async () => {
           isOn = false;
@@ -149,6 +153,8 @@ serveParent(async (request: AttackerRequest): Promise<unknown> => {
   switch (request.type) {
     case 'check':
       return null;
+    case 'restart':
+      return attacker.members?.restart(request.id);
     case 'attack':
       attacker.begin();
       return null;

@@ -1,4 +1,5 @@
 /** Members that the attacker controls. They run the project's own node, with attacks around its core and links. */
+import { assert } from '../../../src/base/assert.ts';
 import { Random } from '../../../src/base/random.ts';
 import { errorText } from '../../../src/base/text.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
@@ -6,7 +7,7 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../src/crypto/sign.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import type { Links } from '../../../src/replica/ports.ts';
-import { startNode, type NodeDeps } from '../../../src/server/node.ts';
+import { startNode, type NodeDeps, type RunningNode } from '../../../src/server/node.ts';
 import {
   raftReplicaFactory,
   tangaroaReplicaFactory,
@@ -59,6 +60,7 @@ const realTime: AttackScheduler = {
 export class TraitorMembers {
   readonly #members: readonly (Member & CompromisedMember)[];
   readonly #notes: AttackRecorder;
+  readonly #running = new Map<string, RunningNode>();
 
   constructor(
     captured: readonly CompromisedMember[],
@@ -79,9 +81,19 @@ export class TraitorMembers {
     await Promise.all(this.#members.map((member) => this.#run(member)));
   }
 
+  /** Stops a member and starts it again. A leader first hands over to another node. */
+  async restart(id: string): Promise<void> {
+    const member = this.#members.find((each) => each.id === id);
+    assert(member !== undefined, `the attacker controls ${id}`);
+    await this.#running.get(id)?.stop();
+    member.traitor.ended();
+    await this.#run(member);
+  }
+
   async #run(member: Member & CompromisedMember): Promise<void> {
     const { directory, compose } = member;
     const node = await startNode({ directory }, { log: () => undefined, compose });
+    this.#running.set(member.id, node);
     node.stopped.catch((error: unknown) => this.#onStopped(member, error));
   }
 
