@@ -164,6 +164,15 @@ test.each([
   expect(unnoticed.filter((at) => !isPadding(at))).toEqual([]);
 });
 
+test('a journal with the content of a manifest is damaged, although its checksums are right', async () => {
+  await live([['a', '1']]);
+  await live();
+  fs.copyFileSync(newest(MANIFEST), newest(JOURNAL));
+  const damage = expect.stringMatching(/\.log differs/u);
+  expect(await checkDatabase(inLog(), { hasJournals: true })).toEqual({ damage });
+  expect(await live()).toEqual({ records: { a: '1' }, damage });
+});
+
 describe('a damaged table', () => {
   test.each<[string, (table: Buffer) => unknown, number]>([
     ['the length of a key, at which LevelDB aborts', (table) => (table[1] = 1), 1],

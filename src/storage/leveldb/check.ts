@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readJournal, recordsOfWrite } from './journal.ts';
+import { readJournal, recordCountOf, recordsOfWrite } from './journal.ts';
 import type { LevelRecord } from './encoding.ts';
 import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type NumberedFile } from './files.ts';
 import { readManifest } from './manifest.ts';
@@ -66,8 +66,9 @@ export async function checkDatabase(
   for (const { name, number } of journals) {
     if (!hasJournals || number < manifest.journal) continue;
     for (const write of readJournal(await read(name)).writes) {
-      if (!write.isIntact) return differs(name);
-      for (const record of recordsOfWrite(write)) {
+      const records = recordsOfWrite(write);
+      if (!write.isIntact || records.length !== recordCountOf(write)) return differs(name);
+      for (const record of records) {
         if (record.sequence !== (next ?? record.sequence)) return differs(name);
         next = record.sequence + 1;
         if (key !== undefined && record.key.equals(key)) consider(record);

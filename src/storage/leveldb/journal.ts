@@ -3,6 +3,7 @@ import {
   findChecksummedEnd,
   LevelDbDecoder,
   maskedCrc32c,
+  nullOnRangeError,
   RECORD_TYPE,
   wellFormedPrefix,
   type LevelRecord,
@@ -74,15 +75,24 @@ function* fragmentsOf(file: Buffer): Generator<Fragment, void, undefined> {
   }
 }
 
-/** The records of a write (LevelDB's db/write_batch.cc), as far as they can be decoded. */
+/** The number of records that a write announces, or null if it is too short for that. */
+export function recordCountOf({ bytes }: JournalWrite): number | null {
+  return nullOnRangeError(() => bytes.readUInt32LE(8));
+}
+
+/**
+ * The records of a write (LevelDB's db/write_batch.cc), as far as they can be decoded. An intact write with a wrong
+ * count has none: it belongs to another kind of file, such as a manifest.
+ */
 export function recordsOfWrite(write: JournalWrite): readonly LevelRecord[] {
-  return wellFormedPrefix(decodeWrite(write));
+  const records = wellFormedPrefix(decodeWrite(write));
+  return write.isIntact && records.length !== recordCountOf(write) ? [] : records;
 }
 
 function* decodeWrite({ bytes, isIntact }: JournalWrite): Generator<LevelRecord, void, undefined> {
   const write = new LevelDbDecoder(bytes);
   let sequence = write.uint(8);
-  // The count of records is not needed.
+  // Skip the count of records, which may be damaged.
   write.take(4);
   while (!write.isAtEnd) {
     const isDeletion = write.uint(1) === RECORD_TYPE.deletion;
