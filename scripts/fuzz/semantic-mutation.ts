@@ -130,7 +130,9 @@ class MessageRebuilder {
     const { clusterId, sign } = this.#keys;
     const signed =
       secret === null ? signature : sign(signingBytes(clusterId, said.client, said), secret);
-    return makeRequest(said, signed, commands, this.#context);
+    const request = makeRequest(said, signed, commands, this.#context);
+    if (secret !== null) this.#keys.onRequestSigned?.(request.digest);
+    return request;
   }
 
   #sign<S extends NodeStatement>(signed: Signed<S>): Signed<S> {

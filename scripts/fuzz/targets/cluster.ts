@@ -18,10 +18,18 @@ const TRAITOR = 'n1';
 const STORM_MS = 700;
 
 /** Changes `share` of 256 frames. The seed determines how. */
-function meddler(share: number, seed: number): (frame: Uint8Array) => Uint8Array {
+function meddler(
+  world: SimCluster,
+  share: number,
+  seed: number,
+): (frame: Uint8Array) => Uint8Array {
   const { context, stolenKeys } = otherFuzzCluster();
   const random = new Random(seed);
-  const lie = semanticMutation(context, stolenKeys);
+  const lie = semanticMutation(context, {
+    ...stolenKeys,
+    // Nodes are right to execute what the fuzzer signs with the faulty client's key.
+    onRequestSigned: (digest) => world.checkers.requests.asked(digest, 'a request of the fuzzer'),
+  });
   const seen: Uint8Array[] = [];
   return (frame) => {
     if (seen.length < 400) seen.push(frame);
@@ -37,11 +45,12 @@ function meddler(share: number, seed: number): (frame: Uint8Array) => Uint8Array
 /** The first byte is the share of frames that are changed; the others are the seed. */
 async function run(input: Uint8Array): Promise<FuzzVerdict> {
   const [share = 0, ...seed] = input.subarray(0, 5);
+  const world = new SimCluster(otherClusterPlan(), new Random(7), NODE_RUNTIME);
   const meddle = meddler(
+    world,
     share,
     seed.reduce((sum, byte) => 256 * sum + byte, 0),
   );
-  const world = new SimCluster(otherClusterPlan(), new Random(7), NODE_RUNTIME);
   const { network } = world;
   const send = network.send.bind(network);
   network.send = (from, to, frame) => send(from, to, from === TRAITOR ? meddle(frame) : frame);
