@@ -168,7 +168,7 @@ test('a journal with the content of a manifest is damaged, although its checksum
   await live([['a', '1']]);
   await live();
   fs.copyFileSync(newest(MANIFEST), newest(JOURNAL));
-  const damage = expect.stringMatching(/\.log differs/u);
+  const damage = expect.stringMatching(/\.log differs/u) as string;
   expect(await checkDatabase(inLog(), { hasJournals: true })).toEqual({ damage });
   expect(await live()).toEqual({ records: { a: '1' }, damage });
 });
