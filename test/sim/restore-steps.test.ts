@@ -52,6 +52,13 @@ async function snapshotOf(state: number, store: MemoryPartStore): Promise<Snapsh
   return { header, stateDigest: digest(Uint8Array.of(state)), bytes: 0, parts };
 }
 
+/** A disk varies its reads only after time 0. */
+function unevenDisk(): SimDisk {
+  const scheduler = new VirtualTimeScheduler();
+  scheduler.skip(1);
+  return new SimDisk(scheduler, { syncMs: () => 0, readTiming: new Random(1) });
+}
+
 test('K6: a crash while a state is replaced leaves the old one, the new one, or none', async () => {
   const store = new MemoryPartStore();
   const manifest = await snapshotOf(2, store);
@@ -60,10 +67,7 @@ test('K6: a crash while a state is replaced leaves the old one, the new one, or 
   const none: DiskImage = [];
   let writes = Infinity;
   for (let lost = 0; lost < writes; lost++) {
-    const disk = new SimDisk(new VirtualTimeScheduler(), {
-      syncMs: () => 0,
-      readTiming: new Random(1),
-    });
+    const disk = unevenDisk();
     await disk.load(before);
     const database = disk.open();
     expect(await restoreState(manifest, digest(Uint8Array.of(2)), { database, store })).toBe(true);
@@ -86,10 +90,7 @@ function isSame(one: DiskImage, other: DiskImage): boolean {
 test('K6: the etcd server knows of a new state as soon as it can read it, before any message says so', async () => {
   const store = new MemoryPartStore();
   const manifest = await snapshotOf(2, store);
-  const disk = new SimDisk(new VirtualTimeScheduler(), {
-    syncMs: () => 0,
-    readTiming: new Random(1),
-  });
+  const disk = unevenDisk();
   await disk.load(imageOf(1));
   const database = disk.open();
   const progress = new NodeProgressFeed({

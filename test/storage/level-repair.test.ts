@@ -11,6 +11,7 @@ import { openNodeDatabase, writeDamageMarker } from '../../src/storage/databases
 import { checkDatabase } from '../../src/storage/leveldb/check.ts';
 import { crc32c } from '../../src/storage/leveldb/encoding.ts';
 import { copyDatabaseFiles } from '../../src/storage/leveldb/files.ts';
+import { recordsOfWrite } from '../../src/storage/leveldb/journal.ts';
 import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
@@ -172,6 +173,21 @@ test('a journal with the content of a manifest is damaged, although its checksum
   expect(await checkDatabase(inLog(), { hasJournals: true })).toEqual({ damage });
   expect(await live()).toEqual({ records: { a: '1' }, damage });
 });
+
+test.each([
+  { count: 1, isIntact: true, kept: 1 },
+  { count: 2, isIntact: true, kept: 0 },
+  { count: 2, isIntact: false, kept: 1 },
+])(
+  'a write of one record that announces $count yields $kept (intact: $isIntact)',
+  ({ count, isIntact, kept }) => {
+    const header = Buffer.alloc(12);
+    header.writeUInt32LE(count, 8);
+    const deletion = Buffer.of(0, 1, 97);
+    const bytes = Buffer.concat([header, deletion]);
+    expect(recordsOfWrite({ bytes, isIntact })).toHaveLength(kept);
+  },
+);
 
 describe('a damaged table', () => {
   test.each<[string, (table: Buffer) => unknown, number]>([
