@@ -154,7 +154,8 @@ serveParent(async (request: AttackerRequest): Promise<unknown> => {
     case 'check':
       return null;
     case 'restart':
-      return attacker.members?.restart(request.id);
+      if (attacker.members === undefined) throw new Error('an outsider has no node to restart');
+      return attacker.members.restart(request.id);
     case 'attack':
       attacker.begin();
       return null;
