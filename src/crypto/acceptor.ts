@@ -2,12 +2,12 @@
 import { assert } from '../base/assert.ts';
 import type { ClusterId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import {
-  LINK_NONCE_BYTES,
   PROTOCOL_VERSION,
   type HandshakeAnswerFrame,
   type ChallengeFrame,
   type HandshakeFrame,
   type HelloFrame,
+  type LinkSession,
   type RejectFrame,
   type HandshakeRejectCode,
   type WelcomeFrame,
@@ -18,6 +18,8 @@ import {
   toEpochProofFrames,
   handshakeSigningBytes,
   createRejectFrame,
+  linkSessionOf,
+  nonceWithRevision,
   type HandshakeDeps,
   type HandshakeOptions,
 } from './handshake.ts';
@@ -36,6 +38,7 @@ export type HandshakeAcceptorStep =
       /** The proven id, and the key that proved it. */
       readonly id: string;
       readonly key: PublicKey;
+      readonly session: LinkSession;
     }
   | {
       readonly type: 'rejected';
@@ -58,14 +61,11 @@ export class HandshakeAcceptor {
   #hasSignedFirst = false;
   #ended = false;
 
-  constructor(
-    { clusterId, self, nonce, channel = null }: HandshakeAcceptorOptions,
-    deps: HandshakeDeps,
-  ) {
-    assert(nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
+  constructor(options: HandshakeAcceptorOptions, deps: HandshakeDeps) {
+    const { clusterId, self, channel = null } = options;
     this.#clusterId = clusterId;
     const { epoch } = deps.epochs.configuration;
-    this.#challenge = { kind: 'challenge', id: self, nonce, epoch };
+    this.#challenge = { kind: 'challenge', id: self, nonce: nonceWithRevision(options), epoch };
     this.#channel = channel;
     this.#deps = deps;
     this.#reader = new EpochProofReader(deps);
@@ -138,10 +138,13 @@ export class HandshakeAcceptor {
     const key = keys.find((each) => verify(signature, message, each));
     if (key === undefined)
       return rejected('signature', `the handshake is not signed with the key of ${id}`);
+    const missing = this.#reader.checkReached(epoch);
+    if (missing !== null) return rejected('epoch', missing);
     const proofs = toEpochProofFrames(epochs.proofsAfter(epoch));
     const removed = epochs.whyRemoved(role, id);
     if (removed !== null) return rejected('unknown-id', removed, proofs);
-    return { type: 'accepted', frames: [...proofs, this.#welcome(hello)], role, id, key };
+    const session = linkSessionOf(this.#challenge.nonce, hello.nonce);
+    return { type: 'accepted', frames: [...proofs, this.#welcome(hello)], role, id, key, session };
   }
 
   #welcome(hello: HelloFrame): WelcomeFrame {

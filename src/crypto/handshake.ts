@@ -3,17 +3,23 @@
  * machines that turn received frames into frames to send and a result. Nodes, browsers and the simulator share them,
  * and provide sockets and timers. This file has the parts that both sides need.
  */
+import { assert } from '../base/assert.ts';
+import { toHex, utf8 } from '../base/bytes.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, Signature } from '../consensus/model/ids.ts';
-import type {
-  ChallengeFrame,
-  EpochProofFrame,
-  HelloFrame,
-  RejectFrame,
-  HandshakeRejectCode,
+import {
+  CHANNEL_BINDING_BYTES,
+  LINK_NONCE_BYTES,
+  LINK_REVISION,
+  type ChallengeFrame,
+  type EpochProofFrame,
+  type HelloFrame,
+  type LinkSession,
+  type RejectFrame,
+  type HandshakeRejectCode,
 } from '../consensus/model/handshake.ts';
 import { signingBytes } from '../consensus/model/signing.ts';
-import type { TlsHandshakeStatement, HandshakeStatement } from '../consensus/model/statement.ts';
+import type { HandshakeStatement, LinkSide } from '../consensus/model/statement.ts';
 import type { HandshakeEpochDeps } from './epochs.ts';
 
 export interface HandshakeDeps extends HandshakeEpochDeps {
@@ -22,24 +28,56 @@ export interface HandshakeDeps extends HandshakeEpochDeps {
 
 export interface HandshakeOptions {
   readonly clusterId: ClusterId;
-  /** A new nonce for every link: `LINK_NONCE_BYTES` in hexadecimal. */
+  /** New random bytes for every link: `LINK_NONCE_BYTES` in hexadecimal. */
   readonly nonce: string;
+  /** L5: the revision that this end names; `LINK_REVISION` by default. */
+  readonly revision?: number | undefined;
   /** The exporter value of the TLS channel, hexadecimal; null (the default) without TLS, and in browsers. */
   readonly channel?: string | null;
 }
 
+/** A nonce begins with this marker and one byte for the revision. Its other 24 bytes are random. */
+const REVISION_MARKER = toHex(utf8('tangaro'));
+const NO_CHANNEL = '00'.repeat(CHANNEL_BINDING_BYTES);
+
 /**
- * The bytes that each side signs: both ids, both nonces, and the TLS channel if it is known. They include `side`, to
- * prevent reflection attacks.
+ * L5: the nonce that an end sends, which names its revision. All releases sign both nonces, so the network cannot hide
+ * a revision without breaking the signatures. TLS 1.3 prevents downgrades in the same way (RFC 8446, 4.1.3).
  */
+export function nonceWithRevision({ nonce, revision = LINK_REVISION }: HandshakeOptions): string {
+  assert(nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
+  const prefix = revision === 0 ? '' : REVISION_MARKER + toHex(Uint8Array.of(revision));
+  return prefix + nonce.slice(prefix.length);
+}
+
+function revisionOf(nonce: string): number {
+  const { length } = REVISION_MARKER;
+  return nonce.startsWith(REVISION_MARKER) ? parseInt(nonce.slice(length, length + 2), 16) : 0;
+}
+
+export function linkSessionOf(ownNonce: string, remoteNonce: string): LinkSession {
+  const revision = Math.min(revisionOf(ownNonce), revisionOf(remoteNonce));
+  return { revision, ownNonce, remoteNonce };
+}
+
+/** The bytes that each side signs. They include `side`, to prevent reflection attacks. */
 export function handshakeSigningBytes(
-  side: HandshakeStatement['side'],
+  side: LinkSide,
   hello: HelloFrame,
   challenge: ChallengeFrame,
   channel: string | null,
 ): Uint8Array {
-  const plain: HandshakeStatement = {
-    kind: 'handshake',
+  const statement = handshakeStatement(side, hello, challenge, channel);
+  return signingBytes(hello.clusterId, statement[side], statement);
+}
+
+export function handshakeStatement(
+  side: LinkSide,
+  hello: HelloFrame,
+  challenge: ChallengeFrame,
+  channel: string | null,
+): HandshakeStatement {
+  const common = {
     role: hello.role,
     side,
     initiator: hello.id,
@@ -48,9 +86,17 @@ export function handshakeSigningBytes(
     acceptorNonce: challenge.nonce,
     epoch: hello.epoch,
   };
-  const statement: HandshakeStatement | TlsHandshakeStatement =
-    channel === null ? plain : { ...plain, kind: 'bound-handshake', channel };
-  return signingBytes(hello.clusterId, plain[side], statement);
+  if (linkSessionOf(hello.nonce, challenge.nonce).revision > 0)
+    return {
+      kind: 'full-handshake',
+      ...common,
+      acceptorEpoch: challenge.epoch,
+      version: hello.version,
+      channel: channel ?? NO_CHANNEL,
+    };
+  return channel === null
+    ? { kind: 'handshake', ...common }
+    : { kind: 'bound-handshake', ...common, channel };
 }
 
 /**
@@ -74,6 +120,14 @@ export class EpochProofReader {
       return `expected the proof of epoch ${this.#known + 1}, but got that of epoch ${epoch + 1}`;
     this.#known = (epoch + 1) as Epoch;
     return this.#follow(proof);
+  }
+
+  /**
+   * Checks that the proofs have reached the epoch that the other side has named, because the network could hide an
+   * epoch by dropping its proof. Returns null on success, or what is missing.
+   */
+  checkReached(epoch: Epoch): string | null {
+    return this.#known >= epoch ? null : `the proof of epoch ${this.#known + 1} did not arrive`;
   }
 }
 

@@ -2,12 +2,12 @@
 import { assert } from '../base/assert.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import {
-  LINK_NONCE_BYTES,
   PROTOCOL_VERSION,
   type HandshakeAnswerFrame,
   type ChallengeFrame,
   type HandshakeFrame,
   type HelloFrame,
+  type LinkSession,
   type HandshakeRejectCode,
   type WelcomeFrame,
 } from '../consensus/model/handshake.ts';
@@ -17,6 +17,8 @@ import {
   toEpochProofFrames,
   toPrintableAscii,
   handshakeSigningBytes,
+  linkSessionOf,
+  nonceWithRevision,
   type HandshakeDeps,
   type HandshakeOptions,
 } from './handshake.ts';
@@ -32,7 +34,7 @@ export type HandshakeInitiatorStep =
   /** Frames to send, in order. Empty if this side waits for another frame before its next step. */
   | { readonly type: 'answer'; readonly frames: readonly HandshakeFrame[] }
   /** `key` is the key with which the acceptor authenticated. */
-  | { readonly type: 'connected'; readonly key: PublicKey }
+  | { readonly type: 'connected'; readonly key: PublicKey; readonly session: LinkSession }
   | {
       readonly type: 'failed';
       /** The side that found the fault. A Reject from the acceptor is not signed, so it may be false. */
@@ -55,13 +57,11 @@ export class HandshakeInitiator {
   #acceptorSignsFirst = false;
   #ended = false;
 
-  constructor(
-    { acceptor, channel = null, ...ours }: HandshakeInitiatorOptions,
-    deps: HandshakeDeps,
-  ) {
-    assert(ours.nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
+  constructor(options: HandshakeInitiatorOptions, deps: HandshakeDeps) {
+    const { clusterId, role, id, acceptor, channel = null } = options;
+    const nonce = nonceWithRevision(options);
     const { epoch } = deps.epochs.configuration;
-    this.hello = { kind: 'hello', version: PROTOCOL_VERSION, ...ours, epoch };
+    this.hello = { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };
     this.#acceptor = acceptor;
     this.#channel = channel;
     this.#deps = deps;
@@ -130,7 +130,10 @@ export class HandshakeInitiator {
     const key = keys.find((each) => this.#deps.verify(signature, message, each));
     if (key === undefined)
       return failed('signature', `the peer claims to be ${id}, but does not have that node's key`);
-    if (!this.#acceptorSignsFirst) return { type: 'connected', key };
+    const missing = this.#reader.checkReached(epoch);
+    if (missing !== null) return failed('epoch', missing);
+    if (!this.#acceptorSignsFirst)
+      return { type: 'connected', key, session: linkSessionOf(this.hello.nonce, challenge.nonce) };
     this.#acceptorSignsFirst = false;
     const proofs = toEpochProofFrames(this.#deps.epochs.proofsAfter(epoch));
     return { type: 'answer', frames: [...proofs, this.#signAnswer(challenge)] };

@@ -8,6 +8,7 @@ import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import { equalBytes } from '../base/bytes.ts';
 import { errorText } from '../base/text.ts';
+import type { LinkSession } from '../consensus/model/handshake.ts';
 import { sourceAddressOf } from './address.ts';
 import { rawDataToBytes } from './web-socket.ts';
 
@@ -64,6 +65,8 @@ export class Connection {
   readonly origin: string;
   readonly ended: Promise<void>;
   handlers: ConnectionHandlers;
+  /** L1: what the handshake has proven; null until it is complete. */
+  session: LinkSession | null = null;
   /** Frames that were dropped because the queue was full. */
   dropped = 0;
   lastHeardMs: number;

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../base/redial.ts';
 import { errorText } from '../base/text.ts';
-import type { HandshakeFrame } from '../consensus/model/handshake.ts';
+import type { HandshakeFrame, LinkSession } from '../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type { Logger } from '../replica/ports.ts';
 import { formatAddress, type Address } from './address.ts';
@@ -113,7 +113,7 @@ export class Dialer {
     const receive = (frame: HandshakeFrame): void => {
       const step = initiator.receive(frame);
       if (step.type === 'failed') fail(`${step.code}: ${step.reason}`);
-      else if (step.type === 'connected') this.#up(connection, step.key);
+      else if (step.type === 'connected') this.#up(connection, step);
       else sendHandshakeFrames(connection, step.frames);
     };
     const connection = new Connection(
@@ -125,7 +125,8 @@ export class Dialer {
     sendHandshakeFrames(connection, [initiator.hello]);
   }
 
-  #up(connection: Connection, key: PublicKey): void {
+  #up(connection: Connection, { key, session }: { key: PublicKey; session: LinkSession }): void {
+    connection.session = session;
     clearTimeout(this.#timer);
     this.#upSinceMs = this.#deps.nowMs();
     this.lastFailure = null;

@@ -308,6 +308,7 @@ export class LinkServer {
     if (step.type === 'challenge') return;
     this.#pending.delete(pending.socket);
     pending.authenticated();
+    connection.session = step.session;
     this.#deps.authenticated(connection, step.role, step.id, step.key);
   }
 

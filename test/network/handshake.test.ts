@@ -24,7 +24,7 @@ describe('L1: a handshake', () => {
     const { ours, theirs } = runHandshake(makeInitiator(), makeAcceptor());
     const { publicKey: key } = keyOf('alpha');
     expect(theirs).toMatchObject({ type: 'accepted', role: 'peer', id: 'alpha', key });
-    expect(ours).toEqual({ type: 'connected', key: keyOf('beta').publicKey });
+    expect(ours).toMatchObject({ type: 'connected', key: keyOf('beta').publicKey });
   });
 
   it.each<

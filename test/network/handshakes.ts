@@ -48,20 +48,27 @@ export function makeAcceptor({
   return new HandshakeAcceptor(whole, handshakeDeps(key ?? whole.self, epochs));
 }
 
+/** Returns the frames that arrive in place of one that was sent. */
+export type HandshakeNetwork = (frame: HandshakeFrame) => readonly HandshakeFrame[];
+
 /** Runs a handshake, and returns the frames of both ends and the outcome for each. */
-export function runHandshake(initiator: HandshakeInitiator, other: HandshakeAcceptor) {
+export function runHandshake(
+  initiator: HandshakeInitiator,
+  other: HandshakeAcceptor,
+  network: HandshakeNetwork = (frame) => [frame],
+) {
   const said: string[] = [];
   let ours: HandshakeInitiatorStep = { type: 'answer', frames: [initiator.hello] };
   let theirs: HandshakeAcceptorStep = { type: 'challenge', frames: [] };
   while (ours.type === 'answer' && ours.frames.length > 0) {
     const heard: HandshakeFrame[] = [];
-    for (const frame of ours.frames) {
+    for (const frame of ours.frames.flatMap(network)) {
       said.push(frame.kind);
       theirs = other.receive(frame);
       heard.push(...theirs.frames);
       if (theirs.type !== 'challenge') break;
     }
-    for (const frame of heard) {
+    for (const frame of heard.flatMap(network)) {
       said.push(`  ${frame.kind}`);
       ours = initiator.receive(frame);
       if (ours.type !== 'answer') break;

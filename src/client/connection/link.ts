@@ -77,6 +77,7 @@ export class ClientLink {
   #fault: LinkFault | null = null;
   #pending: PendingAnswer | null = null;
   #wasDialedEncrypted = false;
+  #revision = 0;
 
   constructor(member: Member, deps: ClientLinkDeps) {
     this.member = member;
@@ -89,6 +90,11 @@ export class ClientLink {
 
   get isUp(): boolean {
     return this.#state.type === 'up';
+  }
+
+  /** L5: the revision of this link, or of the last one while it is down. It is 0 if the node runs 0.6.0 or earlier. */
+  get revision(): number {
+    return this.#revision;
   }
 
   /** How many connections have ended, including those that never came up. */
@@ -210,6 +216,8 @@ export class ClientLink {
   }
 
   #prove(connection: Connection): void {
+    // L1: a Hello that names an encrypted epoch tells the node that this connection was dialed with TLS.
+    if (this.#mayBePlain) return this.drop(ENCRYPTED);
     const nonce = toHex(this.#deps.randomBytes(LINK_NONCE_BYTES));
     const initiator = this.#deps.identity.handshake(this.id, nonce, connection.channel ?? null);
     this.#state = { type: 'proving', connection, sinceMs: this.#nowMs(), initiator };
@@ -240,6 +248,7 @@ export class ClientLink {
           return this.drop('it authenticated with a key that is no longer in the configuration');
         this.#state = { type: 'up', connection, sinceMs: this.#nowMs() };
         this.#fault = null;
+        this.#revision = step.session.revision;
         return this.#deps.events.up(this);
       case 'failed': {
         const isRejected = step.by === 'acceptor';

@@ -29,6 +29,23 @@ export const PROTOCOL_VERSION = 1;
 
 export const LINK_NONCE_BYTES = 32;
 
+/**
+ * L5: what this release supports within `PROTOCOL_VERSION`. Each end names its revision in its nonce, and a link has the
+ * lower of the two. A release that adds a feature raises the number.
+ *
+ * - 0: releases up to 0.6.0, whose nonces are all random.
+ * - 1: release 0.7.0.
+ */
+export const LINK_REVISION = 1;
+
+/** What the signatures of a completed handshake prove about its link, apart from the other end's identity. */
+export interface LinkSession {
+  /** L5: the lower revision of the two ends. The network cannot change it. */
+  readonly revision: number;
+  readonly ownNonce: string;
+  readonly remoteNonce: string;
+}
+
 /** Length of the value that identifies a TLS channel (RFC 9266). */
 export const CHANNEL_BINDING_BYTES = 32;
 
@@ -53,7 +70,7 @@ export interface ChallengeFrame {
 
 export interface HandshakeAnswerFrame {
   readonly kind: 'answer';
-  /** Signs the initiator's `HandshakeStatement` or `TlsHandshakeStatement`. */
+  /** Signs the initiator's `HandshakeStatement`. */
   readonly signature: Signature;
 }
 

@@ -149,7 +149,7 @@ export const STATEMENT_KINDS = {
       resultDigest: 'hash',
     },
   },
-  /** L1: each end of a link signs both names and both nonces. */
+  /** L1: each end of a link of revision 0 signs both names and both nonces. */
   handshake: {
     code: 18,
     signer: 'either end of a link',
@@ -237,6 +237,24 @@ export const STATEMENT_KINDS = {
       root: 'hash',
     },
   },
+  /** L1: from revision 1 on, each end of a link signs all fields of Hello and Challenge, and the TLS channel. */
+  'full-handshake': {
+    code: 33,
+    signer: 'either end of a link',
+    fields: {
+      role: 'linkRole',
+      side: 'linkSide',
+      initiator: 'text',
+      acceptor: 'nodeId',
+      initiatorNonce: 'linkNonce',
+      acceptorNonce: 'linkNonce',
+      epoch: 'epoch',
+      acceptorEpoch: 'epoch',
+      version: 'u16',
+      /** All zeros without TLS, and in browsers. */
+      channel: 'channel',
+    },
+  },
 } as const;
 
 type Kinds = typeof STATEMENT_KINDS;
@@ -276,11 +294,9 @@ export type BodyDigestStatement = AnyOf<
   KindsOf<{ readonly fields: { readonly bodyDigest: 'hash' } }>
 >;
 
-export type HandshakeStatement = Listed<'handshake'>;
-export type TlsHandshakeStatement = Listed<'bound-handshake'>;
+export type HandshakeStatement = AnyOf<KindsOf<{ readonly signer: 'either end of a link' }>>;
 
-export type Statement =
-  NodeStatement | ClientStatement | HandshakeStatement | TlsHandshakeStatement;
+export type Statement = NodeStatement | ClientStatement | HandshakeStatement;
 
 export interface Signed<S extends NodeStatement = NodeStatement> {
   readonly signer: NodeId;
