@@ -6,7 +6,7 @@ import { formatHint, withHint, type Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
 import { formatList, sanitizeRemoteText, sanitize, stateDivergenceCauses } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { RefusalCode } from '../consensus/model/message.ts';
+import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
 import {
   TangaroaError,
@@ -61,10 +61,6 @@ const REFUSAL_ERRORS = {
   ],
   'unknown-client': ['unknown-client', 'the nodes do not list this client'],
   'too-large': ['value-too-large', 'the request is too large'],
-  'invalid-request': [
-    'incompatible',
-    "the nodes do not understand this client's request: use the same version of tangaroa everywhere",
-  ],
   'not-a-counter': [
     'wrong-type',
     'the value is bytes, not a counter: put a counter there first (a bigint; on the command line put --counter)',
@@ -90,13 +86,21 @@ const REFUSAL_ERRORS = {
   Record<RefusalCode | ResultCode, readonly [TangaroaErrorCode, string]>
 >;
 
-/** The error for a request that f+1 nodes refuse. At least one of them is honest, so retrying cannot help. */
+/** C3: a refusal that may concern the message as this client has sent it. */
+export interface PlausibleRefusal extends RefusalBody {
+  readonly code: Exclude<RefusalCode, 'invalid-request'>;
+}
+
+/** The error for a message that f+1 nodes refuse. At least one of them is honest, so retrying cannot help. */
 export function permanentRefusalError(
-  refusal: Exclude<RefusalCode, 'overloaded' | 'stopping'>,
+  refusal: Exclude<PlausibleRefusal['code'], 'overloaded' | 'stopping'>,
   detail: string,
+  outcome: ErrorOutcome,
 ): TangaroaError {
   const [code, reason] = REFUSAL_ERRORS[refusal];
-  return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`);
+  return clientError(code, `${reason}; the nodes say: "${sanitizeRemoteText(detail)}"`, {
+    outcome,
+  });
 }
 
 export function commandNotExecutedError({ code, operation }: ErrorResult): TangaroaError {

@@ -12,7 +12,7 @@ import type { ReadStatement, RequestStatement } from '../consensus/model/stateme
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner } from '../crypto/sign.ts';
-import type { LinkKeyLookup, SignatureCheckerDeps } from '../crypto/signatures.ts';
+import type { SignatureCheckerDeps } from '../crypto/signatures.ts';
 import type { VerificationResult } from '../crypto/verdict.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import type { Genesis } from '../wire/genesis.ts';
@@ -41,7 +41,6 @@ export interface TrustOptions {
   readonly client: ClientRecord;
   /** The client's Ed25519 secret key: 32 bytes (RFC 8032). */
   readonly secretKey: Uint8Array;
-  readonly linkKeys?: LinkKeyLookup | undefined;
 }
 
 export interface TrustDeps {
@@ -53,11 +52,11 @@ export type MakeTrust = (options: TrustOptions, deps: TrustDeps) => Trust;
 
 function trustOf(protocol: ProtocolName): MakeTrust {
   const verifies = protocol === 'tangaroa';
-  return ({ genesis, client, secretKey, linkKeys }, { digest, ed25519 }) => {
+  return ({ genesis, client, secretKey }, { digest, ed25519 }) => {
     const { clusterId, configuration, entry } = genesis;
     const signing: SignatureCheckerDeps = { ed25519: verifies ? ed25519 : null };
     const keyring = new Keyring({ configuration, genesis: entry });
-    const verifier = new MessageVerifier({ keyring, clusterId, digest, linkKeys }, signing);
+    const verifier = new MessageVerifier({ keyring, clusterId, digest }, signing);
     return {
       sign: makeClientSigner({ self: client.id, secretKey, clusterId }, signing),
       check: (message) => checkOf(verifier.reply(message)),

@@ -66,7 +66,7 @@ export function checkSingleNodeReply(
   message: ReadReply | Refusal,
   signatures: SignatureChecker,
 ): VerificationFailure | null {
-  return checkKind(message) ?? signatures.member(message.signed);
+  return checkKind(message) ?? signatures.withListedKey(message.signed);
 }
 
 /** M1: the signed statement must have the message's kind. */

@@ -218,7 +218,7 @@ describe('C1: a client that nodes refuse', () => {
     const { cluster, client } = await clusterWithSession();
     for (const node of cluster.nodes) node.refuses = 'forbidden';
     const error = await cluster.failureOf(client.put('a', '2'), 2_000);
-    expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
+    expect(error).toMatchObject({ code: 'forbidden', outcome: 'unknown' });
   });
 
   test('by one node only: the request continues', async () => {

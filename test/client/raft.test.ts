@@ -31,7 +31,7 @@ test('the node that was asked answers, and the result is marked as unverified', 
   for (const signature of signatures) expect(signature).toEqual(EMPTY_SIGNATURE);
   cluster.leader.refuses = 'forbidden';
   const error = await clock.failureOf(client.put('a', '1'), 1_000);
-  expect(error).toMatchObject({ code: 'forbidden', outcome: 'not-applied' });
+  expect(error).toMatchObject({ code: 'forbidden', outcome: 'unknown' });
 });
 
 /** For each node, how many ReadIndex queries it got. */

@@ -3,21 +3,21 @@
  * the log, so the client may safely resend a query, to the same node or to another one (M3).
  */
 import { backoffMs } from '../../base/backoff.ts';
-import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
-import type { ReadReply, RefusalBody } from '../../consensus/model/message.ts';
 import { copyError, type TangaroaError } from '../errors.ts';
 import {
   clientClosedError,
   clientError,
   queueFullError,
   permanentRefusalError,
+  type PlausibleRefusal,
 } from '../error-messages.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
+import type { OpenQuery, PairedAnswer } from './open-queries.ts';
 
 const PENDING_MAX = 4_096;
 /** The most queries in flight to a node: half of what the node accepts from a client (L2). */
@@ -40,12 +40,10 @@ export interface LocalReadOptions {
 }
 
 interface PendingRead {
-  readonly nonce: string;
-  readonly query: Uint8Array;
+  readonly query: OpenQuery;
   /** The node to ask; null for any node. */
   readonly target: ClientLink | null;
   readonly isOwn: boolean;
-  frame: Uint8Array | null;
   /** The node at which the query is in flight. */
   asked: ClientLink | null;
   readonly refusedBy: Set<NodeId>;
@@ -68,7 +66,7 @@ export interface LocalReadAnswer {
 export class NodeQuerySender {
   readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
-  readonly #pending = new Map<string, PendingRead>();
+  readonly #pending = new Set<PendingRead>();
   readonly #inFlightCounts = new Map<ClientLink, number>();
   #turn: number;
   isClosed = false;
@@ -96,18 +94,17 @@ export class NodeQuerySender {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw clientClosedError('not-applied');
       if (!isOwn && this.#pending.size >= PENDING_MAX) throw queueFullError(this.#pending.size);
-      // The nonce repeats the same 64 random bits, so that the client can rebuild it from a Refusal, which carries only
-      // 64 bits.
-      const nonce = toHex(this.#deps.randomBytes(8)).repeat(2);
       const target = this.#deps.links.get(node);
       const read: PendingRead = {
-        nonce,
-        query,
+        query: this.#deps.queries.open(query, {
+          signer: 'member',
+          answered: (link, answer) => this.#answered(read, link, answer),
+          refused: (link, refusal) => this.#refused(read, link, refusal),
+        }),
         target,
         isOwn,
         round,
         linksEnded: target?.ended ?? 0,
-        frame: null,
         asked: null,
         refusedBy: new Set(),
         attempts: 0,
@@ -118,29 +115,19 @@ export class NodeQuerySender {
           leave: (why) => this.#leave(read, why),
         }),
       };
-      this.#pending.set(nonce, read);
+      this.#pending.add(read);
       round?.waiting.add(read);
       this.#send(read);
     });
   }
 
-  hasNonce(nonce: string): boolean {
-    return this.#pending.has(nonce);
-  }
-
-  received(link: ClientLink, reply: ReadReply): void {
-    const { nonce, applied, resultDigest: digest } = reply.signed.statement;
-    const read = this.#pending.get(nonce);
-    if (read === undefined || (read.target !== null && read.target !== link)) return;
-    const { trust } = this.#deps.identity;
-    const result = (trust.checkWord ?? trust.check)(reply);
-    if (typeof result === 'object') return link.drop(result.invalid);
-    if (result === 'uncheckable') return;
+  #answered(read: PendingRead, link: ClientLink, reply: PairedAnswer): void {
+    const { applied, resultDigest: digest } = reply.signed.statement;
     this.#end(read);
     if (read.round !== null) read.round.hasAnswer = true;
     read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
     // This answer frees capacity at the node, so the client sends it the oldest waiting query that it may answer.
-    for (const next of this.#pending.values())
+    for (const next of this.#pending)
       if (next.asked === null && next.attempts === 0 && (next.target ?? link) === link)
         return this.#send(next);
   }
@@ -148,39 +135,38 @@ export class NodeQuerySender {
   /**
    * A query to a specific node fails if that node refuses it permanently. A query to any node fails if f+1 nodes do.
    */
-  refused(link: ClientLink, { first, code, detail }: RefusalBody): void {
-    const read = this.#pending.get(first.toString(16).padStart(16, '0').repeat(2));
-    if (read === undefined || read.asked !== link) return;
+  #refused(read: PendingRead, link: ClientLink, { code, detail }: PlausibleRefusal): void {
+    if (read.asked !== link) return;
     if (code === 'overloaded' || code === 'stopping') return this.#release(read);
     read.refusedBy.add(link.id);
     if (read.target === link || this.#deps.identity.isBlockingSet(read.refusedBy))
-      this.#fail(read, permanentRefusalError(code, detail));
+      this.#fail(read, permanentRefusalError(code, detail, 'not-applied'));
     else this.#send(read);
   }
 
   /** Refusals from the last epoch do not count in the new one. */
   onNewEpoch(): void {
-    for (const read of this.#pending.values()) read.refusedBy.clear();
+    for (const read of this.#pending) read.refusedBy.clear();
   }
 
   linkUp(link: ClientLink): void {
-    for (const read of this.#pending.values())
+    for (const read of this.#pending)
       if (read.asked === null && (read.target ?? link) === link) this.#send(read);
   }
 
   linkDown(link: ClientLink): void {
-    for (const read of this.#pending.values()) if (read.asked === link) this.#send(read);
+    for (const read of this.#pending) if (read.asked === link) this.#send(read);
   }
 
   tick(nowMs: number): void {
-    for (const read of this.#pending.values())
+    for (const read of this.#pending)
       if (read.round !== null && isOver(read.round))
         read.caller.giveUp({ type: 'timeout', afterMs: 0 });
       else if (nowMs >= read.resendAtMs) this.#send(read);
   }
 
   failAll(error: TangaroaError): void {
-    for (const read of this.#pending.values()) this.#fail(read, errorOf(read, error));
+    for (const read of this.#pending) this.#fail(read, errorOf(read, error));
   }
 
   close(): void {
@@ -199,8 +185,7 @@ export class NodeQuerySender {
     if (link?.isUp !== true) return;
     const asked = this.#inFlightCounts.get(link) ?? 0;
     if (!read.isOwn && asked >= READS_PER_NODE_MAX) return;
-    read.frame ??= identity.read(read.nonce, read.query);
-    if (!link.send(read.frame)) return;
+    if (!read.query.sendTo(link)) return;
     read.attempts++;
     read.asked = link;
     this.#inFlightCounts.set(link, asked + 1);
@@ -232,7 +217,8 @@ export class NodeQuerySender {
   }
 
   #end(read: PendingRead): void {
-    this.#pending.delete(read.nonce);
+    this.#pending.delete(read);
+    read.query.close();
     read.round?.waiting.delete(read);
     this.#release(read);
   }

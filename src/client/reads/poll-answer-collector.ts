@@ -3,17 +3,16 @@
  * epoch, because answers from one epoch prove nothing about the next.
  */
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
-import type { ReadReply } from '../../consensus/model/message.ts';
 import {
   highestValueOfBlockingSet,
   faultsTolerated,
   isQuorum,
   highestValueOfQuorum,
 } from '../../consensus/model/quorum.ts';
-import type { ClientIdentity } from '../identity.ts';
 import type { ClientLink } from '../connection/link.ts';
+import type { PairedAnswer } from './open-queries.ts';
 
-export interface VoterPollAnswer extends Pick<ReadReply, 'signed'> {
+export interface VoterPollAnswer extends Pick<PairedAnswer, 'signed'> {
   /** The results in the order of the queries; empty if the voter does not support the request. */
   readonly results: readonly Uint8Array[];
 }
@@ -109,18 +108,6 @@ export class ReadIndexAnswerCollector extends PollAnswerCollector {
   override get bound(): number {
     return 0;
   }
-}
-
-/** Whether a voter of the current epoch has signed the reply. An invalid signature closes the link. */
-export function isSignedByVoter(
-  { configuration: { epoch, voters }, trust }: ClientIdentity,
-  link: ClientLink,
-  reply: ReadReply,
-): boolean {
-  if (reply.signed.statement.epoch !== epoch || !voters.includes(link.id)) return false;
-  const verdict = trust.check(reply);
-  if (typeof verdict === 'object') link.drop(verdict.invalid);
-  return verdict === 'valid';
 }
 
 /**

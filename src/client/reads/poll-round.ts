@@ -10,8 +10,8 @@ import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
 import { encodeReadIndexQuery } from '../../wire/read-query.ts';
 import type { CommandType } from '../answers.ts';
-import type { ClientIdentity } from '../identity.ts';
 import type { QuorumReadAnswers } from '../ports.ts';
+import type { OpenQuery } from './open-queries.ts';
 import {
   ReadIndexAnswerCollector,
   type VoterPollAnswer,
@@ -50,8 +50,6 @@ export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown> {
 }
 
 export interface QuorumPollRoundOptions {
-  /** Only answers with this nonce count. */
-  readonly nonce: string;
   readonly polls: readonly PendingQuorumPoll[];
   readonly answers: PollAnswerCollector;
   /** How often the voters have been asked, including this time. */
@@ -68,14 +66,16 @@ export class QuorumPollRound {
   readonly open: Set<PendingQuorumPoll>;
   /** Voters should answer once they have applied this entry; 0 if they should not wait. */
   readonly since: number;
-  /** The signed request in two forms: for voters that can wait for an entry, and for those that cannot. */
-  readonly #frames = new Map<boolean, Uint8Array>();
+  readonly #openQuery: (query: Uint8Array) => OpenQuery;
+  /** The query in two forms: for voters that can wait for an entry, and for those that cannot. */
+  readonly #queries = new Map<boolean, OpenQuery>();
   readonly asked: Set<NodeId> = new Set();
   retryAtMs: number = Infinity;
 
-  constructor(options: QuorumPollRoundOptions) {
+  constructor(options: QuorumPollRoundOptions, openQuery: (query: Uint8Array) => OpenQuery) {
     const { polls, answers } = options;
     this.options = options;
+    this.#openQuery = openQuery;
     this.open = new Set(polls);
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
   }
@@ -86,19 +86,23 @@ export class QuorumPollRound {
   }
 
   /**
-   * Returns the signed request. If `waits` is true, it asks the voter to answer only after applying the entry `since`.
+   * Returns the round's query. If `waits` is true, it asks the voter to answer only after applying the entry `since`.
    * Nodes of earlier releases do not support that form.
    */
-  frame(waits: boolean, identity: Pick<ClientIdentity, 'read'>): Uint8Array {
-    const known = this.#frames.get(waits);
+  query(waits: boolean): OpenQuery {
+    const known = this.#queries.get(waits);
     if (known !== undefined) return known;
-    const { nonce, polls } = this.options;
+    const { polls } = this.options;
     const all = encodeBuiltInQuery({ type: 'all', queries: polls.map(({ bytes }) => bytes) });
     const query = this.isReadIndex ? encodeReadIndexQuery(all) : all;
     const { since } = this;
-    const frame = identity.read(nonce, waits ? encodeMinIndexQuery({ since, query }) : query);
-    this.#frames.set(waits, frame);
-    return frame;
+    const opened = this.#openQuery(waits ? encodeMinIndexQuery({ since, query }) : query);
+    this.#queries.set(waits, opened);
+    return opened;
+  }
+
+  close(): void {
+    for (const query of this.#queries.values()) query.close();
   }
 
   /** Resolves each poll that the answers decide. Returns the polls whose results did not fit into the answers. */

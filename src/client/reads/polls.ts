@@ -3,9 +3,7 @@
  * function that derives a result from the answers. Waiting polls are batched into one request, a _round_. A round
  * belongs to one epoch, and restarts in the next. In plain Raft, a round goes to one node, which uses ReadIndex.
  */
-import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import type { ReadReply } from '../../consensus/model/message.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import {
   encodeCustomMachineCommand,
@@ -27,11 +25,8 @@ import {
 } from './poll-round.ts';
 import { CommandQueue } from '../writes/queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import {
-  isSignedByVoter,
-  PollAnswerCollector,
-  ReadIndexAnswerCollector,
-} from './poll-answer-collector.ts';
+import type { PairedAnswer } from './open-queries.ts';
+import { PollAnswerCollector, ReadIndexAnswerCollector } from './poll-answer-collector.ts';
 
 /** The most rounds in flight. Further polls wait for the next round. */
 const IN_FLIGHT_MAX = 4;
@@ -65,7 +60,10 @@ export interface QuorumPoll<T> extends Pick<EncodedQuorumPoll<T>, 'since'> {
   readonly judge: (results: readonly VoterQueryResult[], faults: number) => T | null;
 }
 
-export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
+export interface QuorumPollerDeps extends Omit<
+  ClientComponentDeps,
+  'random' | 'randomBytes' | 'digest'
+> {
   readonly onCounted: ClientDeps['onCounted'];
   readonly leader: Pick<LeaderTracker, 'current'>;
   readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
@@ -76,8 +74,8 @@ export interface QuorumPollerDeps extends Omit<ClientComponentDeps, 'random' | '
 export class QuorumPoller {
   readonly #deps: QuorumPollerDeps;
   readonly #waiting: CommandQueue<PendingQuorumPoll>;
-  /** The rounds in flight, by nonce. */
-  readonly #rounds = new Map<string, QuorumPollRound>();
+  /** The rounds in flight. */
+  readonly #rounds = new Set<QuorumPollRound>();
   /** Links to nodes of earlier releases, which cannot delay an answer until they have applied a given entry. */
   readonly #cannotWait = new WeakSet<ClientLink>();
   /**
@@ -96,13 +94,13 @@ export class QuorumPoller {
   /** The number of polls without an answer. */
   get size(): number {
     let size = this.#waiting.size;
-    for (const { open } of this.#rounds.values()) size += open.size;
+    for (const { open } of this.#rounds) size += open.size;
     return size;
   }
 
   /** Whether a poll needs frequent ticks. */
   get isUrgent(): boolean {
-    const pollRounds = [...this.#rounds.values()];
+    const pollRounds = [...this.#rounds];
     const isUrgent = ({ options, retryAtMs }: QuorumPollRound): boolean =>
       !options.isPatient || retryAtMs < Infinity;
     return this.#waiting.size > 0 || pollRounds.some(isUrgent);
@@ -150,7 +148,7 @@ export class QuorumPoller {
 
   #leave(poll: PendingQuorumPoll): void {
     this.#waiting.delete(poll);
-    for (const pollRound of this.#rounds.values())
+    for (const pollRound of this.#rounds)
       if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#end(pollRound);
     poll.resolve(null);
   }
@@ -171,7 +169,7 @@ export class QuorumPoller {
   }
 
   get #inFlight(): number {
-    return [...this.#rounds.values()].filter(({ options }) => !options.isPatient).length;
+    return [...this.#rounds].filter(({ options }) => !options.isPatient).length;
   }
 
   #begin(
@@ -193,17 +191,23 @@ export class QuorumPoller {
    * C5: restarts all rounds, because answers and prepared indexes from the previous epoch do not count in the new one.
    */
   onNewEpoch(): void {
-    const pollRounds = [...this.#rounds.values()];
-    this.#rounds.clear();
-    for (const { open, options } of pollRounds)
+    for (const pollRound of [...this.#rounds]) {
+      const { open, options } = pollRound;
+      this.#forget(pollRound);
       this.#begin([...open], options.isPatient, options.endMs);
+    }
   }
 
-  #send(options: Omit<QuorumPollRoundOptions, 'nonce'>): void {
-    const { links, randomBytes } = this.#deps;
+  #send(options: QuorumPollRoundOptions): void {
+    const { links, queries } = this.#deps;
     const { voters } = options.answers;
-    const pollRound = new QuorumPollRound({ ...options, nonce: toHex(randomBytes(8)).repeat(2) });
-    this.#rounds.set(pollRound.options.nonce, pollRound);
+    const pollRound: QuorumPollRound = new QuorumPollRound(options, (query) =>
+      queries.open(query, {
+        signer: 'voter',
+        answered: (link, answer) => this.#answered(pollRound, link, answer),
+      }),
+    );
+    this.#rounds.add(pollRound);
     for (const link of links.all) this.#sendTo(link, pollRound);
     // The round ends at once if too few voters could be asked. A poll without `since` needs a quorum to learn what is
     // committed. Other polls need f+1 voters.
@@ -213,17 +217,16 @@ export class QuorumPoller {
   }
 
   #sendTo(link: ClientLink, pollRound: QuorumPollRound): void {
-    const { identity } = this.#deps;
     if (!link.isUp || !pollRound.options.answers.voters.includes(link.id)) return;
     const waits = pollRound.since > 0 && !this.#cannotWait.has(link);
-    if (!link.send(pollRound.frame(waits, identity))) return;
+    if (!pollRound.query(waits).sendTo(link)) return;
     pollRound.asked.add(link.id);
     if (!pollRound.options.isPatient) link.expectAnswer();
   }
 
   /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
   repeat(link: ClientLink): void {
-    for (const pollRound of this.#rounds.values()) this.#sendTo(link, pollRound);
+    for (const pollRound of this.#rounds) this.#sendTo(link, pollRound);
   }
 
   /** The node may have been upgraded, so the client assumes again that it can wait for an entry. */
@@ -232,15 +235,9 @@ export class QuorumPoller {
     this.repeat(link);
   }
 
-  hasNonce(nonce: string): boolean {
-    return this.#rounds.has(nonce);
-  }
-
-  received(link: ClientLink, reply: ReadReply): void {
+  #answered(pollRound: QuorumPollRound, link: ClientLink, reply: PairedAnswer): void {
     const { signed } = reply;
-    const { nonce, resultDigest } = signed.statement;
-    const pollRound = this.#rounds.get(nonce);
-    if (pollRound === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
+    const { resultDigest } = signed.statement;
     const { answers, polls } = pollRound.options;
     // Most voters give the same answer, so it is decoded once.
     const results = answers.known(resultDigest) ?? resultsIn(reply, polls.length);
@@ -266,34 +263,39 @@ export class QuorumPoller {
 
   #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
-    const { answers, isPatient, nonce, round } = options;
+    const { answers, isPatient, round } = options;
     if (!isPatient && round >= ROUNDS_MAX) return this.#end(pollRound);
-    this.#rounds.delete(nonce);
+    this.#forget(pollRound);
     answers.startNextRound();
     this.#send({ ...options, polls: [...open], round: round + 1 });
   }
 
-  #end({ open, options }: QuorumPollRound): void {
-    this.#rounds.delete(options.nonce);
-    for (const { resolve } of open) resolve(null);
+  #forget(pollRound: QuorumPollRound): void {
+    this.#rounds.delete(pollRound);
+    pollRound.close();
+  }
+
+  #end(pollRound: QuorumPollRound): void {
+    this.#forget(pollRound);
+    for (const { resolve } of pollRound.open) resolve(null);
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
   tick(nowMs: number): void {
-    for (const pollRound of [...this.#rounds.values()])
+    for (const pollRound of [...this.#rounds])
       if (nowMs >= pollRound.options.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const pollRound of [...this.#rounds.values()]) this.#end(pollRound);
+    for (const pollRound of [...this.#rounds]) this.#end(pollRound);
     for (const { resolve } of this.#waiting.takeAll()) resolve(null);
   }
 }
 
 /** Returns an empty list unless the voter answered every query. */
-function resultsIn({ result }: ReadReply, queries: number): readonly Uint8Array[] {
+function resultsIn({ result }: PairedAnswer, queries: number): readonly Uint8Array[] {
   const decoded = decodeBuiltInQueryResult(result);
   const results = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];
   return results.length === queries ? results : [];

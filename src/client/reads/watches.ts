@@ -2,11 +2,9 @@
  * C9: notifies a watch when the answer to its read has changed. The watches of a client share subscriptions to the
  * voters. A notification only triggers another read, which is verified like any other.
  */
-import { toHex } from '../../base/bytes.ts';
 import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { ReadReply } from '../../consensus/model/message.ts';
 import {
   decodeWatchNotification,
   encodeWatchQuery,
@@ -17,7 +15,7 @@ import { clientClosedError, clientError } from '../error-messages.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { AbortSignalLike } from '../ports.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import { isSignedByVoter } from './poll-answer-collector.ts';
+import type { OpenQuery, PairedAnswer } from './open-queries.ts';
 
 /** The pause between two reads of a watch. */
 const PAUSE_MS = 100;
@@ -45,10 +43,13 @@ interface Watch {
 
 interface Subscription {
   readonly watches: readonly Watch[];
-  readonly frame: Uint8Array;
+  readonly query: OpenQuery;
 }
 
-export interface WatchSubscriberDeps extends Omit<ClientComponentDeps, 'random' | 'digest'> {
+export interface WatchSubscriberDeps extends Omit<
+  ClientComponentDeps,
+  'random' | 'randomBytes' | 'digest'
+> {
   /** Requests frequent calls of `tick`. */
   readonly tickFaster: () => void;
 }
@@ -57,8 +58,7 @@ export class WatchSubscriber {
   readonly #deps: WatchSubscriberDeps;
   readonly #open = new Set<Watch>();
   readonly #unsubscribed = new Set<Watch>();
-  /** The active subscriptions, by nonce. */
-  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #subscriptions = new Set<Subscription>();
   /** The voters that cannot serve a subscription, each with the time of its next assumed notification. */
   readonly #fallbacks = new Map<NodeId, number>();
   #renewMs = Infinity;
@@ -139,23 +139,26 @@ export class WatchSubscriber {
   }
 
   #send(watches: readonly Watch[]): void {
-    const { identity, links, randomBytes } = this.#deps;
-    const nonce = toHex(randomBytes(16));
+    const { links, queries } = this.#deps;
     const since = maxOf(watches.map((watch) => watch.since));
-    const query = encodeWatchQuery({ since, watched: watches.map(({ watched }) => watched) });
-    const subscription = { watches, frame: identity.read(nonce, query) };
-    this.#subscriptions.set(nonce, subscription);
+    const bytes = encodeWatchQuery({ since, watched: watches.map(({ watched }) => watched) });
+    const query = queries.open(bytes, {
+      signer: 'voter',
+      answered: (link, answer) => this.#answered(watches, link, answer),
+    });
+    const subscription = { watches, query };
+    this.#subscriptions.add(subscription);
     for (const link of links.all) this.#sendTo(link, subscription);
   }
 
-  #sendTo(link: ClientLink, { frame }: Subscription): void {
-    if (link.isUp && this.#deps.identity.configuration.voters.includes(link.id)) link.send(frame);
+  #sendTo(link: ClientLink, { query }: Subscription): void {
+    if (this.#deps.identity.configuration.voters.includes(link.id)) query.sendTo(link);
   }
 
   /** Resends the subscriptions to a node that has lost them, because it connected or entered the epoch late. */
   resendTo(link: ClientLink): void {
     this.#fallbacks.delete(link.id);
-    for (const subscription of this.#subscriptions.values())
+    for (const subscription of this.#subscriptions)
       if (subscription.watches.some((watch) => this.#open.has(watch)))
         this.#sendTo(link, subscription);
   }
@@ -168,6 +171,7 @@ export class WatchSubscriber {
 
   /** Renews the subscriptions of all watches, also at voters that had no capacity for them last time. */
   #renew(): void {
+    for (const { query } of this.#subscriptions) query.close();
     this.#subscriptions.clear();
     this.#fallbacks.clear();
     for (const watch of this.#open) this.#unsubscribed.add(watch);
@@ -175,21 +179,15 @@ export class WatchSubscriber {
     if (this.#open.size > 0) this.#subscribe();
   }
 
-  hasNonce(nonce: string): boolean {
-    return this.#subscriptions.has(nonce);
-  }
-
-  received(link: ClientLink, reply: ReadReply): void {
-    const { clock, identity } = this.#deps;
-    const subscription = this.#subscriptions.get(reply.signed.statement.nonce);
-    if (subscription === undefined || !isSignedByVoter(identity, link, reply)) return;
+  #answered(watches: readonly Watch[], link: ClientLink, reply: PairedAnswer): void {
+    const { clock } = this.#deps;
     const changed = decodeWatchNotification(reply.result);
     if (!changed.ok || changed.value.length === 0) {
       if (!this.#fallbacks.has(link.id))
         this.#fallbacks.set(link.id, clock.monotonicMs() + FALLBACK_MS);
       return;
     }
-    for (const position of changed.value) this.#notify(subscription.watches[position], link.id);
+    for (const position of changed.value) this.#notify(watches[position], link.id);
   }
 
   #notify(watch: Watch | undefined, voter: NodeId): void {

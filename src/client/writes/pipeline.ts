@@ -15,12 +15,7 @@
 import { limits } from '../../base/limits.ts';
 import { mayWrite } from '../../base/role.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type {
-  ClientReply,
-  ReadReply,
-  RefusalBody,
-  SharedReply,
-} from '../../consensus/model/message.ts';
+import type { ClientReply, ReadReply, SharedReply } from '../../consensus/model/message.ts';
 import { lastSequenceNumber } from '../../consensus/model/request.ts';
 import { encodeCommand, type KeyValueCommand } from '../../key-value/command.ts';
 import {
@@ -44,6 +39,7 @@ import {
   sessionEvictedError,
   incompatibleVersionError,
   permanentRefusalError,
+  type PlausibleRefusal,
 } from '../error-messages.ts';
 import { InFlightRequests, type InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
@@ -171,9 +167,10 @@ export class RequestPipeline {
   }
 
   received(reply: ClientReply): void {
-    const { first, requestDigest } = reply.signed.statement;
+    const { client, first, requestDigest } = reply.signed.statement;
     const request = this.#inFlight.find(
-      (each) => each.digest === requestDigest && each.statement.first === first,
+      ({ digest, statement }) =>
+        digest === requestDigest && statement.client === client && statement.first === first,
     );
     if (request === null) return this.receipts.executed(reply);
     this.#count(request, reply);
@@ -234,9 +231,9 @@ export class RequestPipeline {
 
   /**
    * C4: handles one node's refusal of a request. Unless the node is merely overloaded, the request goes to all nodes.
-   * If f+1 nodes refuse it permanently, it fails.
+   * If f+1 nodes refuse it permanently, it fails. Another copy may still be executed, so its writes are abandoned (C3).
    */
-  refused(node: NodeId, { first, code, detail }: RefusalBody): void {
+  refused(node: NodeId, { first, code, detail }: PlausibleRefusal): void {
     const request = this.#inFlight.find(({ statement }) => statement.first === first);
     if (request === null) return;
     request.refusals.set(node, code);
@@ -245,7 +242,10 @@ export class RequestPipeline {
     if (code === 'stopping' || !this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id)))
       return this.#inFlight.onRefusal(request, node);
     this.#inFlight.requests.delete(request);
-    rejectAll(request, () => permanentRefusalError(code, detail));
+    rejectAll(request, (command) =>
+      permanentRefusalError(code, detail, this.#abandon(request, command)),
+    );
+    this.#flushSoon();
   }
 
   linkUp(link: ClientLink): void {
@@ -301,23 +301,28 @@ export class RequestPipeline {
       return executed;
     }
     const request = this.#inFlight.find(({ commands }) => commands.includes(command));
-    const isAbandoned = request !== null && !isReadCommand(command.type);
     const asked = request === null ? [...this.#inFlight.requests] : [request];
     const error = this.#deps.links.explainNoAnswer(why, {
-      outcome: isAbandoned ? 'unknown' : 'not-applied',
+      outcome: request === null ? 'not-applied' : this.#abandon(request, command),
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
       disagreeing: request === null ? [] : this.#disagreeing(request),
     });
     this.#waiting.delete(command);
     if (request === null) return error;
-    const last = lastSequenceNumber(request.statement);
-    if (isAbandoned && last > this.#abandoned) this.#abandoned = last;
     request.commands[request.commands.indexOf(command)] = null;
     if (request.commands.every((each) => each === null)) {
       this.#inFlight.requests.delete(request);
       this.#flushSoon();
     }
     return error;
+  }
+
+  /** C6: notes that nobody waits for a command that was sent, and returns what is known about its effect. */
+  #abandon({ statement }: InFlightRequest, { type }: QueuedCommand): 'not-applied' | 'unknown' {
+    if (isReadCommand(type)) return 'not-applied';
+    const last = lastSequenceNumber(statement);
+    if (last > this.#abandoned) this.#abandoned = last;
+    return 'unknown';
   }
 
   #flushSoon(): void {

@@ -35,7 +35,7 @@ import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
 import type { RepliedRequestResult } from './tally.ts';
 import type { QueuedCommand } from './queue.ts';
-import { isSignedByVoter } from '../reads/poll-answer-collector.ts';
+import { isSignedBy } from '../reads/open-queries.ts';
 
 /**
  * The interval at which the client asks again the voters whose signatures are missing. It is long, because queries are
@@ -154,7 +154,7 @@ export class ReceiptCollector {
     // Only answers to the request's receipt query count, because a faulty node's signature on anything else would
     // invalidate the receipt.
     const pending = [...this.#pending].find(({ request }) => isReceiptQueryAnswer(reply, request));
-    if (pending === undefined || !isSignedByVoter(this.#deps.identity, link, reply)) return;
+    if (pending === undefined || !isSignedBy('voter', this.#deps.identity, link, reply)) return;
     this.#count(pending, link.id, reply);
   }
 

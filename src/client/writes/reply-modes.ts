@@ -16,6 +16,7 @@ import {
 import type { InFlightRequest } from './in-flight.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
+import { isSignedBy } from '../reads/open-queries.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import { isSameReply, type NormalizedReply } from './tally.ts';
 
@@ -191,10 +192,12 @@ export class ReplyModeSelector {
    * Decodes an early reply; null for any other reply. It works even after the client has turned early replies off,
    * because a voter that replied early sends no ordinary reply.
    */
-  readEarly(link: ClientLink, { signed, result }: ReadReply): EarlyReply | null {
+  readEarly(link: ClientLink, answer: ReadReply): EarlyReply | null {
+    const { signed, result } = answer;
     const { nonce, queryDigest } = signed.statement;
     if (this.#session === undefined || nonce !== nonceOfSession(this.#session)) return null;
-    if (this.#newQueries.has(queryDigest) && result.length > 0) this.#markEarlierRelease(link);
+    if (this.#newQueries.has(queryDigest) && result.length > 0)
+      this.#markEarlierRelease(link, answer);
     if (queryDigest !== this.#earlyQuery) return null;
     // Decoding fails for the node's answer to the query that turned early replies on, which is empty or an error.
     const reply = decodeEarlyReply(result);
@@ -202,8 +205,9 @@ export class ReplyModeSelector {
   }
 
   /** Records that the node does not support the modes of C10, and asks all voters to reply under load, too. */
-  #markEarlierRelease(link: ClientLink): void {
+  #markEarlierRelease(link: ClientLink, error: ReadReply): void {
     if (this.#earlierReleaseLinks.has(link)) return;
+    if (!isSignedBy('member', this.#deps.identity, link, error)) return;
     this.#earlierReleaseLinks.add(link);
     this.#sendAll(this.#mode);
   }

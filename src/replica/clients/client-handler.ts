@@ -198,7 +198,8 @@ export class ClientHandler {
     const { client: owner } = (message.kind === 'read' ? message : message.request).statement;
     if (owner !== client) {
       const detail = `this connection belongs to client ${client}, but the message to ${owner}: use one connection for each key`;
-      return this.#refuse(client, 'forbidden', messageIdForRefusal(message), detail);
+      // C3: the refusal does not name the message, because the network could pass it to the message's owner.
+      return this.#refuse(client, 'forbidden', 0n, detail);
     }
     this.#charge(client, WORK_COST_US.signature);
     return message.kind === 'read' ? this.#onRead(message) : this.#onRequest(message.request);

@@ -13,6 +13,7 @@ import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
 import { encodeNodeToClientMessage, encodeResults } from '../../wire/client.ts';
 import { inclusionProof, merkleRootOf, buildMerkleTree } from '../../wire/hash-tree.ts';
+import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { replyLeafHash } from '../../wire/shared-reply.ts';
 import { recordRefusal } from '../node-metrics.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
@@ -124,7 +125,7 @@ export class ClientResponder {
       kind: 'read-reply',
       epoch,
       nonce: statement.nonce,
-      queryDigest: statement.queryDigest,
+      queryDigest: answeredQueryDigest(statement, context.digest),
       applied,
       // C5: the index of the highest-ranked prepare certificate.
       prepared: core.basicStatus().prepared,

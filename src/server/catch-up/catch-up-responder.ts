@@ -9,6 +9,7 @@ import {
   encodeNodeToClientMessage,
   messageIdForRefusal,
 } from '../../wire/client.ts';
+import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { STATUS_OPCODE } from '../../wire/report.ts';
 import type { LinkHandlers, NodeLinks } from '../../network/node-links.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
@@ -69,13 +70,12 @@ export function createCatchUpResponder(
       ...processStatus(),
     };
     const result = utf8(JSON.stringify(status));
-    const { nonce, queryDigest } = message.statement;
     const resultDigest = context.digest(result);
     const signed = signer.sign({
       kind: 'read-reply',
       epoch,
-      nonce,
-      queryDigest,
+      nonce: message.statement.nonce,
+      queryDigest: answeredQueryDigest(message.statement, context.digest),
       applied: position,
       prepared: position,
       resultDigest,

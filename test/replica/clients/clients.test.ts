@@ -243,8 +243,9 @@ describe('refusals', () => {
       new Uint8Array(limits.requestBytesMax + 3),
       ...(['too-large', 0n, /1310723 bytes, but the limit is 1310722/u] as const),
     ],
-    ['a request of another client', requestFrame(stray), 'forbidden', 2n, /./u],
-    ['a read of another client', encodeClientMessage(ofBob), 'forbidden', NONCE, /./u],
+    // C3: these name no message, because its owner could take the refusal for its own.
+    ['a request of another client', requestFrame(stray), 'forbidden', 0n, /./u],
+    ['a read of another client', encodeClientMessage(ofBob), 'forbidden', 0n, /./u],
   ])('L2: %s', async (_, frame, code, first, detail) => {
     const isClosed = code === 'invalid-request';
     const rig = new HostFixture();
