@@ -27,12 +27,19 @@ const UNSENT: OperationState = {
   disagreeing: [],
 };
 
+/**
+ * L1: Rejects end the calls of a client whose links have worked only after this time without a link, so that a passing
+ * fault of the network does not.
+ */
+const REJECTED_MS = 8_000;
+
 const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
 const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
 
 export class ClientLinkSet {
   readonly #deps: ClientLinkDeps;
   #all: readonly ClientLink[] = [];
+  #lastUpMs = -Infinity;
 
   constructor(deps: ClientLinkDeps) {
     this.#deps = deps;
@@ -63,6 +70,10 @@ export class ClientLinkSet {
     for (const link of this.all) link.send(frame);
   }
 
+  linkDown(): void {
+    this.#lastUpMs = this.#deps.clock.monotonicMs();
+  }
+
   tick(nowMs: number): void {
     for (const link of this.all) link.tick(nowMs);
   }
@@ -90,12 +101,26 @@ export class ClientLinkSet {
     return this.#deps.identity.isQuorum(this.serving().map(({ id }) => id));
   }
 
-  /**
-   * Returns an error if waiting cannot help, because the nodes that reject this client for one reason leave no quorum.
-   * At least one of the rejecting nodes is then honest. If fewer nodes reject the client, it keeps trying, because
-   * their unsigned rejections may be false.
-   */
+  /** Returns an error if waiting cannot help, because the nodes reject this client. */
   permanentFault(outcome: ErrorOutcome): TangaroaError | null {
+    return this.#mayBeServed() ? null : this.#rejectionError(outcome);
+  }
+
+  /**
+   * L1: Rejects are unsigned, and the network can forge them. So they are final only if the configuration proves this
+   * client's removal, or if no node accepts it.
+   */
+  #mayBeServed(): boolean {
+    const { identity, clock } = this.#deps;
+    if (identity.isRemoved) return false;
+    return (
+      clock.monotonicMs() - this.#lastUpMs < REJECTED_MS ||
+      this.all.some(({ isUp, ended }) => isUp || ended === 0)
+    );
+  }
+
+  /** Returns an error if the nodes that reject this client for one reason leave no quorum. */
+  #rejectionError(outcome: ErrorOutcome): TangaroaError | null {
     const isRejected = (code: HandshakeRejectCode): boolean =>
       !this.#deps.identity.isQuorum(
         this.all.filter(({ whyMissing }) => whyMissing?.code !== code).map(({ id }) => id),
@@ -103,7 +128,7 @@ export class ClientLinkSet {
     const code = (['cluster', 'unknown-id'] as const).find(isRejected);
     if (code === undefined) return null;
     const missing = this.missing();
-    const detail = { outcome, missing };
+    const detail = { outcome, missing, retryable: this.#mayBeServed() };
     if (code === 'unknown-id') {
       const { name } = this.#deps.identity.client;
       const message = `the nodes do not list the client ${name}: ${describeMissing(missing)}`;
@@ -121,7 +146,7 @@ export class ClientLinkSet {
     const { outcome, isOverloaded, disagreeing } = state;
     if (why.type === 'aborted')
       return clientError('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
-    const fault = this.permanentFault(outcome);
+    const fault = this.#rejectionError(outcome);
     if (fault !== null) return fault;
     const missing = this.missing();
     const within = `within ${why.afterMs} ms`;
