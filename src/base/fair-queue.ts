@@ -113,11 +113,16 @@ export class FairQueue<Key, Item> {
     return null;
   }
 
-  drop(key: Key): void {
+  /** Removes the items of a lane that `isDropped` selects, by default all. The others keep their order. */
+  drop(key: Key, isDropped: (item: Item) => boolean = () => true): void {
     const lane = this.#lanes.get(key);
     if (lane === undefined) return;
-    this.#count(lane, lane.head - lane.items.length, -lane.bytes);
-    this.#lanes.delete(key);
+    const queued = lane.items.splice(0).slice(lane.head) as QueuedItem<Item>[];
+    lane.head = 0;
+    for (const one of queued)
+      if (isDropped(one.item)) this.#count(lane, -1, -one.bytes - ITEM_OVERHEAD_BYTES);
+      else lane.items.push(one);
+    if (lane.items.length === 0) this.#lanes.delete(key);
   }
 
   clear(): void {

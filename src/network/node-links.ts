@@ -11,7 +11,7 @@ import type { RejectFrame } from '../consensus/model/handshake.ts';
 import type { ClientId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import { toPrintableAscii, createRejectFrame } from '../crypto/handshake.ts';
 import type { ReplicaHost } from '../replica/host.ts';
-import type { Clock, Links, Logger } from '../replica/ports.ts';
+import type { Clock, ConnectionId, Links, Logger } from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
 import type { Address } from './address.ts';
 import {
@@ -233,12 +233,16 @@ export class NodeLinks implements Links {
     return connection?.send(frame, limits.peerQueueBytesMax) ?? false;
   }
 
-  sendToClient(client: ClientId, frame: Uint8Array): number {
-    return this.#clients.send(client, frame);
+  sendToClient(client: ClientId, frame: Uint8Array, to?: readonly ConnectionId[]): number {
+    return this.#clients.send(client, frame, to);
   }
 
-  isClientConnected(client: ClientId): boolean {
-    return this.#clients.has(client);
+  isClientConnected(client: ClientId, among?: readonly ConnectionId[]): boolean {
+    return this.#clients.has(client, among);
+  }
+
+  earlierReleaseConnections(client: ClientId): readonly ConnectionId[] {
+    return this.#clients.ofEarlierReleases(client);
   }
 
   closePeer(peer: NodeId, reason: string): void {
@@ -248,8 +252,8 @@ export class NodeLinks implements Links {
     connection.close(CLOSE_CODES.policy, toPrintableAscii(reason));
   }
 
-  closeClient(client: ClientId, reason: string): void {
-    this.#clients.close(client, reason);
+  closeClient(client: ClientId, reason: string, connection?: ConnectionId): void {
+    this.#clients.close(client, reason, connection);
   }
 
   peers(): ReturnType<Links['peers']> {
@@ -350,12 +354,12 @@ export class NodeLinks implements Links {
 
   #clientUp(connection: Connection, client: ClientId): void {
     this.#clients.add(client, connection, {
-      frame: (bytes) => this.#handlers?.clientFrame(client, bytes),
+      frame: (bytes, from) => this.#handlers?.clientFrame(client, bytes, from),
       read: (bytes, isControl) => {
         const us = isControl ? WORK_COST_US.frame : bytes * WORK_COST_US.byteRead;
         return this.#handlers?.charge('client', client, us) ?? 0;
       },
-      disconnected: () => this.#handlers?.clientDisconnected(client),
+      disconnected: (ended) => this.#handlers?.clientDisconnected(client, ended),
     });
   }
 

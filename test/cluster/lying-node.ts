@@ -80,18 +80,19 @@ export async function startLyingNode(
     const context = createWireContext(genesis, nativeDigest);
     const lying = (links: Links): Links => ({
       sendToPeer: (peer, frame) => links.sendToPeer(peer, frame),
-      isClientConnected: (client) => links.isClientConnected(client),
+      isClientConnected: (...args) => links.isClientConnected(...args),
       closePeer: (peer, reason) => links.closePeer(peer, reason),
-      closeClient: (client, reason) => links.closeClient(client, reason),
+      closeClient: (...args) => links.closeClient(...args),
       enter: (proof) => links.enter(proof),
       peers: () => links.peers(),
-      sendToClient: (client, frame) => {
+      sendToClient: (client, frame, to) => {
         const decoded = decodeNodeToClientMessage(frame, context);
         const message: NodeToClientMessage | null = decoded.ok ? decoded.value : null;
         const isRead = message?.kind === 'read-reply' && message.result.length > 0;
         return links.sendToClient(
           client,
           isRead ? encodeNodeToClientMessage(lieAbout(message), nativeDigest) : frame,
+          to,
         );
       },
     });

@@ -1,11 +1,13 @@
 /**
- * C2: tests a program and commands that share a client key, on real nodes.
+ * C2, C13: tests programs and commands that share a client key, on real nodes.
  *
  * @module-tag long
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { openClient } from '../../src/network/client-transport.ts';
+import { TangaroaClient } from '../../src/client/client.ts';
+import type { ClientOptions } from '../../src/client/ports.ts';
+import { nodeClientDeps, openClient } from '../../src/network/client-transport.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
@@ -41,4 +43,38 @@ test('none waits for another or fails, and each command is executed once', async
   expect((await program.get('commands')).value).toBe(12n);
   expect((await program.get('program')).value).toBe(BigInt(own));
   expect(own).toBeGreaterThan(20);
+});
+
+/** Opens a client that reports the size of each frame that it receives. */
+function openObserved(options: ClientOptions, onFrame: (bytes: number) => void): TangaroaClient {
+  const deps = nodeClientDeps();
+  return new TangaroaClient(options, {
+    ...deps,
+    transport: (address, events, ...rest) => {
+      const received = (frame: Uint8Array): void => {
+        onFrame(frame.length);
+        events.received(frame);
+      };
+      return deps.transport(address, { ...events, received }, ...rest);
+    },
+  });
+}
+
+test('C13: an idle program gets no answers of the others', async () => {
+  await using cluster = await RealCluster.make();
+  await cluster.start();
+  const options = await readCluster(cluster.directory, 'writer');
+  const page = 'x'.repeat(20_000);
+  const sizes = { idle: [0], busy: [0] };
+  await using idle = openObserved(options, (bytes) => sizes.idle.push(bytes));
+  await using busy = openObserved(options, (bytes) => sizes.busy.push(bytes));
+  await idle.put('other', '1');
+  await busy.put('page', page);
+  await busy.get('page');
+  await busy.get('page', { consistency: 'local' });
+  await busy.get('page', { receipt: true });
+  // An answer on each of its connections follows whatever the nodes sent there before.
+  for (const node of cluster.nodes) await idle.status(node);
+  expect(Math.max(...sizes.busy)).toBeGreaterThan(page.length);
+  expect(Math.max(...sizes.idle)).toBeLessThan(page.length);
 });

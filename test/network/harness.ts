@@ -8,7 +8,7 @@ import type { HandshakeFrame, RejectFrame } from '../../src/consensus/model/hand
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator, type HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
-import type { Clock, Logger } from '../../src/replica/ports.ts';
+import type { Clock, ConnectionId, Logger } from '../../src/replica/ports.ts';
 import { formatAddress, type Address } from '../../src/network/address.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { NodeLinks } from '../../src/network/node-links.ts';
@@ -36,6 +36,8 @@ export interface NetworkTestNode extends DialableNode {
   readonly log: string[];
   readonly peerFrames: { from: NodeId; bytes: Uint8Array }[];
   readonly clientFrames: Uint8Array[];
+  /** The connection of each of `clientFrames`. */
+  readonly clientConnections: ConnectionId[];
   readonly connected: NodeId[];
   disconnectedClients: number;
   /** How often and how much work was charged to others. */
@@ -84,6 +86,7 @@ export class NetworkFixture implements AsyncDisposable {
       log,
       peerFrames: [],
       clientFrames: [],
+      clientConnections: [],
       connected: [],
       disconnectedClients: 0,
       charges: 0,
@@ -97,7 +100,10 @@ export class NetworkFixture implements AsyncDisposable {
         node.peerFrames.push({ from, bytes });
         node.onPeerFrame(from);
       },
-      clientFrame: (_, bytes) => node.clientFrames.push(bytes),
+      clientFrame: (_, bytes, from) => {
+        node.clientFrames.push(bytes);
+        node.clientConnections.push(from as ConnectionId);
+      },
       charge: (_role, _id, us) => {
         node.charges++;
         node.chargedUs += us;

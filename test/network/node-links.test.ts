@@ -276,19 +276,34 @@ describe('L2: bounded queues', () => {
 });
 
 describe('L2: clients', () => {
-  it('L2: a client with two connections gets each frame on both, and counts as gone with the last one', async () => {
+  it('L2: a malformed frame closes its connection, but no other with the same key', async () => {
+    const node = await stage.node('beta');
+    const [faulty, honest] = [await stage.join(node), await stage.join(node)];
+    faulty.ws.send('text');
+    await faulty.closed;
+    expect(node.links.sendToClient(CLIENT, Uint8Array.of(1))).toBe(1);
+    expect(await honest.next()).toEqual(Uint8Array.of(1));
+  });
+
+  it('L2: a client with two connections gets a frame on both, or on the one that is named', async () => {
     const node = await stage.node('beta');
     expect(node.links.isClientConnected(CLIENT)).toBe(false);
     expect(node.links.sendToClient(CLIENT, Uint8Array.of(1))).toBe(0);
     const ends = [await stage.join(node), await stage.join(node)];
     expect(node.links.sendToClient(CLIENT, Uint8Array.of(1))).toBe(2);
     for (const end of ends) expect(await end.next()).toEqual(Uint8Array.of(1));
+    ends[1]?.ws.send(Uint8Array.of(9));
+    await until(() => node.clientConnections.length === 1);
+    expect(node.links.sendToClient(CLIENT, Uint8Array.of(2), node.clientConnections)).toBe(1);
+    node.links.sendToClient(CLIENT, Uint8Array.of(3));
+    expect(await ends[0]?.next()).toEqual(Uint8Array.of(3));
+    expect(await ends[1]?.next()).toEqual(Uint8Array.of(2));
     ends[0]?.ws.close();
     await until(() => node.links.counts.clients === 1);
-    expect(node.disconnectedClients).toBe(0);
+    expect(node.disconnectedClients).toBe(1);
     node.links.closeClient(CLIENT, 'a malformed request');
     expect(await ends[1]?.closed).toEqual({ code: 1008, reason: 'a malformed request' });
-    await until(() => node.disconnectedClients === 1);
+    await until(() => node.disconnectedClients === 2);
     expect(node.links.isClientConnected(CLIENT)).toBe(false);
   });
 });

@@ -133,7 +133,7 @@ describe('L2: connection slots', () => {
     expect(node.links.counts.clients).toBe(limits.connectionsPerClientMax);
     expect(node.links.sendToClient(CLIENT, Uint8Array.of(7))).toBe(limits.connectionsPerClientMax);
     expect(await newest.next()).toEqual(Uint8Array.of(7));
-    expect(node.disconnectedClients).toBe(0);
+    expect(node.disconnectedClients).toBe(1);
   });
 });
 

@@ -245,10 +245,10 @@ function tapped(
           onSend(peer, frame);
           return links.sendToPeer(peer, frame);
         },
-        sendToClient: (client, frame) => links.sendToClient(client, frame),
-        isClientConnected: (client) => links.isClientConnected(client),
+        sendToClient: (...args) => links.sendToClient(...args),
+        isClientConnected: (...args) => links.isClientConnected(...args),
         closePeer: (peer, reason) => links.closePeer(peer, reason),
-        closeClient: (client, reason) => links.closeClient(client, reason),
+        closeClient: (...args) => links.closeClient(...args),
         enter: (proof) => links.enter(proof),
         peers: () => links.peers(),
       };

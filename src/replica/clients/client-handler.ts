@@ -7,7 +7,7 @@ import { limits } from '../../base/limits.ts';
 import type { ConfigurationChange } from '../../consensus/model/change.ts';
 import type { Configuration, ReleaseGatedFeature } from '../../consensus/model/configuration.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
-import type { ReadRequest, RefusalCode } from '../../consensus/model/message.ts';
+import type { RefusalCode } from '../../consensus/model/message.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { Verified } from '../../consensus/model/verified.ts';
 import type { VerificationResult } from '../../crypto/verdict.ts';
@@ -15,6 +15,8 @@ import type { RequestOutcome } from '../../machine/machine.ts';
 import { decodeClientMessage, messageIdForRefusal } from '../../wire/client.ts';
 import { decodeReadQuery } from '../../wire/read-query.ts';
 import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
+import type { ClientConnection } from '../ports.ts';
+import type { ReceivedRead } from './client-responder.ts';
 import { describeStaleEpoch, ReadDispatcher, type ReadDispatcherDeps } from './read-dispatcher.ts';
 import { ReadQueue } from './read-queue.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
@@ -57,9 +59,14 @@ const FRAME_BYTES_MAX: number = limits.requestBytesMax + 2;
 
 const THROTTLE_LOG_INTERVAL_MS = 60_000;
 
+interface ReceivedFrame {
+  readonly from: ClientConnection;
+  readonly frame: Uint8Array;
+}
+
 export class ClientHandler {
   readonly #deps: ClientHandlerDeps;
-  readonly #inbox = new FairQueue<ClientId, Uint8Array>({
+  readonly #inbox = new FairQueue<ClientId, ReceivedFrame>({
     laneBytesMax: limits.clientQueueBytesMax,
     bytesMax: limits.queuesBytesMax,
   });
@@ -92,9 +99,13 @@ export class ClientHandler {
   }
 
   /** L2: queues a frame. If the queue is full, a frame is dropped, and its client will send it again. */
-  push(client: ClientId, frame: Uint8Array): void {
-    this.#charge(client, WORK_COST_US.frame);
-    this.#deps.counters.framesDropped += this.#inbox.push(client, frame, frame.length);
+  push(from: ClientConnection, frame: Uint8Array): void {
+    this.#charge(from.client, WORK_COST_US.frame);
+    this.#deps.counters.framesDropped += this.#inbox.push(
+      from.client,
+      { from, frame },
+      frame.length,
+    );
   }
 
   /**
@@ -151,10 +162,10 @@ export class ClientHandler {
     this.#dispatcher.clear();
   }
 
-  disconnected(client: ClientId): void {
-    this.#deps.replyModes.disconnected(client);
-    this.#dispatcher.drop(client);
-    this.#inbox.drop(client);
+  disconnected(ended: ClientConnection): void {
+    this.#deps.replyModes.disconnected(ended);
+    this.#dispatcher.drop(ended);
+    this.#inbox.drop(ended.client, ({ from }) => from.connection === ended.connection);
   }
 
   clear(): void {
@@ -172,7 +183,7 @@ export class ClientHandler {
     while (!this.#deps.scheduler.isTurnOver) {
       const next = this.#inbox.take(this.#mayServe);
       if (next === null) break;
-      this.#onFrame(next.key, next.item);
+      this.#onFrame(next.item);
     }
     this.#dispatcher.flush();
   }
@@ -188,33 +199,37 @@ export class ClientHandler {
     this.#deps.scheduler.charge(client, us, this.#deps.nowMs());
   }
 
-  #onFrame(client: ClientId, frame: Uint8Array): void {
+  #onFrame({ from, frame }: ReceivedFrame): void {
+    const { client } = from;
     if (frame.length > FRAME_BYTES_MAX)
-      return this.#refuse(client, 'too-large', 0n, tooLarge(frame.length));
+      return this.#refuse(from, 'too-large', 0n, tooLarge(frame.length));
     const decoded = decodeClientMessage(frame, this.#deps.context);
-    if (!decoded.ok) return this.#close(client, 0n, `malformed frame: ${decoded.reason}`);
+    if (!decoded.ok) return this.#close(from, 0n, `malformed frame: ${decoded.reason}`);
     const message = decoded.value;
-    if (message.kind === 'change') return this.#onChange(client, message.change);
+    if (message.kind === 'change') return this.#onChange(from, message.change);
     const { client: owner } = (message.kind === 'read' ? message : message.request).statement;
     if (owner !== client) {
       const detail = `this connection belongs to client ${client}, but the message to ${owner}: use one connection for each key`;
       // C3: the refusal does not name the message, because the network could pass it to the message's owner.
-      return this.#refuse(client, 'forbidden', 0n, detail);
+      return this.#refuse(from, 'forbidden', 0n, detail);
     }
     this.#charge(client, WORK_COST_US.signature);
-    return message.kind === 'read' ? this.#onRead(message) : this.#onRequest(message.request);
+    return message.kind === 'read'
+      ? this.#onRead({ ...message, from })
+      : this.#onRequest(from, message.request);
   }
 
-  #onRequest(request: ClientRequest): void {
-    const { verifier, counters, scheduler, nowMs, onRequest } = this.#deps;
-    const { client, first } = request.statement;
+  #onRequest(from: ClientConnection, request: ClientRequest): void {
+    const { verifier, counters, scheduler, replyModes, nowMs, onRequest } = this.#deps;
+    const { client, session, first } = request.statement;
     counters.requests++;
-    if (this.#refusing) return this.#refuse(client, 'stopping', first, STOPPING);
-    if (request.statement.session !== undefined && !this.#deps.supportsSessions())
-      return this.#refuse(client, 'stopping', first, OLD_PEERS);
+    if (this.#refusing) return this.#refuse(from, 'stopping', first, STOPPING);
+    if (session !== undefined && !this.#deps.supportsSessions())
+      return this.#refuse(from, 'stopping', first, OLD_PEERS);
     const verdict = verifier.request(request);
-    if (verdict.type !== 'verified') return this.#reject(client, first, verdict);
+    if (verdict.type !== 'verified') return this.#reject(from, first, verdict);
     counters.verified++;
+    if (session !== undefined) replyModes.set(from, session);
     scheduler.ordered(client, nowMs());
     onRequest(verdict.value);
   }
@@ -223,23 +238,24 @@ export class ClientHandler {
    * G3: accepts a signed configuration change from any client. If the change is for an epoch that has ended, the client
    * learns so from the proof of the next epoch.
    */
-  #onChange(client: ClientId, change: ConfigurationChange): void {
+  #onChange(from: ClientConnection, change: ConfigurationChange): void {
     const { verifier, counters, onChange } = this.#deps;
-    this.#charge(client, change.signatures.length * WORK_COST_US.signature);
-    if (this.#refusing) return this.#refuse(client, 'stopping', 0n, STOPPING);
+    this.#charge(from.client, change.signatures.length * WORK_COST_US.signature);
+    if (this.#refusing) return this.#refuse(from, 'stopping', 0n, STOPPING);
     const verdict = verifier.change(change);
     const unsupported = this.#deps.findUnsupported(change.configuration);
     if (unsupported !== undefined)
-      return this.#refuse(client, 'stopping', 0n, UNSUPPORTED_FEATURE_TEXT[unsupported]);
+      return this.#refuse(from, 'stopping', 0n, UNSUPPORTED_FEATURE_TEXT[unsupported]);
     if (verdict.type === 'verified') return onChange(verdict.value);
     counters.rejected++;
     const reason =
       'reason' in verdict ? verdict.reason : `${OTHER_EPOCH_DETAIL} ${this.#deps.epoch}`;
-    this.#refuse(client, 'invalid-request', 0n, reason);
+    this.#refuse(from, 'invalid-request', 0n, reason);
   }
 
   /** C2: answers a request that was executed before, with the results that its session has stored. */
-  repeated({ statement, digest, bytes }: ClientRequest): void {
+  repeated(request: ClientRequest): void {
+    const { statement, digest, bytes } = request;
     const { client, session, first, count } = statement;
     const { machine, responder } = this.#deps;
     const run = async (): Promise<void> => {
@@ -248,22 +264,22 @@ export class ClientHandler {
       const results = found.type === 'known' ? found.results() : null;
       // Send nothing if the session does not have the results. It drops them once a later request acknowledges them.
       if (found.type === 'new' || results === null) return;
-      responder.reply({ client, first, digest, index: found.index }, results);
+      responder.reply(request, found.index, results);
     };
     const refuse = (): void => {
       this.#lookups--;
-      this.#refuse(client, 'overloaded', first, MANY_LOOKUPS);
+      responder.overloaded(request, MANY_LOOKUPS);
     };
     this.#lookups++;
     this.#reads.add(client, bytes.length, { run, refuse });
   }
 
-  #onRead(read: ReadRequest): void {
+  #onRead(read: ReceivedRead): void {
     const { verifier, counters, onRead } = this.#deps;
     const verdict = verifier.read(read);
     counters.reads++;
     if (verdict.type !== 'verified')
-      return this.#reject(read.statement.client, messageIdForRefusal(read), verdict);
+      return this.#reject(read.from, messageIdForRefusal(read), verdict);
     counters.verified++;
     const query = decodeReadQuery(read.query);
     const readsState = !['status', 'evidence', 'reply-mode'].includes(query.type);
@@ -272,7 +288,7 @@ export class ClientHandler {
   }
 
   #reject(
-    client: ClientId,
+    from: ClientConnection,
     first: bigint,
     verdict: Exclude<VerificationResult<unknown>, { type: 'verified' }>,
   ): void {
@@ -281,28 +297,28 @@ export class ClientHandler {
     switch (verdict.type) {
       case 'invalid':
       case 'accused':
-        return this.#close(client, first, verdict.reason);
+        return this.#close(from, first, verdict.reason);
       case 'unknown':
-        return isOfLaterEpoch(client)
-          ? this.#refuse(client, 'stopping', first, describeStaleEpoch(epoch))
-          : this.#refuse(client, 'unknown-client', first, verdict.reason);
+        return isOfLaterEpoch(from.client)
+          ? this.#refuse(from, 'stopping', first, describeStaleEpoch(epoch))
+          : this.#refuse(from, 'unknown-client', first, verdict.reason);
       case 'other-epoch':
-        return this.#refuse(client, 'invalid-request', first, `${OTHER_EPOCH_DETAIL} ${epoch}`);
+        return this.#refuse(from, 'invalid-request', first, `${OTHER_EPOCH_DETAIL} ${epoch}`);
     }
   }
 
-  #refuse(client: ClientId, code: RefusalCode, first: bigint, detail: string): void {
-    this.#deps.responder.refuse(client, { code, first, detail });
+  #refuse(from: ClientConnection, code: RefusalCode, first: bigint, detail: string): void {
+    this.#deps.responder.refuse(from, { code, first, detail });
   }
 
   /**
    * L2: a malformed frame or an invalid signature closes the connection. The client first gets a refusal with the
-   * reason.
+   * reason. Other connections with its key stay open.
    */
-  #close(client: ClientId, first: bigint, reason: string): void {
-    this.#refuse(client, 'invalid-request', first, reason);
-    this.disconnected(client);
-    this.#deps.links.closeClient(client, reason);
+  #close(from: ClientConnection, first: bigint, reason: string): void {
+    this.#refuse(from, 'invalid-request', first, reason);
+    this.disconnected(from);
+    this.#deps.links.closeClient(from.client, reason, from.connection);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Signed answers to clients (C3). */
+/** Signs answers to clients (C3), and sends each to the connections that wait for it (C13). */
 import type { Core } from '../../consensus/core.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { ClientId, Hash, LogIndex } from '../../consensus/model/ids.ts';
@@ -10,27 +10,57 @@ import type {
   SharedReply,
 } from '../../consensus/model/message.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
+import type { RequestStatement } from '../../consensus/model/statement.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
 import { encodeNodeToClientMessage, encodeResults } from '../../wire/client.ts';
+import { nonceOfSession } from '../../wire/early-reply.ts';
 import { inclusionProof, merkleRootOf, buildMerkleTree } from '../../wire/hash-tree.ts';
 import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { replyLeafHash } from '../../wire/shared-reply.ts';
 import { recordRefusal } from '../node-metrics.ts';
+import type { ClientConnection, ConnectionId } from '../ports.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
+import { modeOf } from './reply-mode-registry.ts';
 
 export interface ClientResponderDeps extends Pick<
   ReplicaComponentDeps,
-  'context' | 'signer' | 'replyPolicy' | 'links' | 'counters' | 'refusals' | 'nowMs' | 'epoch'
+  | 'context'
+  | 'signer'
+  | 'replyPolicy'
+  | 'replyModes'
+  | 'links'
+  | 'counters'
+  | 'refusals'
+  | 'nowMs'
+  | 'epoch'
 > {
   readonly core: Pick<Core, 'basicStatus'>;
   /** Called after this many bytes were sent to a client, over all its connections. */
   readonly onSent: (client: ClientId, bytes: number) => void;
 }
 
+/** A read, with the connection that it came from. */
+export interface ReceivedRead extends ReadRequest {
+  readonly from: ClientConnection;
+}
+
+/** Identifies a read among those of its client. Another connection may use the same nonce, and gets its own answer. */
+export function readKeyOf({ from, statement }: ReceivedRead): string {
+  return `${from.connection} ${statement.nonce}`;
+}
+
+/** C13: the recipients of an answer. Without `connections`, they are all connections of the client. */
+interface Recipients {
+  readonly client: ClientId;
+  readonly connections?: readonly ConnectionId[] | undefined;
+}
+
 /** C10: the result of one request, to be sent under a signature that covers several results. */
 export interface SharedReplyItem extends Pick<SharedReply, 'requestDigest' | 'results'> {
-  readonly client: ClientId;
+  readonly statement: RequestStatement;
 }
+
+const QUEUE_FULL = "this node's request queue is full; retry later";
 
 export class ClientResponder {
   readonly #deps: ClientResponderDeps;
@@ -45,24 +75,21 @@ export class ClientResponder {
   }
 
   /** Sends the result of a request to its client, if it is connected to this node. */
-  reply(
-    request: Pick<RequestOutcome, 'client' | 'first' | 'digest' | 'index'>,
-    results: readonly Uint8Array[],
-  ): void {
-    const client = request.client as ClientId;
-    if (!this.#isReachable(client)) return;
+  reply({ statement, digest }: ClientRequest, index: number, results: readonly Uint8Array[]): void {
+    const to = this.#recipientsOf(statement);
+    if (!this.#isReachable(to)) return;
     const { signer, counters, epoch, context } = this.#deps;
     const signed = signer.sign({
       kind: 'client-reply',
       epoch,
-      client,
-      first: request.first,
-      requestDigest: request.digest as Hash,
-      index: request.index as LogIndex,
+      client: statement.client,
+      first: statement.first,
+      requestDigest: digest,
+      index: index as LogIndex,
       resultsDigest: context.digest(encodeResults(results)),
     });
     counters.replies++;
-    this.#send(client, { kind: 'client-reply', signed, results });
+    this.#send(to, { kind: 'client-reply', signed, results });
   }
 
   /**
@@ -70,7 +97,9 @@ export class ClientResponder {
    * proof.
    */
   shared({ index, term }: EntryHeader, all: readonly SharedReplyItem[]): void {
-    const reachable = all.filter(({ client }) => this.#isReachable(client));
+    const reachable = all
+      .map((item) => ({ ...item, to: this.#recipientsOf(item.statement) }))
+      .filter(({ to }) => this.#isReachable(to));
     if (reachable.length === 0) return;
     const { signer, counters, epoch, context } = this.#deps;
     const leaves = reachable.map((each) => replyLeafHash(each, context.digest));
@@ -83,10 +112,10 @@ export class ClientResponder {
       count: reachable.length,
       root: merkleRootOf(tree),
     });
-    for (const [place, { client, requestDigest, results }] of reachable.entries()) {
+    for (const [place, { to, requestDigest, results }] of reachable.entries()) {
       const path = inclusionProof(place, tree);
       counters.replies++;
-      this.#send(client, {
+      this.#send(to, {
         kind: 'shared-reply',
         signed,
         place,
@@ -98,15 +127,18 @@ export class ClientResponder {
   }
 
   /** N6: answers a request that was executed. */
-  outcome(outcome: RequestOutcome): void {
-    const isAnswered = this.#deps.replyPolicy?.repliesTo(outcome.digest) ?? true;
-    if (isAnswered && outcome.results !== null) this.reply(outcome, outcome.results);
+  outcome(request: ClientRequest, { index, results }: RequestOutcome): void {
+    const isAnswered = this.#deps.replyPolicy?.repliesTo(request.digest) ?? true;
+    if (isAnswered && results !== null) this.reply(request, index, results);
   }
 
   /** S4: refuses a request because this node already holds as many pending requests as it may. */
-  overloaded({ statement }: ClientRequest): void {
-    const detail = "this node's request queue is full; retry later";
-    this.refuse(statement.client, { code: 'overloaded', first: statement.first, detail });
+  overloaded({ statement }: ClientRequest, detail: string = QUEUE_FULL): void {
+    this.#refuse(this.#recipientsOf(statement), {
+      code: 'overloaded',
+      first: statement.first,
+      detail,
+    });
   }
 
   /**
@@ -114,12 +146,33 @@ export class ClientResponder {
    * again.
    */
   readReply(
-    { statement }: Pick<ReadRequest, 'statement'>,
+    { statement, from }: ReceivedRead,
     applied: LogIndex,
     result: Uint8Array,
     digest?: Hash,
   ): void {
-    if (!this.#isReachable(statement.client)) return;
+    this.#readReply(senderOf(from), statement, applied, result, digest);
+  }
+
+  /** C7, R2: reports the outcome of a request in `session`, as a reply to a query under that session's nonce. */
+  sessionReply(
+    to: { readonly client: ClientId; readonly session: string },
+    queryDigest: Hash,
+    applied: LogIndex,
+    result: Uint8Array,
+  ): void {
+    const statement = { client: to.client, nonce: nonceOfSession(to.session), queryDigest };
+    this.#readReply(this.#recipientsOf(to), statement, applied, result);
+  }
+
+  #readReply(
+    to: Recipients,
+    statement: Omit<ReadRequest['statement'], 'kind'>,
+    applied: LogIndex,
+    result: Uint8Array,
+    digest?: Hash,
+  ): void {
+    if (!this.#isReachable(to)) return;
     const { signer, counters, epoch, context, core } = this.#deps;
     const signed = signer.sign({
       kind: 'read-reply',
@@ -132,29 +185,50 @@ export class ClientResponder {
       resultDigest: digest ?? context.digest(result),
     });
     counters.replies++;
-    this.#send(statement.client, { kind: 'read-reply', signed, result });
+    this.#send(to, { kind: 'read-reply', signed, result });
   }
 
   succession(client: ClientId, proof: EpochProof): void {
-    if (this.#isReachable(client)) this.#send(client, this.#deps.signer.signSuccession(proof));
+    if (this.#isReachable({ client }))
+      this.#send({ client }, this.#deps.signer.signSuccession(proof));
   }
 
-  refuse(client: ClientId, body: RefusalBody): void {
-    if (!this.#isReachable(client)) return;
-    recordRefusal(this.#deps, client, body, this.#deps.nowMs());
-    this.#send(client, this.#deps.signer.signRefusal(body));
+  refuse(from: ClientConnection, body: RefusalBody): void {
+    this.#refuse(senderOf(from), body);
   }
 
-  #isReachable(client: ClientId): boolean {
-    return this.#isOpen && this.#deps.links.isClientConnected(client);
+  #refuse(to: Recipients, body: RefusalBody): void {
+    if (!this.#isReachable(to)) return;
+    recordRefusal(this.#deps, to.client, body, this.#deps.nowMs());
+    this.#send(to, this.#deps.signer.signRefusal(body));
   }
 
-  #send(client: ClientId, message: NodeToClientMessage): void {
+  /**
+   * C13: the connections that may wait for the outcome of a request. A process sends its requests only to the leader,
+   * but one of this release sets its reply mode at every node. One of an earlier release may have set none.
+   */
+  #recipientsOf({ client, session }: Pick<RequestStatement, 'client' | 'session'>): Recipients {
+    const { links, replyModes } = this.#deps;
+    if (session === undefined) return { client };
+    const named = replyModes.connectionsOf({ client, session });
+    const others = modeOf(named) === undefined ? links.earlierReleaseConnections?.(client) : [];
+    return { client, connections: others && [...new Set([...(named?.keys() ?? []), ...others])] };
+  }
+
+  #isReachable({ client, connections }: Recipients): boolean {
+    return this.#isOpen && this.#deps.links.isClientConnected(client, connections);
+  }
+
+  #send({ client, connections }: Recipients, message: NodeToClientMessage): void {
     const { links, counters, onSent, context } = this.#deps;
     const frame = encodeNodeToClientMessage(message, context.digest);
-    const connections = links.sendToClient(client, frame);
-    counters.framesOut += connections;
+    const copies = links.sendToClient(client, frame, connections);
+    counters.framesOut += copies;
     // The client is charged for signing and encoding, even if no connection could queue the answer.
-    onSent(client, frame.length * Math.max(1, connections));
+    onSent(client, frame.length * Math.max(1, copies));
   }
+}
+
+function senderOf({ client, connection }: ClientConnection): Recipients {
+  return { client, connections: [connection] };
 }

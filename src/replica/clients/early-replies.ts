@@ -6,7 +6,7 @@ import type { Entry } from '../../consensus/model/entry.ts';
 import type { Hash, LogIndex, Term } from '../../consensus/model/ids.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
-import { EARLY_REPLIES_QUERY, encodeEarlyReply, nonceOfSession } from '../../wire/early-reply.ts';
+import { EARLY_REPLIES_QUERY, encodeEarlyReply } from '../../wire/early-reply.ts';
 import type { ClientResponder } from './client-responder.ts';
 import { requestsOfEntry } from '../machine-entry.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
@@ -15,7 +15,7 @@ export interface EarlyReplySenderDeps extends Pick<
   ReplicaComponentDeps,
   'context' | 'machine' | 'replyModes'
 > {
-  readonly responder: Pick<ClientResponder, 'readReply'>;
+  readonly responder: Pick<ClientResponder, 'sessionReply'>;
 }
 
 interface AnsweredEntry {
@@ -56,9 +56,8 @@ export class EarlyReplySender {
       if (replyModes.of(request, requests) !== 'early') continue;
       digests.add(digest);
       const reply = encodeEarlyReply({ term, index, requestDigest: digest, results });
-      const nonce = nonceOfSession(session);
-      const read = { kind: 'read', client, nonce, queryDigest: this.#queryDigest } as const;
-      responder.readReply({ statement: read }, machine.applied.index as LogIndex, reply);
+      const applied = machine.applied.index as LogIndex;
+      responder.sessionReply({ client, session }, this.#queryDigest, applied, reply);
     }
   }
 

@@ -1,11 +1,12 @@
 /** C8: holds each client read that asks for a minimum log index, until this node has applied that index. */
 import { limits } from '../../base/limits.ts';
 import type { ClientId } from '../../consensus/model/ids.ts';
-import type { ReadRequest } from '../../consensus/model/message.ts';
+import type { ClientConnection } from '../ports.ts';
+import { readKeyOf, type ReceivedRead } from './client-responder.ts';
 import type { ReplyModeRegistry } from './reply-mode-registry.ts';
 
 interface WaitingRead {
-  readonly read: ReadRequest;
+  readonly read: ReceivedRead;
   readonly index: number;
   readonly untilMs: number;
 }
@@ -14,12 +15,12 @@ export interface MinIndexReadQueueDeps {
   readonly replyModes: Pick<ReplyModeRegistry, 'readsWaiting'>;
   readonly nowMs: () => number;
   /** Answers the read. Called when the entry is applied or the waiting time is over. */
-  readonly answer: (read: ReadRequest) => void;
+  readonly answer: (read: ReceivedRead) => void;
 }
 
 export class MinIndexReadQueue {
   readonly #deps: MinIndexReadQueueDeps;
-  /** The waiting reads by client, and then by nonce. */
+  /** The waiting reads by client, and then by `readKeyOf`. */
   readonly #waiting = new Map<ClientId, Map<string, WaitingRead>>();
   #length = 0;
   /** No waiting read needs an index below this one. */
@@ -37,16 +38,17 @@ export class MinIndexReadQueue {
    * Holds a read until entry `index` is applied. Returns false if a limit is reached; the caller then answers from the
    * current state, and the client retries later.
    */
-  add(read: ReadRequest, index: number): boolean {
-    const { client, nonce } = read.statement;
+  add(read: ReceivedRead, index: number): boolean {
+    const { client } = read.from;
+    const key = readKeyOf(read);
     const ofClient = this.#waiting.get(client) ?? new Map<string, WaitingRead>();
     // The client has repeated a read that is already waiting.
-    if (ofClient.has(nonce)) return true;
+    if (ofClient.has(key)) return true;
     if (ofClient.size >= limits.awaitedReadsPerClientMax) return false;
     if (this.#length >= limits.awaitedReadsMax) return false;
     if (read.query.length > limits.awaitedReadBytesMax) return false;
     const untilMs = this.#deps.nowMs() + limits.awaitedReadMs;
-    this.#waiting.set(client, ofClient.set(nonce, { read, index, untilMs }));
+    this.#waiting.set(client, ofClient.set(key, { read, index, untilMs }));
     this.#count(1);
     this.#lowest = Math.min(this.#lowest, index);
     return true;
@@ -62,22 +64,26 @@ export class MinIndexReadQueue {
     if (this.#length > 0) this.#release(({ untilMs }) => untilMs <= nowMs);
   }
 
-  drop(client: ClientId): void {
-    this.#count(-(this.#waiting.get(client)?.size ?? 0));
-    this.#waiting.delete(client);
+  drop({ client, connection }: ClientConnection): void {
+    const ofClient = this.#waiting.get(client);
+    if (ofClient === undefined) return;
+    for (const [key, { read }] of ofClient)
+      if (read.from.connection === connection && ofClient.delete(key)) this.#count(-1);
+    if (ofClient.size === 0) this.#waiting.delete(client);
   }
 
   clear(): void {
-    for (const client of [...this.#waiting.keys()]) this.drop(client);
+    this.#waiting.clear();
+    this.#count(-this.#length);
   }
 
   #release(isDue: (one: WaitingRead) => boolean): void {
-    const due: ReadRequest[] = [];
+    const due: ReceivedRead[] = [];
     this.#lowest = Infinity;
     for (const [client, ofClient] of this.#waiting) {
-      for (const [nonce, one] of ofClient) {
+      for (const [key, one] of ofClient) {
         if (!isDue(one)) this.#lowest = Math.min(this.#lowest, one.index);
-        else if (ofClient.delete(nonce)) due.push(one.read);
+        else if (ofClient.delete(key)) due.push(one.read);
       }
       if (ofClient.size === 0) this.#waiting.delete(client);
     }

@@ -2,17 +2,17 @@
 import { unreachable } from '../../base/assert.ts';
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, LogIndex, Epoch } from '../../consensus/model/ids.ts';
-import type { ReadRequest, RefusalCode } from '../../consensus/model/message.ts';
+import type { RefusalCode } from '../../consensus/model/message.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import type { RequestingClient } from '../../machine/raw.ts';
 import type { MinIndexQuery } from '../../wire/min-index-query.ts';
 import { messageIdForRefusal } from '../../wire/client.ts';
 import { decodeQueuedReadQuery, type ReadQuery } from '../../wire/read-query.ts';
-import type { ClientResponder } from './client-responder.ts';
+import type { ClientResponder, ReceivedRead } from './client-responder.ts';
 import { MinIndexReadQueue } from './min-index-reads.ts';
 import type { ClientFairScheduler } from './client-scheduler.ts';
 import { countRejectedCommands } from '../node-metrics.ts';
-import type { DiskQueryResult } from '../ports.ts';
+import type { ClientConnection, DiskQueryResult } from '../ports.ts';
 import { ReadIndexQueue } from './read-index-queue.ts';
 import type { ReadQueue } from './read-queue.ts';
 import type { ReceiptHandler } from './receipt-handler.ts';
@@ -62,7 +62,7 @@ export class ReadDispatcher {
     this.#reads = reads;
     this.#isStopping = isStopping;
     const { machine, context, responder, replyModes, roleOf, nowMs } = deps;
-    const answer = (read: ReadRequest): void =>
+    const answer = (read: ReceivedRead): void =>
       this.dispatch(read, decodeQueuedReadQuery(read.query));
     this.#awaited = new MinIndexReadQueue({ replyModes, nowMs, answer });
     this.#linearizable = new ReadIndexQueue({
@@ -103,10 +103,10 @@ export class ReadDispatcher {
     this.#watched.tick();
   }
 
-  /** Drops a client's long-polling queries (C8) and watch subscriptions (C9). */
-  drop(client: ClientId): void {
-    this.#awaited.drop(client);
-    this.#watched.drop(client);
+  /** Drops a connection's long-polling queries (C8) and watch subscriptions (C9). */
+  drop(ended: ClientConnection): void {
+    this.#awaited.drop(ended);
+    this.#watched.drop(ended);
   }
 
   /** Drops the long-polling queries and watch subscriptions of all clients, and fails reads that need a read index. */
@@ -116,7 +116,7 @@ export class ReadDispatcher {
     this.#watched.clear();
   }
 
-  dispatch(read: ReadRequest, query: ReadQuery): void {
+  dispatch(read: ReceivedRead, query: ReadQuery): void {
     const { context, status, replyModes, receipts, answerSnapshot, answerNextKey } = this.#deps;
     const { client, nonce } = read.statement;
     switch (query.type) {
@@ -127,7 +127,7 @@ export class ReadDispatcher {
         this.#charge(client, WORK_COST_US.statusReport);
         return this.#reply(read, answerEvidenceQuery(query.id, status(), context));
       case 'reply-mode':
-        replyModes.set(client, nonce.slice(0, nonce.length / 2), query.mode);
+        replyModes.set(read.from, nonce.slice(0, nonce.length / 2), query.mode);
         return this.#reply(read, new Uint8Array());
       case 'awaited':
         return this.#await(read, query.awaited);
@@ -153,7 +153,7 @@ export class ReadDispatcher {
    * C8: answers the inner query once entry `since` is applied. The reply still carries the digest of the outer query,
    * which covers that index.
    */
-  #await(read: ReadRequest, { since, query }: MinIndexQuery): void {
+  #await(read: ReceivedRead, { since, query }: MinIndexQuery): void {
     const inner = { ...read, query };
     const isWaiting =
       since > this.#deps.machine.applied.index &&
@@ -164,7 +164,7 @@ export class ReadDispatcher {
 
   /** Queues a read. `readDisk` answers it if that returns a result; otherwise the state machine does. */
   #enqueue(
-    read: ReadRequest,
+    read: ReceivedRead,
     readDisk?: (requester: RequestingClient) => Promise<DiskQueryResult> | undefined,
   ): void {
     const { machine, responder, roleOf } = this.#deps;
@@ -189,14 +189,14 @@ export class ReadDispatcher {
     this.#reads.add(client, read.query.length, { run, refuse });
   }
 
-  #reply(read: ReadRequest, result: Uint8Array, digest?: Hash): void {
+  #reply(read: ReceivedRead, result: Uint8Array, digest?: Hash): void {
     const { machine, responder } = this.#deps;
     responder.readReply(read, machine.applied.index as LogIndex, result, digest);
   }
 
-  #refuse(read: ReadRequest, code: RefusalCode, detail: string): void {
+  #refuse(read: ReceivedRead, code: RefusalCode, detail: string): void {
     const first = messageIdForRefusal(read);
-    this.#deps.responder.refuse(read.statement.client, { code, first, detail });
+    this.#deps.responder.refuse(read.from, { code, first, detail });
   }
 
   #charge(client: ClientId, us: number): void {

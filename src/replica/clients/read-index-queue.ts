@@ -6,22 +6,22 @@
 import { FairQueue } from '../../base/fair-queue.ts';
 import { limits } from '../../base/limits.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
-import type { ReadRequest } from '../../consensus/model/message.ts';
+import type { ReceivedRead } from './client-responder.ts';
 
 export interface ReadIndexQueueDeps {
   readonly applied: () => number;
   /** Asks the core for a read index. `onReadIndex` gets the answer. */
   readonly request: () => void;
-  readonly answer: (read: ReadRequest) => void;
+  readonly answer: (read: ReceivedRead) => void;
   /** Notifies the client that it must order the read in the log. */
-  readonly fail: (read: ReadRequest) => void;
+  readonly fail: (read: ReceivedRead) => void;
 }
 
 export class ReadIndexQueue {
   readonly #deps: ReadIndexQueueDeps;
-  readonly #waiting: FairQueue<ClientId, ReadRequest>;
+  readonly #waiting: FairQueue<ClientId, ReceivedRead>;
   /** The reads of the present request. `index` is Infinity until the core has answered. */
-  #batch: { readonly reads: ReadRequest[]; index: number } | null = null;
+  #batch: { readonly reads: ReceivedRead[]; index: number } | null = null;
 
   constructor(deps: ReadIndexQueueDeps) {
     this.#deps = deps;
@@ -29,7 +29,7 @@ export class ReadIndexQueue {
     this.#waiting = new FairQueue(bounds, deps.fail);
   }
 
-  add(read: ReadRequest): void {
+  add(read: ReceivedRead): void {
     const { client } = read.statement;
     if (this.#waiting.lengthOf(client) >= limits.readsPerClientMax) this.#deps.fail(read);
     else this.#waiting.push(client, read, read.query.length);
@@ -59,14 +59,14 @@ export class ReadIndexQueue {
     for (const read of this.#takeWaiting()) this.#deps.fail(read);
   }
 
-  #endBatch(end: (read: ReadRequest) => void): void {
+  #endBatch(end: (read: ReceivedRead) => void): void {
     const reads = this.#batch?.reads ?? [];
     this.#batch = null;
     for (const read of reads) end(read);
   }
 
-  #takeWaiting(): ReadRequest[] {
-    const reads: ReadRequest[] = [];
+  #takeWaiting(): ReceivedRead[] {
+    const reads: ReceivedRead[] = [];
     for (let next = this.#waiting.take(); next !== null; next = this.#waiting.take())
       reads.push(next.item);
     return reads;

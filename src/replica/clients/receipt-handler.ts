@@ -10,7 +10,6 @@ import { SESSION_ID_BYTES } from '../../consensus/model/signing.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import type { SessionLookupResult, RequestOutcome } from '../../machine/machine.ts';
 import type { RequestingClient } from '../../machine/raw.ts';
-import { nonceOfSession } from '../../wire/early-reply.ts';
 import { encodeExecutionRecord, encodeReceiptQuery } from '../../wire/receipt.ts';
 import { requestDigest } from '../../wire/request.ts';
 import type { ClientResponder } from './client-responder.ts';
@@ -25,7 +24,7 @@ export interface ReceiptHandlerDeps extends Pick<
   ReplicaComponentDeps,
   'context' | 'machine' | 'store' | 'replyModes'
 > {
-  readonly responder: Pick<ClientResponder, 'readReply'>;
+  readonly responder: Pick<ClientResponder, 'sessionReply'>;
   /** The last entry that was passed to the state machine. It is committed, and durable on this node. */
   readonly committed: () => Position;
   readonly charge: (client: ClientId, us: number) => void;
@@ -65,9 +64,13 @@ export class ReceiptHandler {
       return false;
     if (replyModes.of(request, [request]) !== 'receipt') return false;
     const queryDigest = context.digest(encodeReceiptQuery(statement));
-    const read = { kind: 'read', client, nonce: nonceOfSession(session), queryDigest } as const;
     const answer = encodeExecutionRecord({ header, results });
-    responder.readReply({ statement: read }, machine.applied.index as LogIndex, answer);
+    responder.sessionReply(
+      { client, session },
+      queryDigest,
+      machine.applied.index as LogIndex,
+      answer,
+    );
     return true;
   }
 

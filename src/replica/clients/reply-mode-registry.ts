@@ -1,6 +1,7 @@
 /**
- * The reply modes that client processes can request instead of usual replies (C3): early replies (C7), replies that
- * form a receipt (R2), or replies that share a signature (C10).
+ * How and where this node replies in each session. A client process can request a reply mode instead of usual replies
+ * (C3): early replies (C7), replies that form a receipt (R2), or replies that share a signature (C10). The replies go
+ * to the connections that have named the session (C13).
  */
 import { limits } from '../../base/limits.ts';
 import type { VotersAwaitingCommit } from '../../consensus/core.ts';
@@ -8,7 +9,9 @@ import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
 import type { ClientId, NodeId } from '../../consensus/model/ids.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
+import type { RequestStatement } from '../../consensus/model/statement.ts';
 import type { ReplyMode } from '../../wire/early-reply.ts';
+import type { ClientConnection, ConnectionId } from '../ports.ts';
 
 /**
  * How a voter replies to one request. 'spared' means a shared reply that is sent only if the client sent the request
@@ -16,9 +19,28 @@ import type { ReplyMode } from '../../wire/early-reply.ts';
  */
 export type ReplyKind = Exclude<ReplyMode, 'early-shared' | 'early-spared'> | 'spared';
 
-/** The reply modes of connected clients, by session. They remain valid when the epoch changes. */
+/**
+ * Every open connection that has named a session, with the reply mode that it has set, if any. None displaces another,
+ * because a signed message that names a session may be a replay.
+ */
+export type SessionConnections = ReadonlyMap<ConnectionId, ReplyMode | undefined>;
+
+/** Undefined if no connection has set a mode. If they differ, all get usual replies, which every client accepts. */
+export function modeOf(connections: SessionConnections | undefined): ReplyMode | undefined {
+  let agreed: ReplyMode | undefined;
+  for (const mode of connections?.values() ?? []) {
+    agreed ??= mode;
+    if (mode !== undefined && mode !== agreed) return 'usual';
+  }
+  return agreed;
+}
+
+/** The sessions of connected clients. They remain valid when the epoch changes. */
 export class ReplyModeRegistry {
-  readonly #modes = new Map<ClientId, Map<string, ReplyMode>>();
+  /** By `keyOf` client and session. */
+  readonly #sessions = new Map<string, Map<ConnectionId, ReplyMode | undefined>>();
+  /** By `keyOf` client and connection: the sessions that the connection has named, the most recent last. */
+  readonly #named = new Map<string, Set<string>>();
   readonly #threshold: number;
   /** C8: how many reads are waiting for this node to apply a later entry. */
   readsWaiting = 0;
@@ -29,32 +51,42 @@ export class ReplyModeRegistry {
   }
 
   get hasEarly(): boolean {
-    return [...this.#modes.values()].some((ofClient) =>
-      [...ofClient.values()].some((mode) => mode.startsWith('early')),
-    );
+    for (const connections of this.#sessions.values())
+      if (modeOf(connections)?.startsWith('early') === true) return true;
+    return false;
+  }
+
+  /** Undefined if no open connection has named the request's session, or if the request has none. */
+  connectionsOf({
+    client,
+    session,
+  }: Pick<RequestStatement, 'client' | 'session'>): SessionConnections | undefined {
+    return session === undefined ? undefined : this.#sessions.get(keyOf(client, session));
   }
 
   /** The kind of reply to a request, given all requests of its entry. */
-  of(
-    { statement: { client, session } }: ClientRequest,
-    { length }: readonly ClientRequest[],
-  ): ReplyKind {
-    const mode = session === undefined ? undefined : this.#modes.get(client)?.get(session);
+  of({ statement }: ClientRequest, { length }: readonly ClientRequest[]): ReplyKind {
+    const mode = modeOf(this.connectionsOf(statement));
     const isLargeBatch = length >= this.#threshold;
     if (mode === 'early-shared') return isLargeBatch ? 'shared' : 'early';
     if (mode === 'early-spared') return isLargeBatch ? 'spared' : 'early';
     return mode ?? 'usual';
   }
 
-  set(client: ClientId, session: string, mode: ReplyMode): void {
-    const ofClient = this.#modes.get(client) ?? new Map<string, ReplyMode>();
-    this.#modes.set(client, ofClient);
-    // Keep the sessions ordered by their last update, and evict the oldest. Running processes repeat their mode, so the
-    // oldest session probably belongs to a process that has ended.
-    ofClient.delete(session);
-    if (mode !== 'usual') ofClient.set(session, mode);
-    const [oldest] = ofClient.keys();
-    if (ofClient.size > limits.connectionsPerClientMax) ofClient.delete(oldest as string);
+  /** Notes that a connection has named a session: in a request, or in the query that sets its `mode`. */
+  set(from: ClientConnection, session: string, mode?: ReplyMode): void {
+    const { client, connection } = from;
+    const connections =
+      this.#sessions.get(keyOf(client, session)) ?? new Map<ConnectionId, ReplyMode | undefined>();
+    connections.set(connection, mode ?? connections.get(connection));
+    this.#sessions.set(keyOf(client, session), connections);
+    const named = this.#named.get(keyOf(client, connection)) ?? new Set<string>();
+    named.delete(session);
+    this.#named.set(keyOf(client, connection), named.add(session));
+    if (named.size <= limits.sessionsPerConnectionMax) return;
+    const [oldest] = named;
+    named.delete(oldest as string);
+    this.#leave(from, oldest as string);
   }
 
   /**
@@ -78,10 +110,22 @@ export class ReplyModeRegistry {
     return waiting;
   }
 
-  /** Called when the last connection of the client has ended. */
-  disconnected(client: ClientId): void {
-    this.#modes.delete(client);
+  disconnected(ended: ClientConnection): void {
+    const key = keyOf(ended.client, ended.connection);
+    for (const session of this.#named.get(key) ?? []) this.#leave(ended, session);
+    this.#named.delete(key);
   }
+
+  #leave({ client, connection }: ClientConnection, session: string): void {
+    const key = keyOf(client, session);
+    const connections = this.#sessions.get(key);
+    connections?.delete(connection);
+    if (connections?.size === 0) this.#sessions.delete(key);
+  }
+}
+
+function keyOf(client: ClientId, part: string | ConnectionId): string {
+  return `${client} ${part}`;
 }
 
 /** W1: maps each node's own client to that node. A client belongs to the node that has the same name. */

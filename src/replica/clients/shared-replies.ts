@@ -58,7 +58,7 @@ export class SharedReplySender {
       const mustReply = kind === 'shared' || isDirect;
       if (mustReply && bytesOf(results) > RESULT_BYTES_MAX) continue;
       done.add(digest);
-      if (mustReply) shared.push({ client: statement.client, requestDigest: digest, results });
+      if (mustReply) shared.push({ statement, requestDigest: digest, results });
     }
     responder.shared(entry.header, shared);
     return done;

@@ -6,21 +6,21 @@ import { equalBytes, prefixRange } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { PrefixTree } from '../../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
-import type { ReadRequest } from '../../consensus/model/message.ts';
 import {
   encodeWatchNotification,
   resultDigestPrefix,
   type WatchedRead,
   type WatchQuery,
 } from '../../wire/watch-query.ts';
-import type { ClientResponder } from './client-responder.ts';
+import type { ClientConnection } from '../ports.ts';
+import { readKeyOf, type ClientResponder, type ReceivedRead } from './client-responder.ts';
 import type { QueuedRead } from './read-queue.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 import { WORK_COST_US } from '../work.ts';
 
 /** A client's watch request. `open` holds its queries that have not yet been reported as changed. */
 interface Subscription {
-  readonly read: ReadRequest;
+  readonly read: ReceivedRead;
   readonly since: number;
   readonly untilMs: number;
   readonly watched: readonly WatchedRead[];
@@ -46,6 +46,7 @@ export interface WatchSubscriptionsDeps extends Pick<
 
 export class WatchSubscriptions {
   readonly #deps: WatchSubscriptionsDeps;
+  /** By client, and then by `readKeyOf`. */
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
   readonly #keyWatchers = new PrefixTree<Watchers>();
   readonly #prefixWatchers = new PrefixTree<Watchers>();
@@ -61,17 +62,17 @@ export class WatchSubscriptions {
     this.#deps = deps;
   }
 
-  subscribe(read: ReadRequest, query: WatchQuery): void {
+  subscribe(read: ReceivedRead, query: WatchQuery): void {
     if (!this.#add(read, query)) this.#notify(read, []);
   }
 
   /** Returns false if a limit is reached. */
-  #add(read: ReadRequest, { since, watched }: WatchQuery): boolean {
-    const { client, nonce } = read.statement;
+  #add(read: ReceivedRead, { since, watched }: WatchQuery): boolean {
+    const { client } = read.from;
+    const key = readKeyOf(read);
     const ofClient = this.#subscriptions.get(client) ?? new Map<string, Subscription>();
-    // Replace an earlier copy: a client repeats its subscription over a new link, because notifications may have been
-    // lost.
-    const earlier = ofClient.get(nonce);
+    // Replace an earlier copy: a client repeats its subscription if notifications may have been lost.
+    const earlier = ofClient.get(key);
     if (earlier !== undefined) this.#remove(client, earlier);
     const { subscriptionsPerClientMax, watchedBytesMax, watchedMs } = limits;
     if (ofClient.size >= subscriptionsPerClientMax) return false;
@@ -90,7 +91,7 @@ export class WatchSubscriptions {
       expiries,
       isEvaluating: false,
     };
-    this.#subscriptions.set(client, ofClient.set(nonce, subscription));
+    this.#subscriptions.set(client, ofClient.set(key, subscription));
     this.#bytes += read.query.length;
     for (const [queryIndex, one] of watched.entries()) {
       const watchers = this.#register(subscription, queryIndex, one);
@@ -136,13 +137,14 @@ export class WatchSubscriptions {
       }
   }
 
-  drop(client: ClientId): void {
+  drop({ client, connection }: ClientConnection): void {
     for (const subscription of this.#subscriptions.get(client)?.values() ?? [])
-      this.#remove(client, subscription);
+      if (subscription.read.from.connection === connection) this.#remove(client, subscription);
   }
 
   clear(): void {
-    for (const client of this.#subscriptions.keys()) this.drop(client);
+    for (const [client, ofClient] of this.#subscriptions)
+      for (const subscription of ofClient.values()) this.#remove(client, subscription);
   }
 
   /**
@@ -172,10 +174,10 @@ export class WatchSubscriptions {
 
   #remove(client: ClientId, subscription: Subscription): void {
     const ofClient = this.#subscriptions.get(client);
-    const { nonce } = subscription.read.statement;
+    const key = readKeyOf(subscription.read);
     // The client may have replaced the subscription in the meantime.
-    if (ofClient?.get(nonce) !== subscription) return;
-    ofClient.delete(nonce);
+    if (ofClient?.get(key) !== subscription) return;
+    ofClient.delete(key);
     if (ofClient.size === 0) this.#subscriptions.delete(client);
     for (const watched of subscription.watched) this.#unregister(subscription, watched);
     subscription.open.clear();
@@ -240,7 +242,7 @@ export class WatchSubscriptions {
     else if (due.size > 0) this.#scheduleEvaluation(subscription);
   }
 
-  #notify(read: ReadRequest, changed: readonly number[]): void {
+  #notify(read: ReceivedRead, changed: readonly number[]): void {
     const { machine, responder } = this.#deps;
     responder.readReply(read, machine.applied.index as LogIndex, encodeWatchNotification(changed));
   }

@@ -1,7 +1,9 @@
 /** Answers clients while the node has no replica, because it repairs its log (D6) or downloads a snapshot (K6). */
 import { utf8 } from '../../base/bytes.ts';
 import type { LogIndex } from '../../consensus/model/ids.ts';
+import type { NodeToClientMessage } from '../../consensus/model/message.ts';
 import { makeSigner } from '../../crypto/sign.ts';
+import type { ClientConnection } from '../../replica/ports.ts';
 import type { ProcessStatus } from '../../replica/replica-deps.ts';
 import { encodeBody } from '../../wire/body.ts';
 import {
@@ -11,7 +13,7 @@ import {
 } from '../../wire/client.ts';
 import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { STATUS_OPCODE } from '../../wire/report.ts';
-import type { LinkHandlers, NodeLinks } from '../../network/node-links.ts';
+import type { NodeLinks } from '../../network/node-links.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
 import type { CreateReplicaHostDeps } from '../create-host.ts';
 
@@ -27,10 +29,14 @@ interface CatchUpResponderDeps extends Pick<
 export function createCatchUpResponder(
   { self, keys }: Pick<NodeStorage, 'self' | 'keys'>,
   { machine, context, ed25519, links, knownEpochs, processStatus }: CatchUpResponderDeps,
-): LinkHandlers['clientFrame'] {
+): (from: ClientConnection, frame: Uint8Array) => void {
   const { secretKey } = keys.present;
   const signer = makeSigner({ self, secretKey, ...context }, { ed25519, encodeBody });
-  return (client, frame) => {
+  return ({ client, connection }, frame) => {
+    const send = (answer: NodeToClientMessage): void =>
+      void links.sendToClient(client, encodeNodeToClientMessage(answer, context.digest), [
+        connection,
+      ]);
     const decoded = decodeClientMessage(frame, context);
     if (!decoded.ok) return;
     const message = decoded.value;
@@ -42,7 +48,7 @@ export function createCatchUpResponder(
         first: messageIdForRefusal(message),
         detail,
       });
-      return void links.sendToClient(client, encodeNodeToClientMessage(refusal, context.digest));
+      return send(refusal);
     }
     const { applied, stateDigest } = machine;
     const position = applied.index as LogIndex;
@@ -80,7 +86,6 @@ export function createCatchUpResponder(
       prepared: position,
       resultDigest,
     });
-    const answer = { kind: 'read-reply', signed, result } as const;
-    links.sendToClient(client, encodeNodeToClientMessage(answer, context.digest));
+    send({ kind: 'read-reply', signed, result });
   };
 }

@@ -3,16 +3,18 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { ReplyModeRegistry } from '../../../src/replica/clients/reply-mode-registry.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
+import { SOLE_CONNECTION } from '../../../src/replica/ports.ts';
 import { alice } from '../harness.ts';
 
+const from = { client: alice.id, connection: SOLE_CONNECTION };
 const requestIn = (session: string) =>
   ({ statement: { client: alice.id, session } }) as ClientRequest;
 
 test('a process that repeats its reply mode is not forgotten in favour of ended ones', () => {
   const kinds = new ReplyModeRegistry();
-  for (let i = 0; i < 2 * limits.connectionsPerClientMax; i++) {
-    kinds.set(alice.id, 'lives on', 'receipt');
-    kinds.set(alice.id, `ended ${i}`, 'early');
+  for (let i = 0; i < 2 * limits.sessionsPerConnectionMax; i++) {
+    kinds.set(from, 'lives on', 'receipt');
+    kinds.set(from, `ended ${i}`, 'early');
   }
   expect(kinds.of(requestIn('lives on'), [])).toBe('receipt');
   expect(kinds.of(requestIn('ended 0'), [])).toBe('usual');
@@ -27,7 +29,7 @@ test.each([
   'C10: in the reply mode "%s", an entry with few requests gets %s replies, and one with many gets %s ones',
   (wish, few, many) => {
     const kinds = new ReplyModeRegistry();
-    kinds.set(alice.id, 'a', wish);
+    kinds.set(from, 'a', wish);
     const request = requestIn('a');
     const entryOf = (length: number) => Array.from({ length }, () => request);
     expect(kinds.of(request, entryOf(limits.crowdedRequests - 1))).toBe(few);

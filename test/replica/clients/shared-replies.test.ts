@@ -9,6 +9,7 @@ import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
 import type { RequestOutcome } from '../../../src/machine/machine.ts';
 import type { ClientResponder } from '../../../src/replica/clients/client-responder.ts';
+import { SOLE_CONNECTION } from '../../../src/replica/ports.ts';
 import { ReplyModeRegistry } from '../../../src/replica/clients/reply-mode-registry.ts';
 import { DirectRequestTracker } from '../../../src/replica/clients/direct-requests.ts';
 import { SharedReplySender } from '../../../src/replica/clients/shared-replies.ts';
@@ -155,7 +156,11 @@ test('C10: plain Raft signs nothing, so its nodes share no signature', () => {
     replyPolicy: new DirectRequestTracker(),
   });
   const asked = requests(limits.crowdedRequests);
-  replyModes.set(asked[0]!.statement.client, SESSION, 'early-shared');
+  replyModes.set(
+    { client: asked[0]!.statement.client, connection: SOLE_CONNECTION },
+    SESSION,
+    'early-shared',
+  );
   const outcomes = asked.map(({ digest }) => ({ digest, index: 3, results: [utf8('done')] }));
   expect(shared.send(crowded, outcomes as unknown as readonly RequestOutcome[])).toEqual(new Set());
   expect(responder.shared).not.toHaveBeenCalled();

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { compareBytes, concatBytes, prefixRange, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
-import type { ReadRequest } from '../../../src/consensus/model/message.ts';
+import type { ReceivedRead } from '../../../src/replica/clients/client-responder.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import type { QueuedRead } from '../../../src/replica/clients/read-queue.ts';
 import {
@@ -16,7 +16,13 @@ import {
   encodeWatchQuery,
   resultDigestPrefix,
 } from '../../../src/wire/watch-query.ts';
+import { SOLE_CONNECTION, type ClientConnection } from '../../../src/replica/ports.ts';
 import { FakeMachine } from '../fake-machine.ts';
+
+const connectionOf = (client: string): ClientConnection => ({
+  client: client as ClientId,
+  connection: SOLE_CONNECTION,
+});
 
 class Voter {
   readonly machine: FakeMachine = new FakeMachine();
@@ -83,10 +89,17 @@ class Voter {
       };
     });
     const query = encodeWatchQuery({ since, watched });
-    this.watched.subscribe({ statement: { client, nonce }, query } as unknown as ReadRequest, {
-      since,
-      watched,
-    });
+    this.watched.subscribe(
+      {
+        statement: { client, nonce },
+        from: connectionOf(client),
+        query,
+      } as unknown as ReceivedRead,
+      {
+        since,
+        watched,
+      },
+    );
     await settled();
   }
 
@@ -242,7 +255,7 @@ test('C9: a repeated subscription expires in time, although reads for its first 
   };
   await voter.ask({ a: 'a,1' });
   const first = answer;
-  voter.watched.drop('c' as ClientId);
+  voter.watched.drop(connectionOf('c'));
   await voter.ask({ a: 'a,1' });
   voter.machine.query = query;
   first();
@@ -270,7 +283,11 @@ test('C9: a voter reads again after each write in a range, and prefixes cost no 
       ];
       const query = encodeWatchQuery({ since: 1, watched });
       voter.watched.subscribe(
-        { statement: { client: 'c', nonce: 'n' }, query } as unknown as ReadRequest,
+        {
+          statement: { client: 'c', nonce: 'n' },
+          from: connectionOf('c'),
+          query,
+        } as unknown as ReceivedRead,
         { since: 1, watched },
       );
       await settled();
