@@ -5,7 +5,7 @@ import { errorText } from '../base/text.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
 import { makeSigner } from '../crypto/sign.ts';
 import type { ReplicaHost } from '../replica/host.ts';
-import type { Clock } from '../replica/ports.ts';
+import type { Clock, Links } from '../replica/ports.ts';
 import { ReplyModeRegistry } from '../replica/clients/reply-mode-registry.ts';
 import { NodeMetrics } from '../replica/node-metrics.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
@@ -137,10 +137,11 @@ async function createLinks(
 
 interface HostParts extends OpenedNodeFiles, Pick<NodeComponentDeps, 'log' | 'clock' | 'ed25519'> {
   readonly data: NodeStorage;
-  readonly links: NodeLinks;
+  readonly links: Links;
 }
 
-async function createHost(
+/** Creates everything of a node that lies behind its links. */
+export async function createHost(
   parts: HostParts,
   machineName: RawMachine['name'],
   status: () => ProcessStatus,

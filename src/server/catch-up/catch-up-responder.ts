@@ -4,6 +4,7 @@ import type { LogIndex } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../consensus/model/message.ts';
 import { makeSigner } from '../../crypto/sign.ts';
 import type { ClientConnection } from '../../replica/ports.ts';
+import type { Links } from '../../replica/ports.ts';
 import type { ProcessStatus } from '../../replica/replica-deps.ts';
 import { encodeBody } from '../../wire/body.ts';
 import {
@@ -13,7 +14,6 @@ import {
 } from '../../wire/client.ts';
 import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { STATUS_OPCODE } from '../../wire/report.ts';
-import type { NodeLinks } from '../../network/node-links.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
 import type { CreateReplicaHostDeps } from '../create-host.ts';
 
@@ -21,7 +21,7 @@ interface CatchUpResponderDeps extends Pick<
   CreateReplicaHostDeps,
   'machine' | 'context' | 'ed25519' | 'knownEpochs'
 > {
-  readonly links: Pick<NodeLinks, 'peers' | 'sendToClient'>;
+  readonly links: Pick<Links, 'peers' | 'sendToClient'>;
   readonly processStatus: () => ProcessStatus;
 }
 
