@@ -158,6 +158,19 @@ export function addressWarnings(nodes: readonly PlannedNode[]): readonly string[
   });
 }
 
+/** L1: recommends encryption if links would cross a network without it. */
+export function plainLinkWarnings({
+  voters,
+  encrypted,
+  trustDomain,
+}: ClusterSetupPlan): readonly string[] {
+  const remote = voters.find(({ address }) => !isLoopback(parseUserAddress(address).host));
+  if (remote === undefined || encrypted === true || trustDomain !== undefined) return [];
+  return [
+    `links are unencrypted, so anybody on the network path to ${remote.address} can read keys and values; --encrypted is recommended (docs/tls.md)`,
+  ];
+}
+
 export function clusterParameterFlags(): readonly Option[] {
   const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
     DEFAULT_PARAMETERS;

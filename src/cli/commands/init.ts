@@ -34,6 +34,7 @@ import {
   addressWarnings,
   nodesFromFlags,
   parametersFromFlags,
+  plainLinkWarnings,
   flagsForNewCluster,
   trustDomainOf,
 } from '../cluster/plan.ts';
@@ -108,7 +109,7 @@ async function init(
   const shown = displayPath(target, cwd);
   const genesis = await createClusterFiles(cli, target, plan);
   const { clusterId, document } = genesis;
-  for (const warning of addressWarnings(voters))
+  for (const warning of [...addressWarnings(voters), ...plainLinkWarnings(plan)])
     await cli.err.write(`warning: ${warning}. To correct it, remove ${shown} and run init again\n`);
   const { voters: nodes, clients: listed } = document;
   const fields = { directory: shown, clusterId, protocol, voters: nodes, clients: listed };
