@@ -26,6 +26,8 @@ export interface CoreOptions {
    * true.
    */
   readonly votes?: boolean;
+  /** G7: whether this node holds the key with which the configuration says it will vote next. Defaults to true. */
+  readonly holdsNextVotingKey?: boolean;
   /** N1: a leader delays small batches while this many entries are in flight; default `limits.eagerEntries`. */
   readonly eagerEntries?: number;
   /** B6: whether this node detects that its data directory was rolled back, and helps its peers to detect the same. */
@@ -42,6 +44,7 @@ export class CoreState<M> {
   readonly peers: NodeId[];
   /** A node that is not a voter follows the log, and signs no votes or Responses (G1). */
   readonly isVoter: boolean;
+  readonly holdsNextVotingKey: boolean;
   readonly eagerEntries: number;
   now: ClockReadings;
   /** The effects of the current step. */
@@ -75,6 +78,7 @@ export class CoreState<M> {
     this.self = self;
     this.configuration = configuration;
     this.isVoter = votes && voters.includes(self);
+    this.holdsNextVotingKey = options.holdsNextVotingKey ?? true;
     this.peers = configuration.members.map(({ id }) => id).filter((id) => id !== self);
     this.eagerEntries = eagerEntries;
     this.now = now;

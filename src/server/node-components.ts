@@ -170,7 +170,7 @@ export async function createHost(
     linkKeys: (role, id) => knownEpochs.keysOf(role, id),
     mayRead,
     processStatus,
-    answerNextKey: (requester) => generateNextSigningKey(data, requester, parts),
+    answerNextKey: (requester, nonce) => generateNextSigningKey(data, requester, nonce, parts),
     answerSnapshot: (query, requester) =>
       kept?.manager?.backups.answer(query, requester, machineName),
     onState: (entry, isForBackup) => {

@@ -73,8 +73,8 @@ export function tangaroaReplicaFactory(
     naming: entryHasherOf('tangaroa', digest),
     makeReplica: (recovered, deps) => {
       const configuration = configurationOfEntry(recovered.genesis);
-      const { votes, ...secrets } = signingKeys(self, configuration, keys);
-      const options = { self, configuration, votes, detectsRollback };
+      const { votes, holdsNextVotingKey, ...secrets } = signingKeys(self, configuration, keys);
+      const options = { self, configuration, votes, holdsNextVotingKey, detectsRollback };
       const nodes = mapClientsToOwnerNodes(configuration);
       const keyring = new Keyring({ configuration, genesis: recovered.genesis });
       const verifier = new MessageVerifier(

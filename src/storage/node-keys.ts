@@ -5,13 +5,18 @@
  * erased (G8), so that nobody who gets the disk later can sign with it.
  */
 import { existsSync } from 'node:fs';
-import { open, readdir, rename, rm } from 'node:fs/promises';
+import { open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { equalBytes } from '../base/bytes.ts';
+import { equalBytes, utf8 } from '../base/bytes.ts';
 import type { ClientId, PublicKey } from '../consensus/model/ids.ts';
 import { ED25519_KEY_BYTES } from '../consensus/model/layout.ts';
 import { isTornKeyFile, readKeyFile, writeKeyFile } from './key-files.ts';
-import { secureRandomBytes, deriveKeyPair, type KeyPair } from '../platform/native-crypto.ts';
+import {
+  nativeDigest,
+  secureRandomBytes,
+  deriveKeyPair,
+  type KeyPair,
+} from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 
 export const NODE_KEY_FILE = 'node.key';
@@ -22,14 +27,20 @@ export const NODE_KEY_FILES: readonly string[] = [NODE_KEY_FILE, NEXT, OLD];
 
 /**
  * Matches the files of keys that administrators have requested. Each administrator has separate files, so that one
- * cannot invalidate a key change that another is preparing. They are numbered; release 0.4.0 wrote no number.
+ * cannot invalidate a key change that another is preparing. The number identifies the query. Releases 0.5.0 and 0.6.0
+ * counted queries there, and 0.4.0 wrote no number.
  */
-const REQUESTED = /^node\.next-[0-9a-f]{16}(?:-(\d+))?\.key$/u;
-/** How many keys stay for each administrator, because a change that is still being signed may name an earlier one. */
-const REQUESTED_MAX = 8;
+const REQUESTED = /^node\.next-[0-9a-f]{16}(?:-\d+)?\.key$/u;
+/**
+ * How many keys stay for each administrator, because a change that is still being signed may name an earlier one. The
+ * network can deliver every query that the administrator has ever sent to any node, so the bound lies far above that
+ * number. It only keeps a faulty administrator from filling the disk.
+ */
+export const REQUESTED_KEYS_MAX = 1_024;
 
-function numberOf(name: string): number {
-  return Number(REQUESTED.exec(name)?.[1] ?? 0);
+/** The number of a query in its file name. It is decimal and below 2^53, so that release 0.6.0 can read it, too. */
+function numberOfQuery(nonce: string): number {
+  return parseInt(nativeDigest(utf8(nonce)).slice(0, 12), 16);
 }
 
 export class NodeKeys {
@@ -38,7 +49,7 @@ export class NodeKeys {
   readonly name: string;
   #present: KeyPair;
   #next: KeyPair;
-  /** The requested keys, by file name. */
+  /** The requested keys, by file name, the oldest first. */
   readonly #requested = new Map<string, KeyPair>();
   #changeQueue: Promise<unknown> = Promise.resolve();
 
@@ -109,26 +120,30 @@ export class NodeKeys {
   }
 
   /**
-   * Generates and stores a new key for an administrator to put in the configuration. If a configuration already lists a
-   * key that this administrator requested before, that key is returned instead.
+   * Generates and stores a new key for an administrator to put in the configuration. A repeated query, which has the same
+   * nonce, gets the same key. If a configuration already lists a key that this administrator requested before, a new
+   * query gets that key.
    * @throws KeyFileError, DiskError
    */
-  request(administrator: ClientId, isListed: (key: PublicKey) => boolean): Promise<KeyPair> {
+  request(
+    administrator: ClientId,
+    isListed: (key: PublicKey) => boolean,
+    nonce: string,
+  ): Promise<KeyPair> {
     return this.#serialize(async () => {
       const stem = `node.next-${administrator.slice(0, 16)}`;
-      const earlier = [...this.#requested]
-        .filter(([name]) => name.startsWith(stem))
-        .sort(([a], [b]) => numberOf(b) - numberOf(a));
-      const listed = earlier.find(([, { publicKey }]) => isListed(publicKey));
-      if (listed !== undefined) return listed[1];
-      for (const [name] of earlier.slice(REQUESTED_MAX - 1)) {
+      const name = `${stem}-${numberOfQuery(nonce)}.key`;
+      const earlier = [...this.#requested].filter(([each]) => each.startsWith(stem)).reverse();
+      const known =
+        this.#requested.get(name) ?? earlier.find(([, { publicKey }]) => isListed(publicKey))?.[1];
+      if (known !== undefined) return known;
+      for (const [oldest] of earlier.slice(REQUESTED_KEYS_MAX - 1)) {
         // Forget the key first, so that the node cannot report being ready to use it while its file is being deleted.
-        this.#requested.delete(name);
+        this.#requested.delete(oldest);
         // Delete the file without overwriting it, because this key was never in use. A crash during `erase` would leave
         // a file of zeros, which would stop the next start.
-        if (this.#path !== null) await rm(join(this.#path, name), { force: true });
+        if (this.#path !== null) await rm(join(this.#path, oldest), { force: true });
       }
-      const name = `${stem}-${numberOf(earlier[0]?.[0] ?? '') + 1}.key`;
       const pair = deriveKeyPair(secureRandomBytes(ED25519_KEY_BYTES));
       if (this.#path !== null) {
         const file = join(this.#path, name);
@@ -174,8 +189,13 @@ export class NodeKeys {
   }
 }
 
+/** The files of requested keys, the oldest first. */
 async function requestedIn(path: string): Promise<readonly string[]> {
-  return (await readdir(path)).filter((name) => REQUESTED.test(name));
+  const names = (await readdir(path)).filter((name) => REQUESTED.test(name));
+  const files = await Promise.all(
+    names.map(async (name) => ({ name, writtenMs: (await stat(join(path, name))).mtimeMs })),
+  );
+  return files.sort((a, b) => a.writtenMs - b.writtenMs).map(({ name }) => name);
 }
 
 export async function eraseKeys(path: string): Promise<void> {

@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { link, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import { toHex } from '../../src/base/bytes.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
-import { eraseKeys, NodeKeys } from '../../src/storage/node-keys.ts';
+import { eraseKeys, NodeKeys, REQUESTED_KEYS_MAX } from '../../src/storage/node-keys.ts';
 import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { useTempDirectory } from './fixtures.ts';
 
@@ -85,26 +86,58 @@ test('a damaged next key that was complete once is not replaced, because a confi
   await expect(open()).rejects.toMatchObject({ code: 'key-corrupted' });
 });
 
-test("G4: each request gets a new key, and an administrator's last eight survive a restart", async () => {
-  const [anna, ben] = ['aa', 'bb'].map((byte) => byte.repeat(32)) as [ClientId, ClientId];
+const [anna, ben] = ['aa', 'bb'].map((byte) => byte.repeat(32)) as [ClientId, ClientId];
+const unlisted = (): boolean => false;
+const nonceOf = (query: number): string => query.toString(16).padStart(32, '0');
+
+test('G4: each query gets a new key, which survives a restart and can become the present one', async () => {
   const keys = await open();
-  const first = await keys.request(anna, () => false);
-  const second = await keys.request(anna, () => false);
-  const other = await keys.request(ben, () => false);
-  expect(await keys.request(anna, () => true)).toEqual(second);
-  // Release 0.4.0 did not number the files.
-  await rename(at(`node.next-${'a'.repeat(16)}-1.key`), at(`node.next-${'a'.repeat(16)}.key`));
-  expect((await open()).pairOf(first.publicKey)).toEqual(first);
-  for (let count = 2; count < 9; count++) await (await open()).request(anna, () => false);
+  const first = await keys.request(anna, unlisted, nonceOf(1));
+  const second = await keys.request(anna, unlisted, nonceOf(2));
+  const other = await keys.request(ben, unlisted, nonceOf(2));
+  expect(await keys.request(anna, () => true, nonceOf(3))).toEqual(second);
   const again = await open();
-  expect([first, second, other].map(({ publicKey }) => again.pairOf(publicKey))).toEqual([
-    null,
-    second,
-    other,
-  ]);
+  const all = [first, second, other];
+  expect(new Set(all.map(({ publicKey }) => toHex(publicKey))).size).toBe(3);
+  expect(all.map(({ publicKey }) => again.pairOf(publicKey))).toEqual(all);
   await again.settle(second.publicKey);
   expect((await open()).present).toEqual(second);
   expect((await open()).pairOf(keys.next.publicKey)).toBeNull();
   await eraseKeys(path);
   expect(await readdir(path)).toEqual([]);
+});
+
+test.each(['', '-1'])('G4: a key that an earlier release has numbered "%s" stays', async (end) => {
+  const key = await (await open()).request(anna, unlisted, nonceOf(1));
+  const stem = `node.next-${'a'.repeat(16)}`;
+  const file = (await readdir(path)).find((name) => name.startsWith(stem)) as string;
+  // Release 0.6.0 reads only such names, and adds one to the number.
+  expect(file).toMatch(/^node\.next-a{16}-\d{1,15}\.key$/u);
+  await rename(at(file), at(`${stem}${end}.key`));
+  expect((await open()).pairOf(key.publicKey)).toEqual(key);
+});
+
+test('G4: repeated queries get their own keys, in any order and after a restart', async () => {
+  const keys = await open();
+  const answers = [];
+  for (let query = 0; query < 12; query++)
+    answers.push(await keys.request(anna, unlisted, nonceOf(query)));
+  const files = await readdir(path);
+  for (const node of [keys, await open()])
+    for (const query of [11, 0, 0, 5, 3, 10, 1, 9, 2, 8, 4, 7, 6, 11])
+      expect(await node.request(anna, unlisted, nonceOf(query))).toEqual(answers[query]);
+  expect(await readdir(path)).toEqual(files);
+});
+
+test("G4: queries that were meant for other nodes delete no key, and only an administrator's flood does", async () => {
+  const keys = NodeKeys.inMemory('alpha', (await open()).present);
+  const other = await keys.request(ben, unlisted, nonceOf(0));
+  const first = await keys.request(anna, unlisted, nonceOf(0));
+  for (let query = 1; query < REQUESTED_KEYS_MAX; query++)
+    await keys.request(anna, unlisted, nonceOf(query));
+  expect(keys.pairOf(first.publicKey)).toEqual(first);
+  const { length } = keys.all;
+  await keys.request(anna, unlisted, nonceOf(REQUESTED_KEYS_MAX));
+  expect([first, other].map(({ publicKey }) => keys.pairOf(publicKey))).toEqual([null, other]);
+  expect(keys.all).toHaveLength(length);
 });

@@ -140,14 +140,18 @@ export class SimTangaroa implements SimProtocol {
         epoch < configuration.epoch ? epochs.configurationOf(epoch) : null,
     });
     const checkers = watch.isWatched ? this.checkers : null;
-    const { votes, ...secrets } = signingKeys(self, configuration, this.#sim.keysOf(self));
+    const { votes, holdsNextVotingKey, ...secrets } = signingKeys(
+      self,
+      configuration,
+      this.#sim.keysOf(self),
+    );
     const signer = this.#makeSigner(self, secrets, (signed) =>
       checkers?.notify('signed', self, signed),
     );
     const replyModes = new ReplyModeRegistry(SHARED_REPLY_REQUESTS_MIN);
     const nodes = this.#sim.plan.areBesideNodes ? assignClientsToNodes(configuration) : NO_NODES;
     const core = createTangaroa(
-      { ...options, votes, eagerEntries, detectsRollback },
+      { ...options, votes, holdsNextVotingKey, eagerEntries, detectsRollback },
       {
         digest: context.digest,
         encodeContent: encodeEntryContent,

@@ -75,9 +75,17 @@ export function nextConfigurationEntryContent(
   };
 }
 
-/** G7: learners and the next voters (`target`) must send Ready. */
-function mustSendReady({ self, isVoter, configuration }: TangaroaState): boolean {
-  return !isVoter || configuration.target?.includes(self) === true;
+/**
+ * G7: learners and the next voters (`target`) must send Ready. A voter that lacks its next key sends none, so as the
+ * leader it cannot count its own, which the other voters would reject.
+ */
+function mustSendReady({
+  self,
+  isVoter,
+  holdsNextVotingKey,
+  configuration,
+}: TangaroaState): boolean {
+  return !isVoter || (holdsNextVotingKey && configuration.target?.includes(self) === true);
 }
 
 /**
@@ -92,7 +100,8 @@ export function sendReadyToVote(s: TangaroaState, to: NodeId | 'all' = 'all'): v
     kind: 'ready',
     epoch: s.epoch,
     committed: s.chain.committed.index,
-    linked: isQuorum(target ?? voters, new Set(linked)),
+    // M5: a learner without its key still has to ask for later epochs, which may list it. Such a Ready confirms nothing.
+    linked: s.holdsNextVotingKey && isQuorum(target ?? voters, new Set(linked)),
     timeMs: statementTimestamp(s),
   });
   s.readies.set(s.self, { signed, receivedAtMs: s.now.monotonicMs });

@@ -141,7 +141,7 @@ export class ReadDispatcher {
       case 'snapshot':
         return this.#enqueue(read, (requester) => answerSnapshot?.(query.snapshot, requester));
       case 'next-key':
-        return this.#enqueue(read, answerNextKey);
+        return this.#enqueue(read, (requester) => answerNextKey?.(requester, nonce));
       case 'machine':
         return this.#enqueue(read);
       default:
