@@ -134,6 +134,7 @@ export function webSocketTransport(
         return socket.bufferedAmount;
       },
       receivedBytes: null,
+      isPlain: scheme === 'ws',
       close: () => socket.close(),
     };
   };

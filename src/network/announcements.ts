@@ -1,6 +1,10 @@
-/** The payloads of the unsolicited pongs in which a node announces its features and its admin port to a peer. */
+/**
+ * How a node learns a peer's features, time and admin port. From revision 1 on, the handshake proves the features (L5),
+ * and the rest travels in a signed frame (M7). Earlier releases use unsolicited pongs (RFC 6455, 5.5.3) instead.
+ */
 import { equalBytes } from '../base/bytes.ts';
 import type { PeerFeature } from '../replica/ports.ts';
+import type { Announcement } from '../wire/link-frame.ts';
 
 /**
  * The payloads of the pongs that announce this node's features to a peer. Support for snapshots has no payload here:
@@ -20,23 +24,35 @@ const FEATURE_PONGS = {
   'read-index': Uint8Array.of(11),
   metering: Uint8Array.of(10),
 } as const;
+const PONG_FEATURES = Object.keys(FEATURE_PONGS) as (keyof typeof FEATURE_PONGS)[];
 /** Features of the same release share a payload, which is sent once. */
-export const OWN_FEATURE_PONGS: readonly Uint8Array[] = [
+const OWN_FEATURE_PONGS: readonly Uint8Array[] = [
   ...new Map(Object.values(FEATURE_PONGS).map((payload) => [payload[0], payload])).values(),
 ];
-/** A pong of this length carries the sender's admin port. */
+/** L5: the features that a peer proves by a link of revision 1. */
+export const REVISION_1_FEATURES: readonly PeerFeature[] = ['snapshots', ...PONG_FEATURES];
+
+/** The other pongs differ in their length. Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const PORT_BYTES = 2;
+const TIME_BYTES = 6;
 
-export function decodeFeaturePong(payload: Uint8Array): readonly PeerFeature[] {
-  const features = Object.keys(FEATURE_PONGS) as (keyof typeof FEATURE_PONGS)[];
-  return features.filter((feature) => equalBytes(payload, FEATURE_PONGS[feature]));
+/** What a peer has announced in one pong or frame. */
+export interface PeerAnnouncement {
+  readonly features?: readonly PeerFeature[];
+  readonly timeMs?: number;
+  readonly adminPort?: number;
 }
 
-export function encodeAdminPortPong(port: number): Uint8Array {
-  return Uint8Array.of(port >> 8, port & 0xff);
+export function encodePongs({ timeMs, adminPort }: Announcement): readonly Uint8Array[] {
+  const time = Buffer.alloc(TIME_BYTES);
+  time.writeUIntBE(timeMs, 0, TIME_BYTES);
+  const port = adminPort === 0 ? [] : [Uint8Array.of(adminPort >> 8, adminPort & 0xff)];
+  return [...OWN_FEATURE_PONGS, time, ...port];
 }
 
-/** Null if the pong carries something else. */
-export function decodeAdminPortPong(payload: Uint8Array): number | null {
-  return payload.length === PORT_BYTES ? Buffer.from(payload).readUInt16BE() : null;
+export function decodePong(payload: Uint8Array): PeerAnnouncement {
+  if (payload.length === PORT_BYTES) return { adminPort: Buffer.from(payload).readUInt16BE() };
+  if (payload.length === TIME_BYTES)
+    return { features: ['snapshots'], timeMs: Buffer.from(payload).readUIntBE(0, TIME_BYTES) };
+  return { features: PONG_FEATURES.filter((each) => equalBytes(payload, FEATURE_PONGS[each])) };
 }

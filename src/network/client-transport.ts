@@ -1,6 +1,7 @@
 /** What a client needs from Node.js: WebSockets (`ws`), the system's clock and randomness, and native cryptography. */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import { utf8 } from '../base/bytes.ts';
 import { errorText } from '../base/text.ts';
@@ -205,6 +206,9 @@ function dial(
     },
     get receivedBytes() {
       return socket?.bytesRead ?? 0;
+    },
+    get isPlain() {
+      return socket !== null && !(socket instanceof TLSSocket);
     },
     get channel() {
       return socket && channelBindingOf(socket);

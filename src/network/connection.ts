@@ -67,6 +67,8 @@ export class Connection {
   handlers: ConnectionHandlers;
   /** L1: what the handshake has proven; null until it is complete. */
   session: LinkSession | null = null;
+  /** L1: whether the link lacks TLS, or may lack it behind a relay. An encrypted cluster closes such links. */
+  mayBePlain: boolean;
   /** Frames that were dropped because the queue was full. */
   dropped = 0;
   lastHeardMs: number;
@@ -93,6 +95,7 @@ export class Connection {
     this.#socket = socket;
     this.#nowMs = nowMs;
     this.handlers = handlers;
+    this.mayBePlain = !(socket instanceof TLSSocket);
     this.remote = `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`;
     this.origin = sourceAddressOf(socket.remoteAddress);
     this.lastHeardMs = nowMs();
@@ -121,8 +124,9 @@ export class Connection {
     });
   }
 
-  get isPlain(): boolean {
-    return !(this.#socket instanceof TLSSocket);
+  /** Whether a frame that is sent now would wait behind much other data. */
+  get isCongested(): boolean {
+    return this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX;
   }
 
   /** About how many bytes of an incomplete frame have arrived. */

@@ -1,4 +1,5 @@
 /** This node's side of handshakes (L1), for WebSocket links that it dials and links that it accepts. */
+import { assert } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
 import { chainHasher } from '../consensus/model/entry.ts';
@@ -12,6 +13,7 @@ import type { HandshakeDeps } from '../crypto/handshake.ts';
 import type { WireContext } from '../wire/context.ts';
 import { decodeHandshake, encodeHandshake } from '../wire/handshake.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
+import { SignedLink } from './signed-link.ts';
 import type { Connection, ConnectionHandlers } from './connection.ts';
 
 export interface HandshakeFactoryOptions {
@@ -31,6 +33,8 @@ export interface HandshakeFactory {
   /** `channel` is the TLS channel binding, or null if there is none. */
   readonly accept: (channel: string | null) => HandshakeAcceptor;
   readonly initiate: (acceptor: NodeId, channel: string | null) => HandshakeInitiator;
+  /** M7: this node's end of a peer link whose handshake is complete; null if the peer runs a release before 0.7.0. */
+  readonly signedLink: (peer: NodeId, connection: Connection) => SignedLink | null;
   readonly context: WireContext;
 }
 
@@ -44,6 +48,7 @@ export function createHandshakeFactory(
     ...epochs.forHandshakes({ clusterId, digest }, { ed25519 }),
   };
   const nonce = (): string => toHex(randomBytes(LINK_NONCE_BYTES));
+  const context = { clusterId, digest, naming: chainHasher(digest) };
   return {
     accept: (channel) => new HandshakeAcceptor({ clusterId, self, nonce: nonce(), channel }, ours),
     initiate: (acceptor, channel) =>
@@ -51,7 +56,12 @@ export function createHandshakeFactory(
         { clusterId, role: 'peer', id: self, acceptor, nonce: nonce(), channel },
         ours,
       ),
-    context: { clusterId, digest, naming: chainHasher(digest) },
+    signedLink: (peer, { session }) => {
+      assert(session !== null, 'the handshake is complete');
+      if (session.revision === 0) return null;
+      return new SignedLink({ self, peer, session }, { ...ours, context });
+    },
+    context,
   };
 }
 

@@ -14,12 +14,7 @@ import type { ReplicaHost } from '../replica/host.ts';
 import type { Clock, ConnectionId, Links, Logger } from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
 import type { Address } from './address.ts';
-import {
-  decodeAdminPortPong,
-  decodeFeaturePong,
-  encodeAdminPortPong,
-  OWN_FEATURE_PONGS,
-} from './announcements.ts';
+import type { PeerAnnouncement } from './announcements.ts';
 import { ClientLinks } from './client-links.ts';
 import { CLOSE_CODES, type Connection, type KeepaliveOptions } from './connection.ts';
 import {
@@ -29,6 +24,7 @@ import {
   type HandshakeFactoryOptions,
 } from './handshakes.ts';
 import { PeerClockMonitor } from './peer-clocks.ts';
+import { PeerTraffic } from './peer-traffic.ts';
 import { PeerTable, describeReplacedKey, type PeerLinkState, type PeerTableDeps } from './peers.ts';
 import type { NodeTlsSettings } from './tls/demultiplexer.ts';
 import { TlsError } from './tls/credentials.ts';
@@ -99,7 +95,8 @@ export class NodeLinks implements Links {
     const tlsNow = (): NodeTlsSettings | null => this.#tls;
     const { epochs } = options;
     const nowMs = (): number => clock.now().monotonicMs;
-    const isEncrypted = (): boolean => epochs.configuration.encrypted;
+    const isEncrypted = (epoch = epochs.configuration.epoch): boolean =>
+      epochs.configurationOf(epoch).encrypted;
     const handshakes = createHandshakeFactory(options, deps);
     this.#handshakes = handshakes;
     this.#server = new LinkServer({
@@ -151,7 +148,7 @@ export class NodeLinks implements Links {
   #closePlain(): void {
     if (!this.#options.epochs.configuration.encrypted) return;
     for (const connection of this.#connections)
-      if (connection.isPlain)
+      if (connection.mayBePlain)
         connection.close(CLOSE_CODES.leaving, 'reconnecting, because links are now encrypted');
   }
 
@@ -229,8 +226,7 @@ export class NodeLinks implements Links {
   }
 
   sendToPeer(peer: NodeId, frame: Uint8Array): boolean {
-    const connection = this.#peers.all.get(peer)?.connection;
-    return connection?.send(frame, limits.peerQueueBytesMax) ?? false;
+    return this.#peers.all.get(peer)?.traffic?.send(frame) ?? false;
   }
 
   sendToClient(client: ClientId, frame: Uint8Array, to?: readonly ConnectionId[]): number {
@@ -301,50 +297,59 @@ export class NodeLinks implements Links {
       return connection.terminate('duplicate link: both nodes connected at the same time');
     const peer = this.#peers.of(id);
     const older = peer.connection;
+    const malformed = (reason: string): void => this.closePeer(id, reason);
+    const traffic = new PeerTraffic(connection, this.#handshakes.signedLink(id, connection), {
+      frame: (bytes) => this.#handlers?.peerFrame(id, bytes),
+      announced: (announced) => this.#onAnnounced(id, peer, announced),
+      charge: (us) => this.#handlers?.charge('peer', id, us),
+      malformed,
+    });
     peer.connection = connection;
+    peer.traffic = traffic;
     peer.dialedBy = dialedBy;
     peer.upSinceMs = this.#deps.clock.now().monotonicMs;
     peer.key = key;
     peer.origin = connection.origin;
     connection.handlers = {
-      frame: (bytes) => this.#handlers?.peerFrame(id, bytes),
+      frame: (bytes) => traffic.onFrame(bytes),
       // Only control frames are charged here. A peer's data frames are charged later, and only if they turn out to be
       // useless.
       read: (_, isControl) =>
         this.#handlers?.charge('peer', id, isControl ? WORK_COST_US.frame : 0) ?? 0,
-      malformed: (reason) => this.closePeer(id, reason),
+      malformed,
       closed: (reason) => this.#peerDown(id, peer, connection, reason),
-      pong: (payload) => {
-        for (const feature of decodeFeaturePong(payload)) peer.knows.add(feature);
-        peer.adminPort = decodeAdminPortPong(payload) ?? peer.adminPort;
-        if (!this.#clocks.onPong(id, payload) || peer.knows.has('snapshots')) return;
-        peer.knows.add('snapshots');
-        this.#handlers?.peerTakesSnapshots?.(id);
-      },
+      pong: (payload) => traffic.onPong(payload),
     };
-    peer.knows = new Set();
+    peer.knows = new Set(traffic.features);
     peer.adminPort = undefined;
-    this.#announce(connection);
+    this.#announce(peer);
     older?.terminate('replaced by a newer link');
     this.#deps.log('info', 'peer-up', `linked to ${id}`, { peer: id, remote: connection.remote });
     // The handshake may have proven new epochs, which may have other members.
     this.#peers.refresh();
     this.#handlers?.peerConnected(id);
+    if (peer.knows.has('snapshots')) this.#handlers?.peerTakesSnapshots?.(id);
   }
 
-  /**
-   * Announces this node's features, time and admin port in unsolicited pongs, which nodes of earlier releases ignore.
-   */
-  #announce(connection: Connection): void {
-    for (const payload of OWN_FEATURE_PONGS) connection.pong(payload);
-    connection.pong(this.#clocks.encodeTime());
-    if (this.adminPort !== null) connection.pong(encodeAdminPortPong(this.adminPort));
+  #onAnnounced(id: NodeId, peer: PeerLinkState, announced: PeerAnnouncement): void {
+    const { features = [], timeMs, adminPort = 0 } = announced;
+    const tookSnapshots = peer.knows.has('snapshots');
+    for (const feature of features) peer.knows.add(feature);
+    if (adminPort !== 0) peer.adminPort = adminPort;
+    if (timeMs !== undefined) this.#clocks.onTime(id, timeMs);
+    if (!tookSnapshots && peer.knows.has('snapshots')) this.#handlers?.peerTakesSnapshots?.(id);
+  }
+
+  #announce({ traffic }: PeerLinkState): void {
+    const timeMs = Math.max(0, Math.round(this.#deps.clock.now().wallMs));
+    traffic?.announce({ kind: 'announcement', timeMs, adminPort: this.adminPort ?? 0 });
   }
 
   #peerDown(id: NodeId, peer: PeerLinkState, connection: Connection, reason: string): void {
     this.#handlers?.charge('peer', id, connection.partialBytes * WORK_COST_US.byteRead);
     if (peer.connection !== connection) return;
     peer.connection = null;
+    peer.traffic = null;
     peer.missingSinceMs = this.#deps.clock.now().monotonicMs;
     peer.lastHeardMs = connection.lastHeardMs;
     this.#peers.refresh();
@@ -373,10 +378,11 @@ export class NodeLinks implements Links {
     // After the process has stalled, unread data would make live links look silent. So skip the checks until the next
     // sweep.
     if (isLate) return;
-    for (const [peer, { connection }] of this.#peers.all) {
+    for (const [peer, state] of this.#peers.all) {
+      const { connection } = state;
       if (connection === null) continue;
       connection.check(PEER_KEEPALIVE);
-      this.#announce(connection);
+      this.#announce(state);
       const { dropped } = connection;
       connection.dropped = 0;
       const text = `dropped ${dropped} frames to ${peer}: its send queue is full`;

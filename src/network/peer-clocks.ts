@@ -1,15 +1,9 @@
-/**
- * Detects clocks that differ by more than the allowed drift (N2). Once a second, each node sends its time in an
- * unsolicited WebSocket pong (RFC 6455, 5.5.3). Earlier releases neither send nor read such pongs.
- */
+/** Detects clocks that differ by more than the allowed drift (N2). Each node announces its time once a second. */
 import { maxOf } from '../base/collections.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew, type ClockOffsetBounds } from '../replica/clocks.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
 import type { HandshakeFactoryOptions } from './handshakes.ts';
-
-/** Six bytes are enough for milliseconds since 1970 until the year 10889. */
-const TIME_BYTES = 6;
 
 /**
  * A time that is processed late makes the peer's clock look slow. So the offset of a peer's clock is the maximum of
@@ -41,19 +35,9 @@ export class PeerClockMonitor {
     this.#deps = deps;
   }
 
-  encodeTime(): Uint8Array {
-    const bytes = Buffer.alloc(TIME_BYTES);
-    bytes.writeUIntBE(Math.max(0, Math.round(this.#deps.clock.now().wallMs)), 0, TIME_BYTES);
-    return bytes;
-  }
-
-  /** Returns false if the payload contains no time, as in an answer to a ping. */
-  onPong(peer: NodeId, payload: Uint8Array): boolean {
-    if (payload.length !== TIME_BYTES) return false;
-    const peerMs = Buffer.from(payload).readUIntBE(0, TIME_BYTES);
+  onTime(peer: NodeId, peerMs: number): void {
     const aheadMs = peerMs - this.#deps.clock.now().wallMs;
     this.#readings.set(peer, [...(this.#readings.get(peer) ?? []), aheadMs].slice(-READINGS));
-    return true;
   }
 
   /** Compares the clocks, and logs each difference once for as long as it lasts. */

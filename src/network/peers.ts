@@ -12,10 +12,13 @@ import { CLOSE_CODES, type Connection } from './connection.ts';
 import { Dialer, type DialerDeps } from './dialer.ts';
 import type { PeerFeature } from '../replica/ports.ts';
 import type { HandshakeFactoryOptions } from './handshakes.ts';
+import type { PeerTraffic } from './peer-traffic.ts';
 
 export interface PeerLinkState {
   readonly dialer: Dialer;
   connection: Connection | null;
+  /** Sends over `connection`; null whenever that is. */
+  traffic: PeerTraffic | null;
   /** The node that dialed the last connection, and when that connection came up. */
   dialedBy: NodeId | null;
   upSinceMs: number;
@@ -140,6 +143,7 @@ export class PeerTable {
     const peer: PeerLinkState = {
       dialer: new Dialer({ peer: id, shouldDial, address }, this.#deps),
       connection: null,
+      traffic: null,
       dialedBy: null,
       upSinceMs: 0,
       key: null,

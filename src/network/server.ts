@@ -13,7 +13,7 @@ import { limits } from '../base/limits.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model/handshake.ts';
 import type { PeerOrClient } from '../consensus/model/statement.ts';
-import type { PublicKey } from '../consensus/model/ids.ts';
+import type { Epoch, PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
 import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
 import type { Logger } from '../replica/ports.ts';
@@ -46,8 +46,8 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   /** Null while this node has no certificate. */
   readonly tls: () => NodeTlsSettings | null;
   readonly ownerOf: TlsDemultiplexerDeps['ownerOf'];
-  /** Whether the newest known configuration demands encrypted links. */
-  readonly isEncrypted: () => boolean;
+  /** Whether the configuration of this epoch, by default the newest known one, demands encrypted links. */
+  readonly isEncrypted: (epoch?: Epoch) => boolean;
   /** G5: returns the genesis and epoch files that have this fingerprint, or null if the fingerprint is unknown. */
   readonly filesFor?: ((fingerprint: string) => Uint8Array | null) | undefined;
   /** Whether a disconnected peer last connected from this source address. */
@@ -309,6 +309,7 @@ export class LinkServer {
     this.#pending.delete(pending.socket);
     pending.authenticated();
     connection.session = step.session;
+    connection.mayBePlain ||= this.#mayBeRelayed(pending);
     this.#deps.authenticated(connection, step.role, step.id, step.key);
   }
 
@@ -316,9 +317,11 @@ export class LinkServer {
    * L1: returns the refusal if the connection's transport, plain or TLS, does not fit the newest configuration;
    * otherwise null.
    */
-  #checkTransport({ socket, knowsEncryption }: PendingConnection): RejectFrame | null {
+  #checkTransport(pending: PendingConnection): RejectFrame | null {
+    const { socket, knowsEncryption } = pending;
     if (this.#deps.isEncrypted()) {
       if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
+      if (this.#mayBeRelayed(pending)) return ENCRYPTED;
       // A sender without the encryption header runs an earlier release, which cannot read the epoch proofs, so it must
       // upgrade. Browsers also omit the header, but they have no channel binding and are let through.
       return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;
@@ -328,6 +331,15 @@ export class LinkServer {
     return isTlsWithoutCertificates(socket) && this.#deps.tls()?.plain === false
       ? NEEDS_CERTIFICATE
       : null;
+  }
+
+  /**
+   * L1: whether a relay may have put TLS around a link that was dialed without it. Signing the channel rules that out.
+   * A browser cannot sign it, but signs its epoch, and in an encrypted epoch a client dials only with TLS.
+   */
+  #mayBeRelayed({ socket, hello }: PendingConnection): boolean {
+    if (channelBindingOf(socket) !== null) return false;
+    return hello?.role !== 'client' || !this.#deps.isEncrypted(hello.epoch);
   }
 
   #timeOut(pending: PendingConnection): void {

@@ -4,7 +4,11 @@ import { connect, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach } from 'vitest';
 import { WebSocket, type ClientOptions } from 'ws';
 import { chainHasher } from '../../src/consensus/model/entry.ts';
-import type { HandshakeFrame, RejectFrame } from '../../src/consensus/model/handshake.ts';
+import type {
+  HandshakeFrame,
+  LinkSession,
+  RejectFrame,
+} from '../../src/consensus/model/handshake.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { HandshakeInitiator, type HandshakeInitiatorOptions } from '../../src/crypto/initiator.ts';
@@ -15,6 +19,7 @@ import { NodeLinks } from '../../src/network/node-links.ts';
 import { secureRandomBytes, nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
+import { isLinkFrame } from '../../src/wire/link-frame.ts';
 import {
   CLIENT,
   CLUSTER,
@@ -194,6 +199,10 @@ export class TestWebSocket {
   readonly opened: Promise<void>;
   readonly closed: Promise<{ code: number; reason: string }>;
   socket: Socket | null = null;
+  session: LinkSession | null = null;
+  readonly pongs: Uint8Array[] = [];
+  /** M7: the frames that `next` skips, because a node announces itself to a peer every second. */
+  readonly envelopes: Uint8Array[] = [];
   readonly #frames: Uint8Array[] = [];
   readonly #waiting: ((frame: Uint8Array | null) => void)[] = [];
   #isClosed = false;
@@ -202,6 +211,7 @@ export class TestWebSocket {
     this.ws = ws;
     ws.on('upgrade', (response) => (this.socket = response.socket));
     ws.on('error', () => undefined);
+    ws.on('pong', (data) => this.pongs.push(new Uint8Array(data)));
     ws.on('message', (data: Buffer) => this.#arrived(new Uint8Array(data)));
     this.opened = new Promise((resolve, fail) => {
       ws.once('open', resolve);
@@ -250,7 +260,7 @@ export class TestWebSocket {
     this.sendFrame(side.hello);
     for (;;) {
       const step = side.receive(await this.nextFrame());
-      if (step.type === 'connected') return;
+      if (step.type === 'connected') return void (this.session = step.session);
       if (step.type === 'failed') throw new Error(`${step.code}: ${step.reason}`);
       this.sendFrames(step.frames);
     }
@@ -265,6 +275,7 @@ export class TestWebSocket {
   }
 
   #arrived(bytes: Uint8Array): void {
+    if (isLinkFrame(bytes)) return void this.envelopes.push(bytes);
     const wake = this.#waiting.shift();
     if (wake === undefined) this.#frames.push(bytes);
     else wake(bytes);

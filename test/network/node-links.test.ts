@@ -7,6 +7,7 @@ import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { dialDelayMs } from '../../src/network/dialer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
+import { isLinkFrame } from '../../src/wire/link-frame.ts';
 import {
   initiator,
   isUp,
@@ -160,6 +161,7 @@ describe('L2: links between peers', () => {
     await using beta = await atBeta((ws, socket) => {
       const side = makeAcceptor();
       ws.on('message', (data: Buffer) => {
+        if (isLinkFrame(data)) return;
         const frame = decodeHandshake(new Uint8Array(data));
         if (!frame.ok) throw new Error(frame.reason);
         const step = side.receive(frame.value);

@@ -32,6 +32,8 @@ type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
 
 /** Reported for a node while the first attempt to connect to it is still running. */
 const CONNECTING: LinkFault = { reason: 'no answer yet', code: 'connecting' };
+const NEEDS_TLS =
+  'the links of this cluster are encrypted, but the transport has dialed without TLS. A browser needs wss, and a node with a certificate';
 const ENCRYPTED = 'reconnecting, because links are now encrypted';
 
 type State =
@@ -218,6 +220,8 @@ export class ClientLink {
   #prove(connection: Connection): void {
     // L1: a Hello that names an encrypted epoch tells the node that this connection was dialed with TLS.
     if (this.#mayBePlain) return this.drop(ENCRYPTED);
+    if (this.#wasDialedEncrypted && connection.isPlain === true)
+      return this.drop(NEEDS_TLS, 'version');
     const nonce = toHex(this.#deps.randomBytes(LINK_NONCE_BYTES));
     const initiator = this.#deps.identity.handshake(this.id, nonce, connection.channel ?? null);
     this.#state = { type: 'proving', connection, sinceMs: this.#nowMs(), initiator };

@@ -222,7 +222,7 @@ export const STATEMENT_KINDS = {
       keepsFrom: 'index',
     },
   },
-  // The codes 26, 27 and 29 to 32 belong to frames that nobody signs (`wire/snapshot.ts`).
+  // The codes 26, 27, 29 to 32 and 35 belong to frames that travel in a `link-frame` (`wire/link-frame.ts`).
   /** C10: a node's reply to all clients of a committed entry. */
   'shared-reply': {
     code: 28,
@@ -253,6 +253,19 @@ export const STATEMENT_KINDS = {
       version: 'u16',
       /** All zeros without TLS, and in browsers. */
       channel: 'channel',
+    },
+  },
+  /** M7: the signer sends a frame to one peer, over one link. */
+  'link-frame': {
+    code: 34,
+    signer: 'node',
+    fields: {
+      addressee: 'nodeId',
+      /** The nonce that the addressee chose in the handshake of this link. */
+      addresseeNonce: 'linkNonce',
+      /** Counts the signer's statements of this kind on the link, from 1. */
+      sequence: 'u53',
+      contentDigest: 'hash',
     },
   },
 } as const;

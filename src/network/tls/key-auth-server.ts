@@ -4,15 +4,23 @@
  */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { Server, type TLSSocket } from 'node:tls';
-import { ALPN_WITHOUT_CERTIFICATES, secureContext, setSecureContext } from './channel.ts';
+import {
+  ALPN_WITHOUT_CERTIFICATES,
+  isTlsWithoutCertificates,
+  secureContext,
+  setSecureContext,
+} from './channel.ts';
 import { derToPem } from './pem.ts';
 
 /**
  * Creates a TLS server that does not listen, and must be handed its connections. `secured` is called when a TLS
- * handshake is complete.
+ * handshake is complete, and the other end has chosen the protocol in which it signs the channel. Browsers cannot trust
+ * this certificate, so any other end would be a relay of a plain link.
  */
 export function createTlsServerWithoutCerts(secured: (socket: TLSSocket) => void): Server {
-  const server = new Server({ ALPNProtocols: [ALPN_WITHOUT_CERTIFICATES] }, secured);
+  const server = new Server({ ALPNProtocols: [ALPN_WITHOUT_CERTIFICATES] }, (socket) =>
+    isTlsWithoutCertificates(socket) ? secured(socket) : socket.destroy(),
+  );
   setSecureContext(server, secureContext({ ...throwawayCertificate(), ca: [] }));
   return server.on('tlsClientError', (_, socket) => socket.destroy());
 }
