@@ -1,10 +1,12 @@
 /**
- * The links from clients to this node. A client may have several links. When a limit is reached, a new link replaces an
- * idle one (L2).
+ * The links from clients to this node, and the bounds on their number and memory (L2). A client has one for each process
+ * that uses its key.
  */
 import { limits } from '../base/limits.ts';
+import { groupDigits } from '../base/text.ts';
+import type { RejectFrame } from '../consensus/model/handshake.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import { toPrintableAscii } from '../crypto/handshake.ts';
+import { createRejectFrame, toPrintableAscii } from '../crypto/handshake.ts';
 import type { ConnectionId, Logger } from '../replica/ports.ts';
 import {
   CLOSE_CODES,
@@ -20,11 +22,28 @@ export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'read'> {
 
 const KEEPALIVE: KeepaliveOptions = { pingIntervalMs: 10_000, silenceMs: 30_000 };
 
+/** A connection that has ignored a ping for this long is probably half open. */
+const STALE_MS: number = 2 * KEEPALIVE.pingIntervalMs;
+/** The buffers of all connections are measured each time that this many bytes were sent or received. */
+const MEASURE_BYTES = 16_777_216;
+const LIMIT_LOG_INTERVAL_MS = 60_000;
+
+const KEY_FULL: RejectFrame = createRejectFrame(
+  'too-many-connections',
+  `this key has reached the limit of ${groupDigits(limits.connectionsPerClientMax)} connections to a node: close some, or spread the programs over several keys`,
+);
+const NODE_FULL: RejectFrame = createRejectFrame(
+  'too-many-connections',
+  `this node has reached the limit of ${groupDigits(limits.clientConnectionsMax)} client connections: close some, or let programs share a client`,
+);
+
 export class ClientLinks {
   readonly #log: Logger;
   /** The connections of each client, in order of arrival. Clients without a connection are not here. */
   readonly #clients = new Map<ClientId, Map<ConnectionId, Connection>>();
+  readonly #limitLoggedMs = new Map<ClientId, number>();
   #lastId = 0;
+  #unmeasuredBytes = 0;
   connections = 0;
 
   constructor(deps: { readonly log: Logger }) {
@@ -34,6 +53,10 @@ export class ClientLinks {
   has(client: ClientId, among?: readonly ConnectionId[]): boolean {
     const connections = this.#clients.get(client);
     return connections !== undefined && (among?.some((id) => connections.has(id)) ?? true);
+  }
+
+  countOf(client: ClientId): number {
+    return this.#clients.get(client)?.size ?? 0;
   }
 
   ofEarlierReleases(client: ClientId): ConnectionId[] {
@@ -50,21 +73,53 @@ export class ClientLinks {
     return ids?.flatMap((id) => connections.get(id) ?? []) ?? [...connections.values()];
   }
 
+  /**
+   * Makes room for a new connection, or returns the reason to refuse it. At a limit, it replaces a stale connection, or
+   * one of an address or key that holds more than its share. It replaces no equal, which would dial again without end.
+   */
+  admit(client: ClientId, newcomer: Connection): RejectFrame | null {
+    const isKeyFull = this.countOf(client) >= limits.connectionsPerClientMax;
+    if (!isKeyFull && this.connections < limits.clientConnectionsMax) return null;
+    const groups = isKeyFull ? byOrigin(this.#select(client)) : this.#byClient();
+    const own = groups.get(isKeyFull ? newcomer.origin : client) ?? [];
+    const replaced = findReplaceable([...groups.values()], own.length, newcomer.lastHeardMs);
+    const refusal = isKeyFull ? KEY_FULL : NODE_FULL;
+    if (replaced === undefined) {
+      this.#logLimit(client, refusal.reason, newcomer.lastHeardMs);
+      return refusal;
+    }
+    replaced.terminate(`replaced by a newer connection: ${refusal.reason}`);
+    // Forget it now, so that the next newcomer does not choose it again before it has ended.
+    replaced.handlers.closed(refusal.reason);
+    return null;
+  }
+
+  #byClient(): ReadonlyMap<string, readonly Connection[]> {
+    return new Map([...this.#clients.keys()].map((client) => [client, this.#select(client)]));
+  }
+
+  #logLimit(client: ClientId, reason: string, nowMs: number): void {
+    if (nowMs - (this.#limitLoggedMs.get(client) ?? -Infinity) < LIMIT_LOG_INTERVAL_MS) return;
+    this.#limitLoggedMs.set(client, nowMs);
+    this.#log('warn', 'client-limit', `connections are refused, because ${reason}`, { client });
+  }
+
+  /** Takes a connection that `admit` has accepted. */
   add(client: ClientId, connection: Connection, handlers: ClientLinkHandlers): void {
     const connections = this.#clients.get(client) ?? new Map<ConnectionId, Connection>();
-    if (connections.size >= limits.connectionsPerClientMax) evictLongestIdle(connections);
-    else if (this.connections >= limits.clientConnectionsMax)
-      evictLongestIdle([...this.#clients.values()].reduce((a, b) => (a.size < b.size ? b : a)));
     const id = ++this.#lastId as ConnectionId;
     connections.set(id, connection);
     this.#clients.set(client, connections);
     this.connections++;
     connection.handlers = {
       frame: (bytes) => handlers.frame(bytes, id),
-      read: handlers.read,
+      read: (bytes, isControl) => {
+        this.#noteBuffered(bytes);
+        return handlers.read(bytes, isControl);
+      },
       malformed: (reason) => this.close(client, reason, id),
       closed: (reason) => {
-        connections.delete(id);
+        if (!connections.delete(id)) return;
         this.connections--;
         const text = `connection ended: ${toPrintableAscii(reason)}`;
         this.#log('debug', 'client-down', text, { client });
@@ -75,15 +130,13 @@ export class ClientLinks {
     this.#log('debug', 'client-up', 'client connected', { client, remote: connection.remote });
   }
 
-  /**
-   * Sends a frame over these connections of the client, by default all, and returns how many queued it. The queues of all
-   * clients together hold at most `queuesBytesMax`, plus one frame per connection, because an empty queue accepts a
-   * frame of any size.
-   */
+  /** Sends a frame over these connections of the client, by default all, and returns how many queued it. */
   send(client: ClientId, frame: Uint8Array, to?: readonly ConnectionId[]): number {
-    const share = Math.floor(limits.queuesBytesMax / Math.max(1, this.connections));
-    const bound = Math.max(frame.length, Math.min(share, limits.clientQueueBytesMax));
-    return this.#select(client, to).filter((connection) => connection.send(frame, bound)).length;
+    const { length } = this.#select(client, to).filter((connection) =>
+      connection.send(frame, limits.clientQueueBytesMax),
+    );
+    this.#noteBuffered(length * frame.length);
+    return length;
   }
 
   retainOnly(clients: ReadonlySet<ClientId>): void {
@@ -100,18 +153,34 @@ export class ClientLinks {
       connection.close(CLOSE_CODES.policy, toPrintableAscii(reason));
   }
 
-  /** Called every second. If connections hold too many bytes of incomplete frames, it ends the slowest ones. */
+  /** Called every second. */
   check(): void {
-    const all = this.all();
-    for (const connection of all) connection.check(KEEPALIVE);
-    let partial = all.reduce((sum, { partialBytes }) => sum + partialBytes, 0);
-    if (partial <= limits.partialBytesMax) return;
-    all.sort((one, other) => secondsHeld(other) - secondsHeld(one));
-    for (const connection of all) {
-      if (partial <= limits.partialBytesMax) return;
-      partial -= connection.partialBytes;
-      connection.terminate('too much buffered data in incomplete frames');
-    }
+    for (const connection of this.all()) connection.check(KEEPALIVE);
+    this.#limitBuffers();
+  }
+
+  #noteBuffered(bytes: number): void {
+    this.#unmeasuredBytes += bytes;
+    if (this.#unmeasuredBytes >= MEASURE_BYTES) this.#limitBuffers();
+  }
+
+  /**
+   * If incomplete frames hold too many bytes, ends the slowest connections. If send queues do, ends the fullest ones of
+   * the clients that hold most. Idle connections take nothing from either bound.
+   */
+  #limitBuffers(): void {
+    this.#unmeasuredBytes = 0;
+    const partial = this.all().map((connection) => ({
+      connection,
+      bytes: connection.partialBytes,
+      rank: secondsHeld(connection),
+    }));
+    shed(partial, limits.partialBytesMax, 'too much buffered data in incomplete frames');
+    const queued = [...this.#byClient().values()].flatMap((connections) => {
+      const rank = connections.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
+      return connections.map((connection) => ({ connection, bytes: connection.queuedBytes, rank }));
+    });
+    shed(queued, limits.queuesBytesMax, 'too many unread answers');
   }
 
   all(): Connection[] {
@@ -119,11 +188,48 @@ export class ClientLinks {
   }
 }
 
-/** Ends the connection that has been idle longest, because it may be half open. */
-function evictLongestIdle(connections: ReadonlyMap<ConnectionId, Connection>): void {
-  [...connections.values()]
-    .reduce((a, b) => (a.lastHeardMs <= b.lastHeardMs ? a : b))
-    .terminate('replaced by a newer connection');
+function byOrigin(connections: readonly Connection[]): ReadonlyMap<string, readonly Connection[]> {
+  const groups = new Map<string, Connection[]>();
+  for (const connection of connections) {
+    const group = groups.get(connection.origin) ?? [];
+    group.push(connection);
+    groups.set(connection.origin, group);
+  }
+  return groups;
+}
+
+/**
+ * The connection that gives way to a newcomer whose own group has `ownSize` connections: a stale one, or else one of the
+ * largest group, if that group does not become the smaller of the two.
+ */
+function findReplaceable(
+  groups: readonly (readonly Connection[])[],
+  ownSize: number,
+  nowMs: number,
+): Connection | undefined {
+  const stale = groups.flat().find(({ lastHeardMs }) => nowMs - lastHeardMs >= STALE_MS);
+  const largest = groups.reduce((a, b) => (a.length < b.length ? b : a));
+  return stale ?? (largest.length > ownSize + 1 ? largest.at(-1) : undefined);
+}
+
+interface BufferUse {
+  readonly connection: Connection;
+  readonly bytes: number;
+  readonly rank: number;
+}
+
+/** Ends connections, by descending rank and then size, until the others hold at most `bytesMax`. */
+function shed(uses: readonly BufferUse[], bytesMax: number, reason: string): void {
+  let excess = uses.reduce((sum, { bytes }) => sum + bytes, -bytesMax);
+  if (excess <= 0) return;
+  const holders = uses.filter(({ bytes }) => bytes > 0);
+  for (const { connection, bytes } of holders.sort(
+    (a, b) => b.rank - a.rank || b.bytes - a.bytes,
+  )) {
+    if (excess <= 0) return;
+    excess -= bytes;
+    connection.terminate(reason);
+  }
 }
 
 /**

@@ -129,6 +129,11 @@ export class Connection {
     return this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX;
   }
 
+  /** The bytes that wait to be sent. */
+  get queuedBytes(): number {
+    return this.#ws.bufferedAmount;
+  }
+
   /** About how many bytes of an incomplete frame have arrived. */
   get partialBytes(): number {
     return this.#dataRead - this.#readAtFrame;

@@ -85,6 +85,8 @@ export class NodeLinks implements Links {
   adminPort: number | null = null;
   /** N1: returns the log's time, which is the timestamp that the log has reached. */
   readLogTime: () => number = () => 0;
+  /** L2: called when a limit on connections refuses one. */
+  onConnectionLimit: (client: ClientId, reason: string) => void = () => undefined;
   #logTime = { ms: 0, readMs: -Infinity };
 
   constructor(options: NodeLinksOptions, deps: NodeLinksDeps) {
@@ -112,6 +114,11 @@ export class NodeLinks implements Links {
       isPeerMissing: (origin) => this.#peers.isMissing(origin),
       refusalFor: (role, id) =>
         this.#handlers?.charge(role, id, WORK_COST_US.handshake) === 0 ? null : OVER_QUOTA,
+      admitClient: (client, connection) => {
+        const refusal = this.#clients.admit(client, connection);
+        if (refusal !== null) this.onConnectionLimit(client, refusal.reason);
+        return refusal;
+      },
       authenticated: (connection, role, id, key) =>
         role === 'peer'
           ? this.#peerUp(connection, id as NodeId, key, id as NodeId)
@@ -235,6 +242,10 @@ export class NodeLinks implements Links {
 
   isClientConnected(client: ClientId, among?: readonly ConnectionId[]): boolean {
     return this.#clients.has(client, among);
+  }
+
+  countConnections(client: ClientId): number {
+    return this.#clients.countOf(client);
   }
 
   earlierReleaseConnections(client: ClientId): readonly ConnectionId[] {

@@ -13,7 +13,7 @@ import { limits } from '../base/limits.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame, HelloFrame, RejectFrame } from '../consensus/model/handshake.ts';
 import type { PeerOrClient } from '../consensus/model/statement.ts';
-import type { Epoch, PublicKey } from '../consensus/model/ids.ts';
+import type { ClientId, Epoch, PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
 import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
 import type { Logger } from '../replica/ports.ts';
@@ -56,6 +56,8 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   readonly logAheadUntilMs?: () => number | null;
   /** Returns the refusal for an authenticated node or client that may not have a link now; otherwise null. */
   readonly refusalFor: (role: PeerOrClient, id: string) => RejectFrame | null;
+  /** Makes room for a client's connection, or returns the refusal if the client or the node has too many. */
+  readonly admitClient: (client: ClientId, connection: Connection) => RejectFrame | null;
   /**
    * Called when the link is up. The remote end has authenticated with `key`. The callee takes ownership of the
    * connection.
@@ -304,6 +306,13 @@ export class LinkServer {
     }
     const refusal = step.type === 'accepted' ? this.#deps.refusalFor(step.role, step.id) : null;
     if (refusal !== null) return this.#refuse(pending, connection, refusal);
+    const isClient = step.type === 'accepted' && step.role === 'client';
+    const full = isClient ? this.#deps.admitClient(step.id as ClientId, connection) : null;
+    if (full !== null) {
+      // Refund the address, so that other keys can still connect from it. The key has paid for the handshake.
+      pending.authenticated();
+      return this.#refuse(pending, connection, full, [full], 'debug');
+    }
     sendHandshakeFrames(connection, step.frames);
     if (step.type === 'challenge') return;
     this.#pending.delete(pending.socket);
@@ -354,10 +363,11 @@ export class LinkServer {
     connection: Connection,
     frame: RejectFrame,
     frames: readonly HandshakeFrame[] = [frame],
+    level: 'info' | 'debug' = 'info',
   ): void {
     if (!this.#pending.delete(socket)) return;
     const { code, reason } = frame;
-    this.#deps.log('info', 'handshake-rejected', reason, { code, remote: connection.remote });
+    this.#deps.log(level, 'handshake-rejected', reason, { code, remote: connection.remote });
     sendHandshakeFrames(connection, frames);
     connection.close(CLOSE_CODES.policy, `${code}: ${reason}`);
   }

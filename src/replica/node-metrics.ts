@@ -4,7 +4,7 @@ import { DurationHistogram } from '../base/durations.ts';
 import { EPOCH_PROBE_COMMAND } from '../client/admin/epoch-probe.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
-import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
+import type { RefusalCode } from '../consensus/model/message.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import {
   describeSlowLeader,
@@ -26,6 +26,14 @@ export function createReportCounters(): ReportCounters {
   return parseStatusReport({}).counters;
 }
 
+/** Why the node refused a message (C3), a command, or a connection (L2). */
+type RecordedRefusalCode = RefusalCode | ResultCode | 'too-many-connections';
+
+interface RecordedRefusal {
+  readonly code: RecordedRefusalCode;
+  readonly detail: string;
+}
+
 export class NodeMetrics {
   readonly counters: ReportCounters = createReportCounters();
   /** The duration of each synced write to the log. */
@@ -37,7 +45,7 @@ export class NodeMetrics {
   readonly commits: DurationHistogram = new DurationHistogram();
   /** For each refusal code, how often it was sent and its last occurrence, so that operators can find the reason. */
   readonly refusals: Map<
-    RefusalCode | ResultCode,
+    RecordedRefusalCode,
     Omit<RefusalSummary, 'agoMs'> & { readonly atMs: number }
   > = new Map();
   /**
@@ -58,7 +66,7 @@ export type NodeMetricsReport = Pick<
 export function recordRefusal(
   { counters, refusals }: Pick<NodeMetrics, 'counters' | 'refusals'>,
   client: ClientId,
-  body: RefusalBody,
+  body: RecordedRefusal,
   atMs: number,
 ): void {
   counters.refusals++;
@@ -93,7 +101,7 @@ function isInternalCommand(command: Uint8Array): boolean {
 function remember(
   refusals: NodeMetrics['refusals'],
   client: ClientId,
-  { code, detail }: { readonly code: RefusalCode | ResultCode; readonly detail: string },
+  { code, detail }: RecordedRefusal,
   atMs: number,
 ): void {
   const count = (refusals.get(code)?.count ?? 0) + 1;

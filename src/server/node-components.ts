@@ -7,7 +7,7 @@ import { makeSigner } from '../crypto/sign.ts';
 import type { ReplicaHost } from '../replica/host.ts';
 import type { Clock, Links } from '../replica/ports.ts';
 import { ReplyModeRegistry } from '../replica/clients/reply-mode-registry.ts';
-import { NodeMetrics } from '../replica/node-metrics.ts';
+import { NodeMetrics, recordRefusal } from '../replica/node-metrics.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import type { OwnClientStatus } from '../wire/report.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
@@ -137,7 +137,7 @@ async function createLinks(
 
 interface HostParts extends OpenedNodeFiles, Pick<NodeComponentDeps, 'log' | 'clock' | 'ed25519'> {
   readonly data: NodeStorage;
-  readonly links: Links;
+  readonly links: Links & Partial<Pick<NodeLinks, 'onConnectionLimit'>>;
 }
 
 /** Creates everything of a node that lies behind its links. */
@@ -159,12 +159,20 @@ export async function createHost(
   const kept = isRaft ? null : await NodeSnapshots.open(data, { ...parts, onEmptied });
   const processStatus = (): ProcessStatus => ({ ...status(), ...kept?.manager?.status });
   const mayRead = (peer: NodeId, epoch: Epoch): boolean => knownEpochs.isListedSince(peer, epoch);
+  const metrics = new NodeMetrics();
+  parts.links.onConnectionLimit = (client, detail) =>
+    recordRefusal(
+      metrics,
+      client,
+      { code: 'too-many-connections', detail },
+      clock.now().monotonicMs,
+    );
   const shared: Omit<SharedReplicaDeps, 'onSettled'> = {
     ...parts,
     store: loaded.store,
     epochs: loaded.epochs,
     replyModes: new ReplyModeRegistry(),
-    metrics: new NodeMetrics(),
+    metrics,
     publicKeys: () => publicKeysOf(data, knownEpochs),
     threadTimes: measureThreadTimes,
     linkKeys: (role, id) => knownEpochs.keysOf(role, id),

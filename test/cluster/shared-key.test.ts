@@ -4,7 +4,8 @@
  * @module-tag long
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { limits } from '../../src/base/limits.ts';
 import { TangaroaClient } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/ports.ts';
 import { nodeClientDeps, openClient } from '../../src/network/client-transport.ts';
@@ -77,4 +78,20 @@ test('C13: an idle program gets no answers of the others', async () => {
   for (const node of cluster.nodes) await idle.status(node);
   expect(Math.max(...sizes.busy)).toBeGreaterThan(page.length);
   expect(Math.max(...sizes.idle)).toBeLessThan(page.length);
+});
+
+test('L2: a node serves 1,024 connections of a key, and names the limit to further ones', async () => {
+  await using cluster = await RealCluster.make(1);
+  await cluster.start();
+  const options = await readCluster(cluster.directory, 'reader');
+  const clients = Array.from({ length: limits.connectionsPerClientMax }, () => openClient(options));
+  onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));
+  await Promise.all(clients.map((client) => client.get('a', { consistency: 'local' })));
+  await using excess = openClient(options);
+  const limit = /limit of 1,024 connections/u;
+  await expect(excess.get('a', { timeoutMs: 3_000 })).rejects.toThrow(limit);
+  for (const key of ['writer', 'reader'])
+    expect((await cluster.run(['why', '--key', key])).out).toMatch(limit);
+  expect(cluster.log('node1')).toMatch(limit);
+  await Promise.all(clients.map((client) => client.get('a')));
 });

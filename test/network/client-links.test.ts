@@ -1,24 +1,32 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
+import type { ConnectionId } from '../../src/replica/ports.ts';
 import { ClientLinks } from '../../src/network/client-links.ts';
-import type { Connection } from '../../src/network/connection.ts';
+import type { Connection, ConnectionHandlers } from '../../src/network/connection.ts';
 
 /** A connection, as seen by the list of connections. */
 class Fake {
-  handlers = {};
+  handlers!: ConnectionHandlers;
+  origin = '192.0.2.1';
+  lastHeardMs = 0;
+  queuedBytes = 0;
   partialBytes = 0;
   progressBytes = 0;
   ended: string | null = null;
   remote = '127.0.0.1:1';
+  send = ({ length }: Uint8Array, bytesMax: number): boolean => {
+    if (this.queuedBytes + length > bytesMax) return false;
+    this.queuedBytes += length;
+    return true;
+  };
   check = (): void => undefined;
   terminate = (reason: string): void => void (this.ended = reason);
 }
 
 const idOf = (name: string): ClientId => name as ClientId;
 
-function addTo(links: ClientLinks, client: string): Fake {
-  const fake = new Fake();
+function addTo(links: ClientLinks, client: string, fake = new Fake()): Fake {
   const handlers = { frame: () => undefined, read: () => 0, disconnected: () => undefined };
   links.add(idOf(client), fake as unknown as Connection, handlers);
   return fake;
@@ -49,4 +57,86 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
   const kept = Math.floor((limits.partialBytesMax - held) / limits.frameBytesMax);
   expect(gone).toHaveLength(40 - kept);
   expect(all.every(({ ended }) => ended === null)).toBe(true);
+});
+
+function fill(
+  links: ClientLinks,
+  client: string,
+  length: number = limits.connectionsPerClientMax,
+): Fake[] {
+  return Array.from({ length }, () => addTo(links, client));
+}
+
+/** Connects as the node does. Returns the reason of a refusal. */
+function connect(links: ClientLinks, client: string, fields: Partial<Fake> = {}): string | null {
+  const fake = Object.assign(new Fake(), fields);
+  const refusal = links.admit(idOf(client), fake as unknown as Connection);
+  if (refusal === null) addTo(links, client, fake);
+  return refusal?.reason ?? null;
+}
+
+const countEnded = (fakes: readonly Fake[]): number => fakes.filter(({ ended }) => ended).length;
+
+describe('L2: at a limit on connections', () => {
+  it('a newcomer is refused instead of replacing an equal, and the log says so once', () => {
+    const lines: string[] = [];
+    const links = new ClientLinks({
+      log: (level, _, text) => level === 'warn' && lines.push(text),
+    });
+    const held = fill(links, 'page');
+    for (let i = 0; i < 3; i++)
+      expect(connect(links, 'page')).toContain('limit of 1,024 connections');
+    expect(connect(links, 'other')).toBeNull();
+    expect(countEnded(held)).toBe(0);
+    expect(lines).toEqual([expect.stringContaining('limit of 1,024 connections')]);
+  });
+
+  it('each stale connection gives way to one newcomer', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const now = { lastHeardMs: 25_000 };
+    const held = fill(links, 'page');
+    for (const fake of held.slice(2)) Object.assign(fake, now);
+    expect([1, 2, 3].map(() => connect(links, 'page', now) === null)).toEqual([true, true, false]);
+    expect(countEnded(held.slice(0, 2))).toBe(2);
+    expect(links.connections).toBe(limits.connectionsPerClientMax);
+  });
+
+  it('an address that has copied a public key keeps only its share, and then the evictions end', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const held = fill(links, 'page');
+    for (const _ of held) connect(links, 'page', { origin: '198.51.100.1' });
+    expect(countEnded(held)).toBe(held.length / 2);
+    expect(connect(links, 'page')).not.toBeNull();
+  });
+
+  it('of the whole node, a key with few connections still gets in', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const held = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((i) =>
+      fill(links, `page${i}`, limits.clientConnectionsMax / 8),
+    );
+    expect(connect(links, 'page1')).toContain('limit of 4,096 client connections');
+    expect(connect(links, 'admin')).toBeNull();
+    expect(countEnded(held)).toBe(1);
+  });
+});
+
+describe('L2: send queues', () => {
+  const answer = new Uint8Array(limits.valueBytesMax);
+
+  it('of idle connections take nothing from a busy one', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    fill(links, 'page');
+    const busy = addTo(links, 'busy');
+    while (links.send(idOf('busy'), answer) > 0);
+    expect(busy.queuedBytes).toBe(limits.clientQueueBytesMax);
+  });
+
+  it('are bounded between two checks, at the cost of the client that holds most', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const deaf = fill(links, 'deaf');
+    const slow = Object.assign(addTo(links, 'slow'), { queuedBytes: limits.clientQueueBytesMax });
+    for (const at of deaf.keys()) links.send(idOf('deaf'), answer, [(at + 1) as ConnectionId]);
+    expect((deaf.length - countEnded(deaf)) * answer.length).toBeLessThan(limits.queuesBytesMax);
+    expect(slow.ended).toBeNull();
+  });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toListenError } from '../../src/network/address.ts';
@@ -123,17 +123,16 @@ describe('L1: the port refuses unknown peers', () => {
 });
 
 describe('L2: connection slots', () => {
-  it("L2: a client's newest connection replaces its oldest", async () => {
+  it('L2: beyond the limit of its key a client is refused, and its address is not charged', async () => {
+    const { connectionsPerClientMax } = limits;
+    onTestFinished(() => void Object.assign(limits, { connectionsPerClientMax }));
+    Object.assign(limits, { connectionsPerClientMax: 2 });
     const node = await stage.node('beta');
-    const oldest = await stage.join(node);
-    for (let i = 1; i < limits.connectionsPerClientMax; i++) await stage.join(node);
-    expect(node.links.counts.clients).toBe(limits.connectionsPerClientMax);
-    const newest = await stage.join(node);
-    await oldest.closed;
-    expect(node.links.counts.clients).toBe(limits.connectionsPerClientMax);
-    expect(node.links.sendToClient(CLIENT, Uint8Array.of(7))).toBe(limits.connectionsPerClientMax);
-    expect(await newest.next()).toEqual(Uint8Array.of(7));
-    expect(node.disconnectedClients).toBe(1);
+    const admitted = [await stage.join(node), await stage.join(node)];
+    for (let i = 0; i < limits.unauthenticatedMax; i++)
+      await expect(stage.join(node)).rejects.toThrow(/limit of [\d,]+ connections/u);
+    expect(node.links.sendToClient(CLIENT, Uint8Array.of(7))).toBe(2);
+    for (const end of admitted) expect(await end.next()).toEqual(Uint8Array.of(7));
   });
 });
 

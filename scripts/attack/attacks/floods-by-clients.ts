@@ -366,14 +366,13 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     name: 'reconnects',
     tries: `opens ${HANDSHAKES_PER_SECOND} authenticated connections a second, and never closes one`,
     holds:
-      'a node keeps only the newest few connections of a key, and charges each new connection to that key (L2: connectionsPerClientMax)',
+      'a node bounds the connections of a key, and charges each new connection to that key (L2: connectionsPerClientMax)',
     by: 'outsider',
     act: withClient((client, outside) =>
       runRoundRobin(outside, { perSecond: HANDSHAKES_PER_SECOND, atOnce: 128 }, async (target) => {
         const link = await client.links.open(target);
         if (link === null) return;
         outside.did('links authenticated');
-        // Waits until the node closes it in favour of a newer one.
         await link.end(LEFT_OPEN_MS);
         await link.close();
       }),

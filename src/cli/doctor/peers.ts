@@ -76,6 +76,7 @@ export async function checkPeers(
       if (role === 'peer') inbound.add(id as NodeId);
       return DOCTOR_REJECTION;
     },
+    admitClient: () => null,
     authenticated: () => undefined,
   });
   try {

@@ -88,9 +88,11 @@ export class ClientLinkSet {
     );
   }
 
-  /** Whether all missing nodes are running, and refuse this client for reasons that do not go away by waiting. */
+  /** Whether all missing nodes are running, and refuse this client for reasons that an operator must remove. */
   #isRejected(): boolean {
-    return this.missing().every(({ code }) => code === 'version' || code === 'certificate');
+    return this.missing().every(
+      ({ code }) => code === 'version' || code === 'certificate' || code === 'too-many-connections',
+    );
   }
 
   serving(): readonly ClientLink[] {

@@ -102,7 +102,8 @@ export const HANDSHAKE_REJECT_REASONS = {
   epoch: 'another configuration',
   signature: 'the handshake signature does not match the key in the configuration',
   timeout: 'the handshake took too long',
-  'too-many-connections': 'this key has exceeded its rate limit on the node: retry later',
+  'too-many-connections':
+    'this key has too many connections, or has exceeded its rate limit: retry later',
   stopping: 'this node is shutting down',
   certificate: "the other end's TLS certificate is missing, invalid or not its own",
 } as const;

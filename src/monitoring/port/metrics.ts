@@ -175,7 +175,7 @@ const COUNTERS: Readonly<Record<keyof ReportCounters, readonly [string, string]>
   reads: ['reads', "Reads of this node's own state"],
   replies: ['replies', 'Answers that were signed for clients'],
   signatures: ['signatures', 'Signatures that this node made, for peers and for clients'],
-  refusals: ['refusals', 'Refusals that were signed for clients'],
+  refusals: ['refusals', 'Messages and connections of clients that were refused'],
   commands: [
     'commands',
     'Commands that were executed, whichever node received them: the same on every node',

@@ -78,8 +78,15 @@ export class ClientHandler {
 
   constructor(deps: ClientHandlerDeps) {
     this.#deps = deps;
-    const { scheduler, wake, onFailure } = deps;
-    this.#reads = new ReadQueue({ scheduler, wake, onFailure, mayServe: this.#mayServe });
+    const { scheduler, links, wake, onFailure } = deps;
+    const connectionsOf = (client: ClientId): number => links.countConnections?.(client) ?? 1;
+    this.#reads = new ReadQueue({
+      scheduler,
+      connectionsOf,
+      wake,
+      onFailure,
+      mayServe: this.#mayServe,
+    });
     this.#dispatcher = new ReadDispatcher(deps, this.#reads, () => this.#refusing);
   }
 

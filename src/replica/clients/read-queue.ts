@@ -17,6 +17,8 @@ export interface QueuedRead {
 export interface ReadQueueDeps {
   readonly scheduler: Pick<ClientFairScheduler, 'isTurnOver'>;
   readonly mayServe: (client: ClientId) => boolean;
+  /** How many connections a client has. Each may have `readsPerClientMax` waiting reads. */
+  readonly connectionsOf: (client: ClientId) => number;
   /** Called when a read has ended. */
   readonly wake: () => void;
   readonly onFailure: (error: unknown) => void;
@@ -43,7 +45,8 @@ export class ReadQueue {
   }
 
   add(client: ClientId, bytes: number, read: QueuedRead): void {
-    if (this.#waiting.lengthOf(client) >= limits.readsPerClientMax) return read.refuse();
+    const readsMax = limits.readsPerClientMax * Math.max(1, this.#deps.connectionsOf(client));
+    if (this.#waiting.lengthOf(client) >= readsMax) return read.refuse();
     this.#waiting.push(client, read, bytes);
     this.begin();
   }

@@ -174,6 +174,16 @@ test("a refused request is explained by the client's role, or else by the last r
   expect(diagnoseRefusals(viewOf({ node1: {} }), writer!)).toBeNull();
 });
 
+test('L2: a limit on connections is named to every key that asks', () => {
+  const [reader, writer] = CONFIGURATION.clients;
+  const code = 'too-many-connections';
+  const rest = { refused: [{ code, count: 1, client: reader!.id, detail: 'full', agoMs: 1_000 }] };
+  const view = viewOf({ node1: { rest }, node2: { rest } });
+  const text = 'node1 refused a connection of reader 1 s ago (too-many-connections): full';
+  expect(diagnoseRefusals(view, writer!)).toMatchObject({ code, text });
+  expect(diagnoseRefusals(view, reader!)?.text).toContain(text);
+});
+
 test('a refusal by the machine is explained by the role, or by the limits', () => {
   const limits = [{ prefix: 'acme/', bytes: 1_024 }];
   const writer = CONFIGURATION.clients[1]!;

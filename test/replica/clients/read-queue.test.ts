@@ -7,7 +7,13 @@ import { ReadQueue } from '../../../src/replica/clients/read-queue.ts';
 test('L2: a read that is evicted for that of another client is refused, and the other one is answered', async () => {
   const scheduler = { isTurnOver: true };
   const wake = (): void => undefined;
-  const queue = new ReadQueue({ scheduler, mayServe: () => true, wake, onFailure: wake });
+  const queue = new ReadQueue({
+    scheduler,
+    connectionsOf: () => 1,
+    mayServe: () => true,
+    wake,
+    onFailure: wake,
+  });
   const [answered, refused]: [string[], string[]] = [[], []];
   const add = (client: string): void =>
     queue.add(client as ClientId, limits.clientQueueBytesMax / 8, {
@@ -23,4 +29,19 @@ test('L2: a read that is evicted for that of another client is refused, and the 
   await expect.poll(() => queue.length).toBe(0);
   expect(answered).toContain('modest');
   expect(answered.length + refused.length).toBe(added + 1);
+});
+
+test('L2: each connection of a client may have as many waiting reads as a client with one', () => {
+  const scheduler = { isTurnOver: true };
+  const wake = (): void => undefined;
+  const queue = new ReadQueue({
+    scheduler,
+    connectionsOf: () => 3,
+    mayServe: () => true,
+    wake,
+    onFailure: wake,
+  });
+  for (let i = 0; i < 4 * limits.readsPerClientMax; i++)
+    queue.add('page' as ClientId, 0, { run: () => Promise.resolve(), refuse: wake });
+  expect(queue.length).toBe(3 * limits.readsPerClientMax);
 });
