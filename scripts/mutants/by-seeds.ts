@@ -123,7 +123,7 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     why: 'what one epoch has prepared does not bound what the next one has committed',
     edits: [
       [
-        'this.#begin([...open], options.isPatient, options.endMs);',
+        'this.#begin([...open], options.longPollEndMs);',
         'this.#send({ ...options, polls: [...open], round: 1 });',
       ],
     ],

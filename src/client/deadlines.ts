@@ -69,7 +69,7 @@ interface DeadlinesOptions {
 }
 
 export class DeadlineTracker {
-  readonly #defaultMs: number;
+  readonly defaultMs: number;
   readonly #onFirst: (() => void) | undefined;
   readonly #clock: ClientClock;
   /** The waiting callers, grouped by the tick of their deadline, so that they need no timers of their own. */
@@ -77,12 +77,12 @@ export class DeadlineTracker {
   readonly signals: Signals = new Signals();
 
   constructor({ defaultMs, onFirst }: DeadlinesOptions, clock: ClientClock) {
-    this.#defaultMs = defaultMs;
+    this.defaultMs = defaultMs;
     this.#onFirst = onFirst;
     this.#clock = clock;
   }
 
-  deadlineMs({ timeoutMs = this.#defaultMs }: CallOptions): number {
+  deadlineMs({ timeoutMs = this.defaultMs }: CallOptions): number {
     return this.#clock.monotonicMs() + timeoutMs;
   }
 
@@ -100,15 +100,22 @@ export class DeadlineTracker {
     return this.#callers.size;
   }
 
-  /** @throws TangaroaError `aborted` if the signal has fired already */
-  begin<T>(options: CallOptions | undefined, callbacks: PendingCallHandlers<T>): WaitingCaller<T> {
-    const { timeoutMs = this.#defaultMs, signal = null } = options ?? {};
+  /**
+   * The timeout counts from `sinceMs`.
+   * @throws TangaroaError `aborted` if the signal has fired already
+   */
+  begin<T>(
+    options: CallOptions | undefined,
+    callbacks: PendingCallHandlers<T>,
+    sinceMs: number = this.#clock.monotonicMs(),
+  ): WaitingCaller<T> {
+    const { timeoutMs = this.defaultMs, signal = null } = options ?? {};
     if (signal?.aborted === true)
       throw clientError('aborted', 'the request was aborted before it was sent', {
         retryable: true,
         cause: signal.reason,
       });
-    const tick = Math.floor((this.#clock.monotonicMs() + timeoutMs) / TICK_MS) + 1;
+    const tick = Math.floor((sinceMs + timeoutMs) / TICK_MS) + 1;
     if (this.#callers.size === 0) this.#onFirst?.();
     const group = this.#callers.get(tick) ?? new Set();
     this.#callers.set(tick, group);

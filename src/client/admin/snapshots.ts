@@ -43,7 +43,7 @@ export class SnapshotClient {
   /** The index of the last executed entry, from a quorum read (C5); null if the nodes do not agree in time. */
   async newest(signal?: AbortSignalLike): Promise<LogIndex | null> {
     // Every state machine rejects this query with the same error. Only the log index in the answer is used.
-    const agreed = await this.#engine.quorumReads.ask('query', SNAPSHOT_COMMAND, signal);
+    const agreed = await this.#engine.quorumReads.ask('query', SNAPSHOT_COMMAND, { signal });
     return agreed === null ? null : (agreed.index as LogIndex);
   }
 

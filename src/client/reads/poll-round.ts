@@ -21,6 +21,14 @@ import {
 /** The backoff before the client asks again, if voters answered from a state that was too old. */
 const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
 
+/**
+ * How long a round waits for the first f+1 voters. The log needs as many, so it is no way around them, and would only
+ * add load to a slow cluster. This limit is for queries that were lost.
+ */
+const SILENCE_MS = 4_000;
+/** After f+1 voters, the others get this time, and twice as long as those have taken. */
+export const POLL_TIMEOUT_MS = 500;
+
 export interface EncodedVoterResult {
   readonly voter: NodeId;
   /** The index of the last entry that the voter had applied when it answered. */
@@ -47,6 +55,8 @@ export interface EncodedQuorumPoll<T> {
 
 export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown> {
   readonly resolve: (found: unknown) => void;
+  /** When the caller needs the rest of its time for the log. */
+  readonly untilMs: number;
 }
 
 export interface QuorumPollRoundOptions {
@@ -54,9 +64,8 @@ export interface QuorumPollRoundOptions {
   readonly answers: PollAnswerCollector;
   /** How often the voters have been asked, including this time. */
   readonly round: number;
-  /** Whether this is a long poll, which waits for an entry that may not be in the log yet. */
-  readonly isPatient: boolean;
-  readonly endMs: number;
+  /** When a long poll ends, which waits for an entry that may not be in the log yet; null for other polls. */
+  readonly longPollEndMs: number | null;
   readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
 }
 
@@ -70,14 +79,36 @@ export class QuorumPollRound {
   /** The query in two forms: for voters that can wait for an entry, and for those that cannot. */
   readonly #queries = new Map<boolean, OpenQuery>();
   readonly asked: Set<NodeId> = new Set();
+  /** The voters that have answered or refused. */
+  readonly #responded = new Set<NodeId>();
+  readonly #sentMs: number;
   retryAtMs: number = Infinity;
+  /** When the open polls give up. */
+  endMs: number;
 
-  constructor(options: QuorumPollRoundOptions, openQuery: (query: Uint8Array) => OpenQuery) {
+  constructor(
+    options: QuorumPollRoundOptions,
+    nowMs: number,
+    openQuery: (query: Uint8Array) => OpenQuery,
+  ) {
     const { polls, answers } = options;
     this.options = options;
     this.#openQuery = openQuery;
     this.open = new Set(polls);
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
+    this.#sentMs = nowMs;
+    this.endMs = options.longPollEndMs ?? nowMs + (this.isReadIndex ? POLL_TIMEOUT_MS : SILENCE_MS);
+  }
+
+  get isLongPoll(): boolean {
+    return this.options.longPollEndMs !== null;
+  }
+
+  /** C5: one of the first f+1 voters is honest, so its time shows how slow the cluster is. */
+  onResponse(voter: NodeId, nowMs: number): void {
+    if (this.isLongPoll || this.#responded.has(voter)) return;
+    if (this.#responded.add(voter).size === this.options.answers.faults + 1)
+      this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * (nowMs - this.#sentMs);
   }
 
   /** Plain Raft: whether one node answers this round. If that node fails, asking again would not help. */

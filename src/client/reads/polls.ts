@@ -31,10 +31,7 @@ import { PollAnswerCollector, ReadIndexAnswerCollector } from './poll-answer-col
 /** The most rounds in flight. Further polls wait for the next round. */
 const IN_FLIGHT_MAX = 4;
 const POLLS_PER_ROUND_MAX: number = limits.commandsPerRequestMax;
-/**
- * The limits of a poll, in time and in rounds. If the voters do not agree within them, the query goes through the log.
- */
-export const QUORUM_POLL_TIMEOUT_MS = 500;
+/** If the voters do not agree in so many rounds, the query goes through the log. */
 const ROUNDS_MAX = 8;
 /**
  * The timeout of a long poll, which waits for a future entry. It is longer than the time for which a node keeps the
@@ -58,6 +55,13 @@ export interface QuorumPoll<T> extends Pick<EncodedQuorumPoll<T>, 'since'> {
    * answers do not suffice.
    */
   readonly judge: (results: readonly VoterQueryResult[], faults: number) => T | null;
+}
+
+export interface PollOptions {
+  readonly isPatient?: boolean;
+  readonly signal?: AbortSignalLike | undefined;
+  /** The poll gives up at this time at the latest. */
+  readonly untilMs?: number;
 }
 
 export interface QuorumPollerDeps extends Omit<
@@ -101,8 +105,8 @@ export class QuorumPoller {
   /** Whether a poll needs frequent ticks. */
   get isUrgent(): boolean {
     const pollRounds = [...this.#rounds];
-    const isUrgent = ({ options, retryAtMs }: QuorumPollRound): boolean =>
-      !options.isPatient || retryAtMs < Infinity;
+    const isUrgent = ({ isLongPoll, retryAtMs }: QuorumPollRound): boolean =>
+      !isLongPoll || retryAtMs < Infinity;
     return this.#waiting.size > 0 || pollRounds.some(isUrgent);
   }
 
@@ -123,10 +127,9 @@ export class QuorumPoller {
   /** Like `ask`, for a query of any kind. Also returns null when `signal` fires. */
   inquire<T>(
     { type, bytes, since, judge }: EncodedQuorumPoll<T>,
-    options: { readonly isPatient?: boolean; readonly signal?: AbortSignalLike | undefined } = {},
+    { isPatient = false, signal, untilMs = Infinity }: PollOptions = {},
   ): Promise<T | null> {
-    const { identity, tickFaster, deadlines } = this.#deps;
-    const { isPatient = false, signal } = options;
+    const { identity, tickFaster, deadlines, clock } = this.#deps;
     // ReadIndex serves only reads of the newest state.
     if (this.#isClosed || (!identity.trust.verifies && since !== null))
       return Promise.resolve(null);
@@ -138,8 +141,8 @@ export class QuorumPoller {
         answer(found as T | null);
       };
       // The fields are listed one by one, because an object spread here would take half of a read's time.
-      const poll: PendingQuorumPoll = { type, bytes, since, judge, resolve };
-      if (isPatient) return this.#begin([poll], true);
+      const poll: PendingQuorumPoll = { type, bytes, since, judge, resolve, untilMs };
+      if (isPatient) return this.#begin([poll], clock.monotonicMs() + LONG_POLL_TIMEOUT_MS);
       this.#waiting.add(poll);
       tickFaster();
       this.#flushSoon();
@@ -164,27 +167,22 @@ export class QuorumPoller {
     this.#deps.clock.defer(() => {
       this.#isFlushDue = false;
       while (this.#waiting.size > 0 && this.#inFlight < IN_FLIGHT_MAX)
-        this.#begin(this.#waiting.take(this.#batchSize, Infinity), false);
+        this.#begin(this.#waiting.take(this.#batchSize, Infinity), null);
     });
   }
 
   get #inFlight(): number {
-    return [...this.#rounds].filter(({ options }) => !options.isPatient).length;
+    return [...this.#rounds].filter(({ isLongPoll }) => !isLongPoll).length;
   }
 
-  #begin(
-    polls: readonly PendingQuorumPoll[],
-    isPatient: boolean,
-    endMs: number = this.#deps.clock.monotonicMs() +
-      (isPatient ? LONG_POLL_TIMEOUT_MS : QUORUM_POLL_TIMEOUT_MS),
-  ): void {
+  #begin(polls: readonly PendingQuorumPoll[], longPollEndMs: number | null): void {
     const { identity, leader, links } = this.#deps;
     const { verifies } = identity.trust;
     const answers = verifies
       ? new PollAnswerCollector(identity.configuration.voters)
       : new ReadIndexAnswerCollector(leader.current ?? links.serving()[0]);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
-    this.#send({ polls, answers, round: 1, isPatient, endMs, onCounted });
+    this.#send({ polls, answers, round: 1, longPollEndMs, onCounted });
   }
 
   /**
@@ -194,17 +192,18 @@ export class QuorumPoller {
     for (const pollRound of [...this.#rounds]) {
       const { open, options } = pollRound;
       this.#forget(pollRound);
-      this.#begin([...open], options.isPatient, options.endMs);
+      this.#begin([...open], options.longPollEndMs);
     }
   }
 
   #send(options: QuorumPollRoundOptions): void {
-    const { links, queries } = this.#deps;
+    const { clock, links, queries } = this.#deps;
     const { voters } = options.answers;
-    const pollRound: QuorumPollRound = new QuorumPollRound(options, (query) =>
+    const pollRound: QuorumPollRound = new QuorumPollRound(options, clock.monotonicMs(), (query) =>
       queries.open(query, {
         signer: 'voter',
         answered: (link, answer) => this.#answered(pollRound, link, answer),
+        refused: ({ id }) => pollRound.onResponse(id, clock.monotonicMs()),
       }),
     );
     this.#rounds.add(pollRound);
@@ -221,7 +220,7 @@ export class QuorumPoller {
     const waits = pollRound.since > 0 && !this.#cannotWait.has(link);
     if (!pollRound.query(waits).sendTo(link)) return;
     pollRound.asked.add(link.id);
-    if (!pollRound.options.isPatient) link.expectAnswer();
+    if (!pollRound.isLongPoll) link.expectAnswer();
   }
 
   /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
@@ -243,6 +242,7 @@ export class QuorumPoller {
     const results = answers.known(resultDigest) ?? resultsIn(reply, polls.length);
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed, results });
+    pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
     const overflowed = pollRound.settle();
     for (const poll of overflowed) this.#waiting.add(poll);
     if (overflowed.length > 0) this.#batchSize = polls.length - overflowed.length;
@@ -263,8 +263,8 @@ export class QuorumPoller {
 
   #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
-    const { answers, isPatient, round } = options;
-    if (!isPatient && round >= ROUNDS_MAX) return this.#end(pollRound);
+    const { answers, round } = options;
+    if (!pollRound.isLongPoll && round >= ROUNDS_MAX) return this.#end(pollRound);
     this.#forget(pollRound);
     answers.startNextRound();
     this.#send({ ...options, polls: [...open], round: round + 1 });
@@ -282,8 +282,10 @@ export class QuorumPoller {
   }
 
   tick(nowMs: number): void {
+    const open = [...this.#rounds].flatMap((pollRound) => [...pollRound.open]);
+    for (const poll of open.concat(this.#waiting.all)) if (nowMs >= poll.untilMs) this.#leave(poll);
     for (const pollRound of [...this.#rounds])
-      if (nowMs >= pollRound.options.endMs) this.#end(pollRound);
+      if (nowMs >= pollRound.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
   }
 

@@ -7,8 +7,8 @@ import { equalBytes } from '../../base/bytes.ts';
 import { minOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { CommandType } from '../answers.ts';
-import type { QuorumPoller } from './polls.ts';
-import type { AbortSignalLike, ClientClock } from '../ports.ts';
+import type { PollOptions, QuorumPoller } from './polls.ts';
+import type { ClientClock } from '../ports.ts';
 import type { EncodedVoterResult } from './poll-round.ts';
 import { findAgreeingAnswers } from './poll-answer-collector.ts';
 
@@ -38,15 +38,15 @@ export class QuorumReader {
   async ask(
     type: CommandType,
     bytes: Uint8Array,
-    signal?: AbortSignalLike,
+    options: Omit<PollOptions, 'isPatient'>,
   ): Promise<QuorumReadResult | null> {
     if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
     const agreed = await this.#polls.inquire(
       { type, bytes, since: null, judge: agreedResult },
-      { signal },
+      options,
     );
     if (agreed !== null) this.#failures = 0;
-    else if (signal?.aborted !== true) this.#onFailure(this.#clock.monotonicMs());
+    else if (options.signal?.aborted !== true) this.#onFailure(this.#clock.monotonicMs());
     return agreed;
   }
 

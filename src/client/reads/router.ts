@@ -11,7 +11,7 @@ import {
 import type { ReadOptions } from '../api.ts';
 import type { ClientEngine } from '../engine.ts';
 import { notSentError } from '../errors.ts';
-import { QUORUM_POLL_TIMEOUT_MS } from './polls.ts';
+import { POLL_TIMEOUT_MS } from './poll-round.ts';
 
 export class ReadRouter {
   readonly #engine: ClientEngine;
@@ -51,17 +51,25 @@ export class ReadRouter {
     query: Uint8Array,
     options: ReadOptions | undefined,
   ): Promise<AnswerByCommandType[K]> {
-    const { pipeline, quorumReads } = this.#engine;
-    const isAborted = (): boolean => options?.signal?.aborted === true;
-    const isWorthIt =
-      pipeline.isSettled && (options?.timeoutMs ?? Infinity) > QUORUM_POLL_TIMEOUT_MS;
+    const { pipeline, quorumReads, deadlines, clock } = this.#engine;
+    const { signal, timeoutMs = deadlines.defaultMs } = options ?? {};
+    const isAborted = (): boolean => signal?.aborted === true;
+    const beganMs = clock.monotonicMs();
+    // The log gets at least half of the caller's time.
+    const untilMs = beganMs + Math.max(POLL_TIMEOUT_MS, timeoutMs / 2);
+    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > POLL_TIMEOUT_MS;
     const agreed =
-      isWorthIt && !isAborted() ? await quorumReads.ask(type, query, options?.signal) : null;
+      isWorthIt && !isAborted() ? await quorumReads.ask(type, query, { signal, untilMs }) : null;
     const result = agreed === null ? null : decodeAnyCommandResult(agreed.result);
     // After an error the read is retried through the log, because other reads in the same round may have caused the
     // error. If the read was aborted, `send` throws.
     if (agreed === null || result === null || result.type === 'error' || isAborted())
-      return pipeline.send(type, query, options);
+      return pipeline.send(
+        type,
+        query,
+        options,
+        Math.min(clock.monotonicMs(), beganMs + POLL_TIMEOUT_MS),
+      );
     const { client, trust } = this.#engine.identity;
     const provenance = trust.verifies
       ? { index: BigInt(agreed.index), verified: true, node: null }

@@ -144,11 +144,12 @@ export class RequestPipeline {
     return encodeCommand(command);
   }
 
-  /** Sends a command through the log. Resolves with the result that f+1 voters agree on (C3). */
+  /** Sends a command through the log. Resolves with the result that f+1 voters agree on (C3). The timeout counts from `sinceMs`, by default from now. */
   send<K extends CommandType>(
     type: K,
     bytes: Uint8Array,
     options?: ReceiptOptions,
+    sinceMs?: number,
   ): Promise<AnswerByCommandType[K]> {
     return new Promise((answer, reject) => {
       if (this.#isClosed) throw clientClosedError('not-applied');
@@ -159,7 +160,7 @@ export class RequestPipeline {
       const resolve = (reply: DecodedReply): void =>
         answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
       const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
-      const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
+      const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave }, sinceMs);
       const command: QueuedCommand = { type, bytes, caller, wantsReceipt };
       this.#waiting.add(command);
       this.#flushSoon();

@@ -91,7 +91,8 @@ describe('C8: a poll', () => {
     for (const [at, node] of cluster.nodes.entries()) node.statusReport = `${at}`;
     const poll = { query: QUERY, since: null, judge: alike };
     expect(await cluster.until(client.polls.ask(poll))).toBe(null);
-    cluster.mute(1, 2, 3);
+    // Two voters suffice for the log.
+    cluster.mute(1, 2);
     const since = cluster.clock.monotonicMs();
     expect(await cluster.until(client.polls.ask(poll))).toBe(null);
     expect(cluster.clock.monotonicMs() - since).toBeLessThan(1_000);

@@ -132,6 +132,44 @@ describe('C5: a quorum read', () => {
     expect(ordered(cluster)).toBe(before + 1);
   });
 
+  test.each([300, 900, 1_800])(
+    'stays out of the log if every frame takes %i ms',
+    async (delayMs) => {
+      const { cluster, client } = await clusterWithSession();
+      cluster.plan = () => [delayMs];
+      const [before, asked] = [ordered(cluster), cluster.node(1).reads.length];
+      for (let i = 0; i < 3; i++) expect(await valueNow(cluster, client)).toBe('1');
+      expect(ordered(cluster)).toBe(before);
+      expect(
+        cluster
+          .node(1)
+          .reads.slice(asked)
+          .filter(({ query }) => query[0] === 0x12),
+      ).toHaveLength(3);
+    },
+  );
+
+  test('is ordered in the log half a second after f+1 voters have refused it', async () => {
+    const { cluster, client } = await clusterWithSession();
+    for (const node of cluster.nodes) node.refusesReads = 'stopping';
+    const before = ordered(cluster);
+    await cluster.until(client.get('a'), 700);
+    expect(ordered(cluster)).toBe(before + 1);
+  });
+
+  test.each([1_000, 3_000, 30_000])(
+    'ends at most half a second after its timeout of %i ms',
+    async (timeoutMs) => {
+      const { cluster, client, clock } = await clusterWithSession();
+      cluster.mute(1, 2, 3, 4);
+      const since = clock.monotonicMs();
+      const error = await cluster.failureOf(client.get('a', { timeoutMs }));
+      expect(String(error)).toContain(`within ${timeoutMs} ms`);
+      expect(clock.monotonicMs() - since).toBeGreaterThanOrEqual(timeoutMs);
+      expect(clock.monotonicMs() - since).toBeLessThan(timeoutMs + 600);
+    },
+  );
+
   test('C6: is ordered in the log after an abandoned write, so a write that it does not show is never applied', async () => {
     const { cluster, client } = await clusterWithSession();
     cluster.leader.stalls = true;
