@@ -104,6 +104,15 @@ describe('C4: where requests go', () => {
       expect(cluster.asked).toEqual([100, 0, 0, 0]);
     });
 
+    test('C4: nor does one that was idle, even if its next request takes a while', async () => {
+      const { cluster, client, clock } = await preparing();
+      const asked = statusAsked(cluster);
+      await clock.advance(10_000);
+      cluster.orderMs = 60;
+      await clock.until(client.put('a', '2'));
+      expect(statusAsked(cluster)).toBe(asked);
+    });
+
     test('C4: a later term makes the client look for its leader', async () => {
       const { cluster, client, clock } = await preparing();
       cluster.elect(cluster.node(2));

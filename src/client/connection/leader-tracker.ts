@@ -44,6 +44,8 @@ export class LeaderTracker {
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
   #presumed: LeaderAndTerm | null | undefined;
   #askedMs = -Infinity;
+  /** Whether the last answer has named the presumed leader's term, and nothing has cast doubt on that leader since. */
+  #isConfirmed = false;
   /** Whether a request has waited too long for its answer. Until an answer comes, requests go to all nodes. */
   #isLate = false;
   /** How many requests in a row were late. */
@@ -96,6 +98,7 @@ export class LeaderTracker {
   onTimeout(): void {
     if (!this.#isLate) this.#delays++;
     this.#isLate = true;
+    this.#isConfirmed = false;
   }
 
   /**
@@ -106,12 +109,14 @@ export class LeaderTracker {
   onAnswer(sentTo: ClientLink | null, term: Term | undefined): void {
     const wasLate = this.#isLate;
     this.#isLate = false;
+    this.#isConfirmed = false;
     if (sentTo !== null) this.#delays = 0;
     // A leader that delays two requests in a row may be censoring this client.
     if (this.#delays > 1) return this.distrust();
     const led = this.#presumedLeader();
     if (led === null) return;
-    if (term !== undefined && term <= led.term) this.#askedMs = this.#deps.clock.monotonicMs();
+    this.#isConfirmed = term !== undefined && term <= led.term;
+    if (this.#isConfirmed) this.#askedMs = this.#deps.clock.monotonicMs();
     else if (wasLate || term !== undefined) this.#forget();
   }
 
@@ -146,12 +151,15 @@ export class LeaderTracker {
   linkDown(node: NodeId): void {
     this.#reports.delete(node);
     this.#presumed = undefined;
+    this.#isConfirmed = false;
     this.#askedMs = -Infinity;
   }
 
   tick(nowMs: number, isBusy: boolean): void {
     if (!isBusy) return;
     const isSearching = this.#presumedLeader() === null || this.isUndecided;
+    // Time alone is no reason to doubt the leader, however long the client was idle.
+    if (this.#isConfirmed && !isSearching) return;
     const intervalMs = isSearching ? SEARCH_INTERVAL_MS : CHECK_INTERVAL_MS;
     if (nowMs - this.#askedMs >= intervalMs) this.#askAll(nowMs);
   }
