@@ -181,6 +181,7 @@ function createClientSide<M extends AnyPeerMessage>(
       onEvent({ type: 'requested', request });
     },
     isPastEpoch: () => core.basicStatus().isPastEpoch === true,
+    prepared: () => core.basicStatus().prepared,
     // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a
     // reader needs the commit.
     onRead: () => {

@@ -23,6 +23,8 @@ export type QueuedReadQuery =
 export type ReadQuery =
   | QueuedReadQuery
   | { readonly type: 'status' }
+  /** C5: several queries of the state machine, which a client sends to all voters. */
+  | { readonly type: 'poll' }
   /** The id is null if it is malformed. The node then answers that it has no such evidence. */
   | { readonly type: 'evidence'; readonly id: EvidenceId | null }
   | { readonly type: 'reply-mode'; readonly mode: ReplyMode }
@@ -46,6 +48,8 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
   switch (bytes[0] ?? 0) {
     case NODE_OPCODES.status:
       return { type: 'status' };
+    case NODE_OPCODES.all:
+      return { type: 'poll' };
     case NODE_OPCODES.evidence: {
       const id = decodeEvidenceQuery(bytes);
       return { type: 'evidence', id: id.ok ? id.value : null };
@@ -67,6 +71,14 @@ export function decodeReadQuery(bytes: Uint8Array): ReadQuery {
     default:
       return decodeQueuedReadQuery(bytes);
   }
+}
+
+/** L7: whether this is a poll, also one that waits for an index (C8). */
+export function isPoll(query: ReadQuery): boolean {
+  return (
+    query.type === 'poll' ||
+    (query.type === 'awaited' && query.awaited.query[0] === NODE_OPCODES.all)
+  );
 }
 
 /** Like `decodeReadQuery`, but only for the operations that can wait for a log index (C8). */

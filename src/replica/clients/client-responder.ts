@@ -42,6 +42,8 @@ export interface ClientResponderDeps extends Pick<
 /** A read, with the connection that it came from. */
 export interface ReceivedRead extends ReadRequest {
   readonly from: ClientConnection;
+  /** C5: for a poll, the index that this node had prepared when the poll arrived. */
+  readonly prepared?: LogIndex;
 }
 
 /** Identifies a read among those of its client. Another connection may use the same nonce, and gets its own answer. */
@@ -146,12 +148,12 @@ export class ClientResponder {
    * again.
    */
   readReply(
-    { statement, from }: ReceivedRead,
+    { statement, from, prepared }: ReceivedRead,
     applied: LogIndex,
     result: Uint8Array,
     digest?: Hash,
   ): void {
-    this.#readReply(senderOf(from), statement, applied, result, digest);
+    this.#readReply(senderOf(from), statement, applied, result, digest, prepared);
   }
 
   /** C7, R2: reports the outcome of a request in `session`, as a reply to a query under that session's nonce. */
@@ -171,6 +173,7 @@ export class ClientResponder {
     applied: LogIndex,
     result: Uint8Array,
     digest?: Hash,
+    prepared?: LogIndex,
   ): void {
     if (!this.#isReachable(to)) return;
     const { signer, counters, epoch, context, core } = this.#deps;
@@ -181,7 +184,7 @@ export class ClientResponder {
       queryDigest: answeredQueryDigest(statement, context.digest),
       applied,
       // C5: the index of the highest-ranked prepare certificate.
-      prepared: core.basicStatus().prepared,
+      prepared: prepared ?? core.basicStatus().prepared,
       resultDigest: digest ?? context.digest(result),
     });
     counters.replies++;

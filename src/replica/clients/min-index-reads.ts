@@ -1,4 +1,4 @@
-/** C8: holds each client read that asks for a minimum log index, until this node has applied that index. */
+/** C5, C8: holds client reads until this node has applied a given log index. */
 import { limits } from '../../base/limits.ts';
 import type { ClientId } from '../../consensus/model/ids.ts';
 import type { ClientConnection } from '../ports.ts';
@@ -38,7 +38,7 @@ export class MinIndexReadQueue {
    * Holds a read until entry `index` is applied. Returns false if a limit is reached; the caller then answers from the
    * current state, and the client retries later.
    */
-  add(read: ReceivedRead, index: number): boolean {
+  add(read: ReceivedRead, index: number, waitMs: number): boolean {
     const { client } = read.from;
     const key = readKeyOf(read);
     const ofClient = this.#waiting.get(client) ?? new Map<string, WaitingRead>();
@@ -47,7 +47,7 @@ export class MinIndexReadQueue {
     if (ofClient.size >= limits.awaitedReadsPerClientMax) return false;
     if (this.#length >= limits.awaitedReadsMax) return false;
     if (read.query.length > limits.awaitedReadBytesMax) return false;
-    const untilMs = this.#deps.nowMs() + limits.awaitedReadMs;
+    const untilMs = this.#deps.nowMs() + waitMs;
     this.#waiting.set(client, ofClient.set(key, { read, index, untilMs }));
     this.#count(1);
     this.#lowest = Math.min(this.#lowest, index);

@@ -33,6 +33,8 @@ export interface ReadDispatcherDeps
    * epoch.
    */
   readonly isPastEpoch: () => boolean;
+  /** The index of this node's highest-ranked prepare certificate. */
+  readonly prepared: () => LogIndex;
   readonly receipts: Pick<ReceiptHandler, 'answer'>;
   readonly requestReadIndex: () => void;
   readonly status: () => LocalNodeStatus;
@@ -56,14 +58,19 @@ export class ReadDispatcher {
   readonly #awaited: MinIndexReadQueue;
   readonly #linearizable: ReadIndexQueue;
   readonly #watched: WatchSubscriptions;
+  /** C5: the last index for which a poll has waited in vain. */
+  #overdue = 0;
 
   constructor(deps: ReadDispatcherDeps, reads: ReadQueue, isStopping: () => boolean) {
     this.#deps = deps;
     this.#reads = reads;
     this.#isStopping = isStopping;
     const { machine, context, responder, replyModes, roleOf, nowMs } = deps;
-    const answer = (read: ReceivedRead): void =>
+    const answer = (read: ReceivedRead): void => {
+      const { prepared = 0 } = read;
+      if (prepared > machine.applied.index) this.#overdue = prepared;
       this.dispatch(read, decodeQueuedReadQuery(read.query));
+    };
     this.#awaited = new MinIndexReadQueue({ replyModes, nowMs, answer });
     this.#linearizable = new ReadIndexQueue({
       applied: () => machine.applied.index,
@@ -134,6 +141,8 @@ export class ReadDispatcher {
       case 'read-index':
         if (this.#isStopping()) return this.#reply(read, NO_READ_INDEX);
         return this.#linearizable.add({ ...read, query: query.query });
+      case 'poll':
+        return this.#poll(read);
       case 'watch':
         return this.#watched.subscribe(read, query.watch);
       case 'receipt':
@@ -158,8 +167,24 @@ export class ReadDispatcher {
     const isWaiting =
       since > this.#deps.machine.applied.index &&
       !this.#isStopping() &&
-      this.#awaited.add(inner, since);
+      this.#awaited.add(inner, since, limits.awaitedReadMs);
     if (!isWaiting) this.dispatch(inner, decodeQueuedReadQuery(query));
+  }
+
+  /**
+   * C5: answers a poll once this node has applied what it has prepared now, so that the client need not ask again. A
+   * node that cannot keep up answers at once, because its prepared index may be all that the client lacks.
+   */
+  #poll({ kind, statement, signature, query, from }: ReceivedRead): void {
+    const prepared = this.#deps.prepared();
+    const poll = { kind, statement, signature, query, from, prepared };
+    const { index } = this.#deps.machine.applied;
+    const isWaiting =
+      prepared > index &&
+      index >= this.#overdue &&
+      !this.#isStopping() &&
+      this.#awaited.add(poll, prepared, limits.pollWaitMs);
+    if (!isWaiting) this.#enqueue(poll);
   }
 
   /** Queues a read. `readDisk` answers it if that returns a result; otherwise the state machine does. */
