@@ -132,6 +132,8 @@ export interface LoadDriver {
   nodes?: readonly string[];
   /** Returns the counters of each node that answers in time. */
   counts: (timeoutMs?: number) => Promise<Readonly<Record<string, NodeCounters>>>;
+  /** Returns the cumulative counters of all clients together. */
+  clientCounts?: () => Readonly<Record<string, number>>;
 }
 
 /**

@@ -1,10 +1,5 @@
 /** The client library, with the trust that the configured step of the ablation gives to nodes. */
-import {
-  nodeClientDeps,
-  readCluster,
-  TangaroaClient,
-  type ClientOptions,
-} from '../../src/library/index.ts';
+import * as library from '../../src/library/index.ts';
 import type { LoadDriver } from '../contract.ts';
 import { connectWith, type TangaroaTarget } from '../load/drivers/tangaroa.ts';
 import { findAblationStep } from './steps.ts';
@@ -13,7 +8,6 @@ type AblationTarget = TangaroaTarget & { step: string };
 
 export function connect(target: AblationTarget, clientCount: number): Promise<LoadDriver> {
   const { makeTrust } = findAblationStep(target.step);
-  const openClient = (options: ClientOptions) =>
-    new TangaroaClient(options, { ...nodeClientDeps(), makeTrust });
-  return connectWith({ openClient, readCluster }, target, clientCount);
+  const nodeClientDeps = () => ({ ...library.nodeClientDeps(), makeTrust });
+  return connectWith({ ...library, nodeClientDeps }, target, clientCount);
 }

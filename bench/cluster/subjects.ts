@@ -19,23 +19,35 @@ interface System {
   version?: (before: string | null) => string | null;
 }
 
-function startOtherBuild(before: string | null): BenchSubject['start'] {
-  if (before === null)
-    throw new RangeError("the subject 'before' needs --before DIR, a built clone of Tangaroa");
-  return otherBuildStarter(before);
+function otherBuild(label: string, links?: 'encrypted'): System {
+  return {
+    label,
+    starter: (before) => {
+      if (before === null)
+        throw new RangeError("the subject 'before' needs --before DIR, a built clone of Tangaroa");
+      return otherBuildStarter(before, links);
+    },
+    client: 'library',
+    version: (before) => before && `in ${before} (commit ${commitOf(before)})`,
+  };
 }
 
 const SYSTEMS: Readonly<Record<string, System>> = {
   tangaroa: { label: 'Tangaroa', starter: () => tangaroaStarter({}), client: 'library' },
-  before: {
-    label: 'the other build',
-    starter: startOtherBuild,
+  before: otherBuild('the other build'),
+  'before-encrypted': {
+    ...otherBuild('the other build, encrypted', 'encrypted'),
+    isEncrypted: true,
+  },
+  encrypted: {
+    label: 'Tangaroa, encrypted',
+    starter: () => tangaroaStarter({ links: 'encrypted' }),
     client: 'library',
-    version: (before) => before && `in ${before} (commit ${commitOf(before)})`,
+    isEncrypted: true,
   },
   tls: {
     label: 'Tangaroa over TLS',
-    starter: () => tangaroaStarter({ tls: true }),
+    starter: () => tangaroaStarter({ links: 'tls' }),
     client: 'library',
     isEncrypted: true,
   },
@@ -44,6 +56,12 @@ const SYSTEMS: Readonly<Record<string, System>> = {
     label: 'plain Raft',
     starter: () => tangaroaStarter({ protocol: 'raft' }),
     client: 'library',
+  },
+  'raft-tls': {
+    label: 'plain Raft over TLS',
+    starter: () => tangaroaStarter({ protocol: 'raft', links: 'tls' }),
+    client: 'library',
+    isEncrypted: true,
   },
   etcd: { label: 'etcd', starter: () => startEtcd, client: 'grpc', version: etcdVersion },
   cometbft: {

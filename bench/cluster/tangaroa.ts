@@ -20,7 +20,8 @@ const clientNames = (count: number) => Array.from({ length: count }, (_, at) => 
 interface ClusterVariant {
   protocol?: 'tangaroa' | 'raft';
   service?: 'key-value' | 'etcd';
-  tls?: boolean;
+  /** `tls` makes certificates, and `encrypted` needs none. By default, links are plain. */
+  links?: 'tls' | 'encrypted' | undefined;
   /** The `tangaroa` command that creates the cluster. */
   command?: URL;
   /** The program that each node runs. */
@@ -56,13 +57,20 @@ export async function startEtcdApi(
 }
 
 /** The nodes and the client library of another clone. Throws a `RangeError` if it is not built. */
-export function otherBuildStarter(clone: string): BenchSubject['start'] {
+export function otherBuildStarter(
+  clone: string,
+  links?: ClusterVariant['links'],
+): BenchSubject['start'] {
   try {
     // The package's own manifest says where its library is.
     const library = createRequire(resolve(clone, 'package.json')).resolve('tangaroa');
     const command = pathToFileURL(resolve(clone, 'dist/cli/main.js'));
     accessSync(command);
-    return tangaroaStarter({ command, extraTarget: { library: pathToFileURL(library).href } });
+    return tangaroaStarter({
+      command,
+      links,
+      extraTarget: { library: pathToFileURL(library).href },
+    });
   } catch (error) {
     throw new RangeError(
       `--before: ${clone} is not a built clone of Tangaroa: run npm ci and npm run build there`,
@@ -72,7 +80,7 @@ export function otherBuildStarter(clone: string): BenchSubject['start'] {
 }
 
 export function tangaroaStarter(variant: ClusterVariant): BenchSubject['start'] {
-  const { protocol = 'tangaroa', service = 'key-value', tls = false, extraTarget = {} } = variant;
+  const { protocol = 'tangaroa', service = 'key-value', links, extraTarget = {} } = variant;
   const { command = TANGAROA_PROGRAM, program = command } = variant;
   const { argsOf = startArgs, driver = TANGAROA_DRIVER } = variant;
   return async (directory, nodes, { children, clientKeys, relayPorts }) => {
@@ -83,7 +91,7 @@ export function tangaroaStarter(variant: ClusterVariant): BenchSubject['start'] 
     const clients = clientNames(clientKeys);
     const init = [
       ...['init', cluster, '--protocol', protocol, '--service', service],
-      ...(tls ? ['--tls'] : []),
+      ...(links === undefined ? [] : [`--${links}`]),
       ...names.map((name, at) => `--address=${name}=127.0.0.1:${advertised[at]}`),
       ...clients.map((name) => `--client=${name}:writer`),
       '--client=admin:admin',

@@ -1,4 +1,5 @@
 /** The figures of each row, and how they follow from the measurements. */
+import type { GetCounts } from '../load/drivers/get-counter.ts';
 import type { ProcessUse, RoundMeasurement } from '../load/measurement.ts';
 import {
   hasEnoughSamples,
@@ -53,6 +54,15 @@ const eachSecond =
   (measurement) => {
     const value = total(measurement);
     return value === null ? null : value / unit / measurement.seconds;
+  };
+
+/** A count for each hundred linearizable gets, from the counters of the clients. */
+const percentOfGets =
+  (count: (counts: GetCounts) => number): FigureExtractor =>
+  ({ processes }) => {
+    const counters = processes.find(({ role }) => role === 'load')?.counters;
+    const { gets = 0, polledGets = 0, orderedGets = 0 } = counters ?? {};
+    return gets === 0 ? null : (100 * count({ gets, polledGets, orderedGets })) / gets;
   };
 
 const nodesCpu = sum(({ cpuUs }) => cpuUs);
@@ -162,6 +172,21 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     meaning: `${what}, per operation`,
     of: eachOperation(counter(key)),
   })),
+  {
+    key: 'repeatedGets',
+    title: 'repeated %',
+    meaning:
+      'further attempts for each hundred gets: another poll of the voters, or the log after a poll',
+    of: percentOfGets(({ gets, polledGets, orderedGets }) =>
+      Math.max(0, polledGets + orderedGets - gets),
+    ),
+  },
+  {
+    key: 'orderedGets',
+    title: 'in log %',
+    meaning: 'the share of gets that went through the log',
+    of: percentOfGets(({ orderedGets }) => orderedGets),
+  },
   {
     key: 'perEntry',
     title: 'ops/entry',

@@ -107,13 +107,20 @@ export async function measureWorkload(
   const { workload, processes, idle } = task;
   const window = new MeasurementWindow(processes, idle);
   const before = await driver.counts();
+  const clientsBefore = driver.clientCounts?.();
   const [open = null] =
     workload.operation === 'import'
       ? [await runImport(driver, workload, window)]
       : await Promise.all([runLoop(driver, workload, window), timeWindow(task, window)]);
   await sleep(LAST_OPERATION_MS);
   const external = processes.length === 0 ? (driver.nodes ?? []) : [];
-  const counts = { before, after: await driver.counts(), external };
+  const counts = {
+    before,
+    after: await driver.counts(),
+    external,
+    clientsBefore,
+    clientsAfter: driver.clientCounts?.(),
+  };
   return { ...window.result(counts, workload.loop.type === 'rest'), open };
 }
 

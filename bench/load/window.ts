@@ -11,6 +11,7 @@ import {
 import type { ProcessUse, WindowMeasurement } from './measurement.ts';
 import type { CostSample } from './warm-up.ts';
 
+type Counters = Readonly<Record<string, number>>;
 type Counts = Readonly<Record<string, NodeCounters>>;
 
 /** The nodes' counters before and after the load, which begins before the window and ends after it. */
@@ -19,6 +20,8 @@ interface CountsAround {
   after: Counts;
   /** The nodes that have no process here. */
   external: readonly string[];
+  clientsBefore?: Counters | undefined;
+  clientsAfter?: Counters | undefined;
 }
 
 interface WindowBoundary {
@@ -141,7 +144,11 @@ export class MeasurementWindow {
 
   /** Throws if no operation was acknowledged, unless the cluster was at rest. */
   result(
-    { before, after, external }: CountsAround = { before: {}, after: {}, external: [] },
+    { before, after, external, clientsBefore, clientsAfter }: CountsAround = {
+      before: {},
+      after: {},
+      external: [],
+    },
     isAtRest = false,
   ): WindowMeasurement {
     const [from, to] = [this.#from, this.#to];
@@ -159,7 +166,10 @@ export class MeasurementWindow {
       leads: after[name]?.leader === name,
       ...usageBetween(from.samples.get(name), to.samples.get(name)),
       loopDelayMs: null,
-      counters: countersBetween(before[name], after[name], share),
+      counters:
+        name === LOAD
+          ? countersBetween(clientsBefore, clientsAfter, share)
+          : countersBetween(countersOf(before[name]), countersOf(after[name]), share),
     }));
     return {
       seconds,
@@ -189,17 +199,19 @@ function usageBetween(from: Sample | undefined, to: Sample | undefined) {
   };
 }
 
+const countersOf = (node: NodeCounters | undefined): Counters | undefined =>
+  node && { entries: node.applied, ...node.counters };
+
 /** `share` is the window's part of all operations between the two readings. */
 function countersBetween(
-  before: NodeCounters | undefined,
-  after: NodeCounters | undefined,
+  before: Counters | undefined,
+  after: Counters | undefined,
   share: number,
-): Record<string, number> | null {
+): Counters | null {
   if (before === undefined || after === undefined) return null;
-  const counters: Record<string, number> = { entries: share * (after.applied - before.applied) };
-  for (const [name, value] of Object.entries(after.counters))
-    counters[name] = share * (value - (before.counters[name] ?? 0));
-  return counters;
+  return Object.fromEntries(
+    Object.entries(after).map(([name, value]) => [name, share * (value - (before[name] ?? 0))]),
+  );
 }
 
 function termChanges(before: Counts, after: Counts): number {

@@ -6,6 +6,8 @@ import { closedLoopInFlight, distinctWorkloads } from '../reports/plots.ts';
 import {
   ablationRows,
   comparedRows,
+  ENCRYPTED_PAIR,
+  encryptedRows,
   PLAIN_RAFT,
   PRODUCT,
   PUBLISHED_PAIRS,
@@ -17,9 +19,17 @@ import {
   type BenchResult,
   type MeasuredRow,
 } from '../run/result.ts';
-import { formatFactor, formatRatio } from '../../scripts/lib/text/format.ts';
+import { formatFactor, formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
 import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
 import { mixName } from '../workloads.ts';
+
+type Figure = readonly [title: string, key: string];
+
+const ENCRYPTED_FIGURES: readonly Figure[] = [
+  ['operations per second', 'perSecond'],
+  ['median latency, ms', 'p50Ms'],
+  ['CPU time, µs per operation', 'cpuUs'],
+];
 
 function markdownTable({ columns, rows }: TextTable): string {
   const lines = [
@@ -73,6 +83,25 @@ function countsTable(rows: readonly MeasuredRow[]): string {
   );
 }
 
+/** The figures of the encrypted clusters, and their ratios. */
+function encryptedTable(rows: readonly MeasuredRow[]): string {
+  const [match] = subjectMatches(rows, ENCRYPTED_PAIR);
+  if (match === undefined) return 'The published run has no encrypted clusters.';
+  const columns = match.map(({ subject, figures }) => ({
+    title: subject.label,
+    of: ([, key]: Figure) => formatFigure(figures[key]),
+  }));
+  const table = makeTable(
+    [
+      { title: mixName(match[0].workload), left: true, of: ([title]: Figure) => title },
+      ...columns,
+      { title: 'ratio', of: ([, key]: Figure) => formatRatio(rowRatio(match, key)) },
+    ],
+    ENCRYPTED_FIGURES,
+  );
+  return markdownTable(table);
+}
+
 /** The README's first figures: the lowest and the highest throughput of all loads, beside plain Raft. */
 function headline(rows: readonly MeasuredRow[]): string {
   const ratios = subjectMatches(rows, { base: PLAIN_RAFT, other: PRODUCT }).flatMap(
@@ -105,6 +134,7 @@ export function publishedBlocks(result: BenchResult): Record<string, Record<stri
         ['× synced writes', raft, 'syncs'],
         ['× median latency', raft, 'p50Ms'],
       ]),
+      encrypted: encryptedTable(encryptedRows(result.rows)),
       counts: countsTable(ablationRows(result.rows)),
     },
   };

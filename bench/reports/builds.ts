@@ -1,4 +1,6 @@
 /** Compares this build with another one, in alternating rounds. Each runs its own nodes and its own client library. */
+import { systemOf } from '../cluster/subjects.ts';
+import type { MeasuredRow } from '../run/result.ts';
 import {
   COMPARISON_FLAGS,
   makeRows,
@@ -12,10 +14,20 @@ import {
   pairWithFirstSubject,
   ratioSections,
   summarizeComparison,
+  type SubjectPair,
 } from './ratios.ts';
 import { figureSections } from './sections.ts';
 
-const KEYS = ['cpuUs', 'nodesCpuUs', 'perSecond'];
+const KEYS = ['cpuUs', 'nodesCpuUs', 'perSecond', 'p50Ms'];
+
+/** Pairs each subject with the first one. If the other build is also measured with encryption, those two are apart. */
+function buildPairs(rows: readonly MeasuredRow[]): SubjectPair[] {
+  if (!rows.some(({ subject }) => systemOf(subject) === 'before-encrypted'))
+    return pairWithFirstSubject(rows);
+  return [false, true].flatMap((isEncrypted) =>
+    pairWithFirstSubject(rows.filter(({ subject }) => subject.isEncrypted === isEncrypted)),
+  );
+}
 
 export const buildsReport: BenchReport = {
   name: 'builds',
@@ -28,9 +40,9 @@ export const buildsReport: BenchReport = {
     return planRows(options, makeRows(subjects, loads));
   },
   lead: ({ rows }) =>
-    summarizeComparison(rows, pairWithFirstSubject(rows), 'cpuUs', 'CPU time per operation'),
+    summarizeComparison(rows, buildPairs(rows), 'cpuUs', 'CPU time per operation'),
   sections: ({ rows }) => [
-    ...ratioSections(rows, pairWithFirstSubject(rows), '', KEYS),
+    ...ratioSections(rows, buildPairs(rows), '', KEYS),
     {
       title: 'CPU time of one operation',
       plot: () => groupedBarChart(rows, 'cpuUs', 'CPU, µs per operation'),

@@ -99,7 +99,7 @@ export function selectSubjects(
   const chosen = (subjects ?? names).map(
     (name) => own.find(({ id }) => id === name) ?? parseSubject(name, before),
   );
-  if (before !== null && !chosen.some((subject) => systemOf(subject) === 'before'))
+  if (before !== null && !chosen.some((subject) => systemOf(subject).startsWith('before')))
     throw new RangeError('--before needs its subject, as in --subjects before:4,tangaroa:4');
   return chosen;
 }

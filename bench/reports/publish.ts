@@ -21,6 +21,9 @@ export const PUBLISHED_ROUNDS_MIN = 5;
 export const PRODUCT = 'tangaroa:4';
 export const PLAIN_RAFT = 'raft:3';
 const COMPARED = [PLAIN_RAFT, 'etcd:3', 'cometbft:4', PRODUCT];
+/** The tutorial's cluster is encrypted, which makes gets cheaper (L7). */
+export const ENCRYPTED_PAIR: SubjectPair = { base: 'raft-tls:3', other: 'encrypted:4' };
+const ENCRYPTED = [ENCRYPTED_PAIR.base, ENCRYPTED_PAIR.other];
 const ABLATION_IN_FLIGHT = [1, 256];
 const SECONDS = 3.2;
 const READ_PERCENT = 90;
@@ -33,6 +36,9 @@ export const PUBLISHED_PAIRS: readonly SubjectPair[] = [
 
 export const comparedRows = (rows: readonly MeasuredRow[]): MeasuredRow[] =>
   rows.filter(({ subject }) => COMPARED.includes(subject.id));
+
+export const encryptedRows = (rows: readonly MeasuredRow[]): MeasuredRow[] =>
+  rows.filter(({ subject }) => ENCRYPTED.includes(subject.id));
 
 /** The rows of the ablation. Its last step is the product itself, which is measured only once. */
 export function ablationRows(rows: readonly MeasuredRow[]): MeasuredRow[] {
@@ -65,7 +71,7 @@ export const publishReport: BenchReport = {
     const readers = subjects.filter((subject) => systemOf(subject) !== 'cometbft');
     const rows = [
       ...makeRows(subjects, puts),
-      ...makeRows(readers, reads),
+      ...makeRows([...readers, ...selectSubjects(options, ENCRYPTED)], reads),
       ...makeRows(steps, selectWorkloads(options, ABLATION_IN_FLIGHT)),
     ];
     const missing = [...missingPeers().values()];
@@ -79,7 +85,7 @@ export const publishReport: BenchReport = {
       plot: () => groupedBarChart(comparedRows(rows), 'perSecond', 'operations per second'),
       table: figureMatrix(comparedRows(rows), 'perSecond'),
     },
-    ...ratioSections(rows, PUBLISHED_PAIRS),
+    ...ratioSections(rows, [...PUBLISHED_PAIRS, ENCRYPTED_PAIR]),
     ...detailSections(rows),
   ],
 };

@@ -21,7 +21,15 @@ const COST = [
   ...['cpuUs', 'nodesCpuUs', 'loadCpuUs', 'loadCores', 'othersCores', 'writtenKib', 'diskKib'],
   ...['syncs', 'framesOut', 'verified', 'rssMib', 'peakMib', 'loopDelayMs'],
 ];
-const COUNTS = ['perEntry', 'requests', 'reads', 'replies', 'signatures'];
+const COUNTS = [
+  'perEntry',
+  'requests',
+  'reads',
+  'replies',
+  'signatures',
+  'repeatedGets',
+  'orderedGets',
+];
 const REST = [
   ...['nodesCores', 'framesOutPerSecond', 'verifiedPerSecond', 'syncsPerSecond'],
   ...['rssMib', 'loopDelayMs', 'othersCores'],

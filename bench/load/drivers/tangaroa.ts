@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as ownLibrary from '../../../src/library/index.ts';
 import type { TangaroaClient, Value } from '../../../src/library/index.ts';
 import type { DriverClient, LoadDriver, NodeCounters } from '../../contract.ts';
+import { GetCounter } from './get-counter.ts';
 
 export interface TangaroaTarget {
   /** The cluster directory. */
@@ -15,7 +16,7 @@ export interface TangaroaTarget {
   prefix?: string;
 }
 
-type ClientLibrary = Pick<typeof ownLibrary, 'openClient' | 'readCluster'>;
+type ClientLibrary = Pick<typeof ownLibrary, 'TangaroaClient' | 'nodeClientDeps' | 'readCluster'>;
 
 /** Each node accepts 8 new connections a second from an address that is new to it (L2). */
 const AT_ONCE = 64;
@@ -26,13 +27,20 @@ const COUNTS_MS = 5_000;
 
 const lengthOf = (value: Value | null) => (value instanceof Uint8Array ? value.length : null);
 
-function driverClient(client: TangaroaClient, prefix: string): DriverClient {
+function driverClient(
+  client: TangaroaClient,
+  prefix: string,
+  { counts }: GetCounter,
+): DriverClient {
   const prefixed = (key: string | Uint8Array) =>
     typeof key === 'string' ? prefix + key : Buffer.concat([Buffer.from(prefix), key]);
   return {
     put: (key, value) => client.put(prefixed(key), value),
     putWithReceipt: (key, value) => client.put(prefixed(key), value, { receipt: true }),
-    get: async (key) => lengthOf((await client.get(prefixed(key))).value),
+    get: async (key) => {
+      counts.gets++;
+      return lengthOf((await client.get(prefixed(key))).value);
+    },
     getOrdered: async (key) => {
       const { results } = await client.transaction({ then: [{ type: 'get', key: prefixed(key) }] });
       const [result] = results;
@@ -61,19 +69,28 @@ export async function connect(target: TangaroaTarget, clientCount: number): Prom
 
 /** Like `connect`, with a given library. */
 export async function connectWith(
-  { openClient, readCluster }: ClientLibrary,
+  library: ClientLibrary,
   { directory, keyNames, prefix = '' }: TangaroaTarget,
   clientCount: number,
 ): Promise<LoadDriver> {
   const clients: TangaroaClient[] = [];
+  const counter = new GetCounter();
   for (let at = 0; at < clientCount; at++) {
     if (at > 0 && at % AT_ONCE === 0) await sleep(PAUSE_MS);
-    clients.push(openClient(await readCluster(directory, keyNames[at % keyNames.length])));
+    const { tls, ...options } = await library.readCluster(
+      directory,
+      keyNames[at % keyNames.length],
+    );
+    const deps = library.nodeClientDeps(tls);
+    clients.push(
+      new library.TangaroaClient(options, { ...deps, transport: counter.observe(deps.transport) }),
+    );
   }
   const [first] = clients;
   if (first === undefined) throw new Error('no client key');
   return {
-    clients: clients.map((client) => driverClient(client, prefix)),
+    clients: clients.map((client) => driverClient(client, prefix, counter)),
+    clientCounts: () => ({ ...counter.counts }),
     nodes: first.nodes,
     counts: async (timeoutMs = COUNTS_MS) => {
       const reports = await first.statusAll({ timeoutMs, waitForAll: false });
