@@ -1,10 +1,12 @@
 /** All mutants. */
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS, UNDETECTED_MUTANTS } from './by-seeds.ts';
+import { TEST_MUTANTS } from './by-tests.ts';
 import type { Mutant } from './mutant.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...SCENARIO_MUTANTS,
   ...SEED_MUTANTS,
+  ...TEST_MUTANTS,
   ...UNDETECTED_MUTANTS,
 ];

@@ -96,7 +96,9 @@ function chasesOf(values: Values): readonly MutantRun[] {
     },
   }));
   if (values.scenarios !== true)
-    return chases.filter(({ job }) => job.seeds + job.scenarios.length > 0);
+    return chases.filter(
+      ({ mutant, job }) => job.seeds + job.scenarios.length > 0 || 'test' in mutant,
+    );
   // Each scenario must detect its mutants without the help of others.
   const plays = chases.flatMap(({ mutant, job }) =>
     job.scenarios.map((script) => ({ mutant, job: { ...job, scenarios: [script] } })),
@@ -108,11 +110,11 @@ function row(name: string, rule: string, where: string, became: string): string 
   return `${name.padEnd(34)}${rule.padEnd(15)}${where.padStart(20)}  ${became}\n`;
 }
 
-function described({ mutant: { name, rule }, job }: MutantRun, fate: MutantResult): string {
+function described({ mutant: { name, rule, test }, job }: MutantRun, fate: MutantResult): string {
   if (fate.type === 'killed') return row(name, rule, fate.where, fate.checker);
   if (fate.type === 'broke') return row(name, rule, '—', `BROKE ${fate.text}`);
   const scenarios = job.scenarios.map((one) => `, ${one.name}`).join('');
-  return row(name, rule, '—', `SURVIVED ${job.seeds} seeds${scenarios}`);
+  return row(name, rule, '—', `SURVIVED ${test ?? `${job.seeds} seeds${scenarios}`}`);
 }
 
 async function main(): Promise<void> {

@@ -22,6 +22,8 @@ export interface Mutant {
   readonly edits: readonly SourceEdit[];
   /** How many seeds from the first on detect the mutant. Without this, the scenarios that name it do. */
   readonly seeds?: number;
+  /** The test file that detects the mutant, if neither seeds nor scenarios can. */
+  readonly test?: string;
   /** Why nothing detects this mutant yet. Other runs leave it out. */
   readonly open?: string;
   /** Fixed features of the seeds, if random ones rarely detect the mutant. */

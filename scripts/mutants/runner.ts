@@ -6,6 +6,7 @@ import { Worker } from 'node:worker_threads';
 import { rolldown } from 'rolldown';
 import type { MutantResult, MutantJob, MutantWorkerMessage } from './hunt.ts';
 import { mutate, type Mutant, type SourceFiles } from './mutant.ts';
+import { runTest } from './run-test.ts';
 
 /** Many times longer than the longest seed needs on a slow machine. */
 const SEED_TIMEOUT_MS = 10 * 60_000;
@@ -38,21 +39,36 @@ export async function runMutants(
   const waiting = [...chases.entries()];
   // Creates all mutants first, because the source may change while they run.
   for (const [number, { mutant }] of waiting)
-    await bundle(mutant, join(directory, `${number}.js`), { root, sources });
+    if (mutant.test === undefined)
+      await bundle(mutant, join(directory, `${number}.js`), { root, sources });
   const work = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const [number, chased] = next;
-      note(chased, await fateOf(join(directory, `${number}.js`), chased.job));
+      const { mutant, job } = chased;
+      const scratch = join(directory, String(number));
+      const fate =
+        mutant.test === undefined
+          ? fateOf(`${scratch}.js`, job)
+          : runTest(mutant.test, changedFiles(mutant, { root, sources }), { root, scratch });
+      note(chased, await fate);
     }
   };
   await Promise.all(Array.from({ length: availableParallelism() }, work));
 }
 
-/** Bundles the program that tests the mutant: the simulator, with the mutant's files in place of the source's. */
-async function bundle(mutant: Mutant, file: string, { root, sources }: MutantRunOptions) {
-  const changed = new Map(
+/** The mutant's files, by their absolute paths. */
+function changedFiles(
+  mutant: Mutant,
+  { root, sources }: MutantRunOptions,
+): ReadonlyMap<string, string> {
+  return new Map(
     [...mutate(mutant, sources)].map(([path, text]) => [join(root, 'src', path), text]),
   );
+}
+
+/** Bundles the program that tests the mutant: the simulator, with the mutant's files in place of the source's. */
+async function bundle(mutant: Mutant, file: string, { root, sources }: MutantRunOptions) {
+  const changed = changedFiles(mutant, { root, sources });
   const build = await rolldown({
     input: join(root, 'scripts/mutants/hunt.ts'),
     platform: 'node',

@@ -5,7 +5,7 @@
  * under both protocols (L1).
  */
 import type { ClientRecord } from '../consensus/model/configuration.ts';
-import type { HashFunction, Signature } from '../consensus/model/ids.ts';
+import type { HashFunction, PublicKey, Signature } from '../consensus/model/ids.ts';
 import type { NodeReply, ReadReply, Refusal } from '../consensus/model/message.ts';
 import type { FaultModel } from '../consensus/model/quorum.ts';
 import type { ReadStatement, RequestStatement } from '../consensus/model/statement.ts';
@@ -26,8 +26,11 @@ export type Check = 'valid' | 'uncheckable' | { readonly invalid: string };
 
 export interface Trust {
   readonly sign: (statement: RequestStatement | ReadStatement) => Signature;
-  /** C3: checks an answer that counts towards f+1. Its signer must be a voter of this epoch. */
-  readonly check: (message: NodeReply) => Check;
+  /**
+   * C3: checks an answer that counts towards f+1. Its signer must be a voter of this epoch. L7: for the answer to a poll,
+   * `boundKey` is the key that signed its link's TLS channel.
+   */
+  readonly check: (message: NodeReply, boundKey?: PublicKey | null) => Check;
   /** C5: checks the answer of a single node, in any epoch; default: `check`. */
   readonly checkWord?: (message: ReadReply | Refusal) => Check;
   /** Computes f, the number of voters that may be faulty. The client accepts an answer that f+1 voters give. */
@@ -59,7 +62,7 @@ function trustOf(protocol: ProtocolName): MakeTrust {
     const verifier = new MessageVerifier({ keyring, clusterId, digest }, signing);
     return {
       sign: makeClientSigner({ self: client.id, secretKey, clusterId }, signing),
-      check: (message) => checkOf(verifier.reply(message)),
+      check: (message, boundKey) => checkOf(verifier.reply(message, boundKey)),
       checkWord: (message) => checkOf(verifier.singleNodeReply(message)),
       faults: faultModelOf(protocol),
       verifies,

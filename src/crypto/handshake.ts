@@ -6,7 +6,7 @@
 import { assert } from '../base/assert.ts';
 import { toHex, utf8 } from '../base/bytes.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import type { ClusterId, Epoch, Signature } from '../consensus/model/ids.ts';
+import type { ClusterId, Epoch, PublicKey, Signature } from '../consensus/model/ids.ts';
 import {
   CHANNEL_BINDING_BYTES,
   LINK_NONCE_BYTES,
@@ -55,9 +55,19 @@ function revisionOf(nonce: string): number {
   return nonce.startsWith(REVISION_MARKER) ? parseInt(nonce.slice(length, length + 2), 16) : 0;
 }
 
-export function linkSessionOf(ownNonce: string, remoteNonce: string): LinkSession {
-  const revision = Math.min(revisionOf(ownNonce), revisionOf(remoteNonce));
-  return { revision, ownNonce, remoteNonce };
+function linkRevisionOf(ownNonce: string, remoteNonce: string): number {
+  return Math.min(revisionOf(ownNonce), revisionOf(remoteNonce));
+}
+
+/** `key` has signed the handshake, and with it `channel`. */
+export function linkSessionOf(
+  ownNonce: string,
+  remoteNonce: string,
+  key: PublicKey,
+  channel: string | null,
+): LinkSession {
+  const revision = linkRevisionOf(ownNonce, remoteNonce);
+  return { revision, ownNonce, remoteNonce, boundKey: channel === null ? null : key };
 }
 
 /** The bytes that each side signs. They include `side`, to prevent reflection attacks. */
@@ -86,7 +96,7 @@ export function handshakeStatement(
     acceptorNonce: challenge.nonce,
     epoch: hello.epoch,
   };
-  if (linkSessionOf(hello.nonce, challenge.nonce).revision > 0)
+  if (linkRevisionOf(hello.nonce, challenge.nonce) > 0)
     return {
       kind: 'full-handshake',
       ...common,

@@ -132,8 +132,8 @@ export class HandshakeInitiator {
       return failed('signature', `the peer claims to be ${id}, but does not have that node's key`);
     const missing = this.#reader.checkReached(epoch);
     if (missing !== null) return failed('epoch', missing);
-    if (!this.#acceptorSignsFirst)
-      return { type: 'connected', key, session: linkSessionOf(this.hello.nonce, challenge.nonce) };
+    const session = linkSessionOf(this.hello.nonce, challenge.nonce, key, this.#channel);
+    if (!this.#acceptorSignsFirst) return { type: 'connected', key, session };
     this.#acceptorSignsFirst = false;
     const proofs = toEpochProofFrames(this.#deps.epochs.proofsAfter(epoch));
     return { type: 'answer', frames: [...proofs, this.#signAnswer(challenge)] };

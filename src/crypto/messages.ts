@@ -8,6 +8,7 @@ import type {
   TermProof,
   VoteRefusal,
 } from '../consensus/model/message.ts';
+import type { PublicKey } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ReadyToVoteStatement, Signed } from '../consensus/model/statement.ts';
 import {
@@ -54,8 +55,9 @@ function isReady(signed: Signed): signed is Signed<ReadyToVoteStatement> {
 export function checkReply(
   message: NodeReply,
   signatures: SignatureChecker,
+  boundKey: PublicKey | null,
 ): VerificationFailure | null {
-  return checkKind(message) ?? signatures.voter(message.signed);
+  return checkKind(message) ?? signatures.answer(message.signed, boundKey);
 }
 
 /**

@@ -12,6 +12,7 @@ import type {
   ReadReply,
   Refusal,
 } from '../consensus/model/message.ts';
+import type { PublicKey } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
 import { checkConfigurationChange, checkEpochProof } from './change.ts';
@@ -53,9 +54,9 @@ export class MessageVerifier {
     return toVerificationResult(request, checkRequest(request, this.signatures));
   }
 
-  /** C5: verifies a client's read. */
-  read(read: ReadRequest): VerificationResult<ReadRequest> {
-    return toVerificationResult(read, this.signatures.read(read));
+  /** C5: verifies a client's read. L7: for a poll, `boundKey` is the key that signed its link's TLS channel. */
+  read(read: ReadRequest, boundKey: PublicKey | null = null): VerificationResult<ReadRequest> {
+    return toVerificationResult(read, this.signatures.read(read, boundKey));
   }
 
   /** G3: verifies a configuration change that administrators ask for. */
@@ -68,9 +69,12 @@ export class MessageVerifier {
     return toVerificationResult(proof, checkEpochProof(proof, this.signatures));
   }
 
-  /** C3: verifies a voter's answer, which must be of this epoch. The client counts f+1 equal answers. */
-  reply(message: NodeReply): VerificationResult<NodeReply> {
-    return toVerificationResult(message, checkReply(message, this.signatures));
+  /**
+   * C3: verifies a voter's answer, which must be of this epoch. The client counts f+1 equal answers. L7: for the answer
+   * to a poll, `boundKey` is the key that signed its link's TLS channel.
+   */
+  reply(message: NodeReply, boundKey: PublicKey | null = null): VerificationResult<NodeReply> {
+    return toVerificationResult(message, checkReply(message, this.signatures, boundKey));
   }
 
   /** C5: verifies a single node's answer. The node may also be joining or catching up. */

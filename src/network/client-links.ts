@@ -5,9 +5,9 @@
 import { limits } from '../base/limits.ts';
 import { groupDigits } from '../base/text.ts';
 import type { RejectFrame } from '../consensus/model/handshake.ts';
-import type { ClientId } from '../consensus/model/ids.ts';
+import type { ClientId, PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame, toPrintableAscii } from '../crypto/handshake.ts';
-import type { ConnectionId, Logger } from '../replica/ports.ts';
+import type { ClientConnection, ConnectionId, Logger } from '../replica/ports.ts';
 import {
   CLOSE_CODES,
   type Connection,
@@ -57,6 +57,10 @@ export class ClientLinks {
 
   countOf(client: ClientId): number {
     return this.#clients.get(client)?.size ?? 0;
+  }
+
+  boundKeyOf({ client, connection }: ClientConnection): PublicKey | null {
+    return this.#clients.get(client)?.get(connection)?.session?.boundKey ?? null;
   }
 
   ofEarlierReleases(client: ClientId): ConnectionId[] {

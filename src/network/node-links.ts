@@ -11,7 +11,7 @@ import type { RejectFrame } from '../consensus/model/handshake.ts';
 import type { ClientId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import { toPrintableAscii, createRejectFrame } from '../crypto/handshake.ts';
 import type { ReplicaHost } from '../replica/host.ts';
-import type { Clock, ConnectionId, Links, Logger } from '../replica/ports.ts';
+import type { ClientConnection, Clock, ConnectionId, Links, Logger } from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
 import type { Address } from './address.ts';
 import type { PeerAnnouncement } from './announcements.ts';
@@ -246,6 +246,10 @@ export class NodeLinks implements Links {
 
   countConnections(client: ClientId): number {
     return this.#clients.countOf(client);
+  }
+
+  boundKeyOf(from: ClientConnection): PublicKey | null {
+    return this.#clients.boundKeyOf(from);
   }
 
   earlierReleaseConnections(client: ClientId): readonly ConnectionId[] {

@@ -58,6 +58,8 @@ export class FakeCluster {
   /** The milliseconds from a request's arrival until it is in the log. */
   orderMs = 2;
   plan: FrameDelays = () => [1];
+  /** L1: the exporter value of every link's TLS channel; null for plain links. */
+  channel: string | null = null;
   /** C10: whether each entry has the requests of many clients. */
   isCrowded = false;
   /** C2: false if some nodes are of an earlier release. */

@@ -62,11 +62,13 @@ test('the fixed features of every mutant exist', () => {
   }
 });
 
-test('every mutant that a scenario names exists, and one without seeds has a scenario', () => {
+test('every mutant that a scenario names exists, and one without seeds or a test has a scenario', () => {
   const broken = readScenarios(root).flatMap(({ breaks }) => breaks);
   expect(names).toEqual(expect.arrayContaining(broken));
-  for (const { name, seeds, open } of MUTANTS)
-    expect(broken.includes(name), name).toBe(seeds === undefined && open === undefined);
+  for (const { name, seeds, open, test: file } of MUTANTS)
+    expect(broken.includes(name), name).toBe(
+      [seeds, open, file].every((each) => each === undefined),
+    );
 });
 
 test(
@@ -106,6 +108,22 @@ test(
     }
   },
 );
+
+test('the runner can tell whether a test detects a mutant', { tags: 'long' }, () => {
+  const detected = MUTANTS.find(({ name }) => name === 'plain-link-vouches')!;
+  const [find] = detected.edits[0]!;
+  const mutants: readonly Mutant[] = [
+    detected,
+    { ...detected, name: 'same', edits: [[find, `${find} /* the same */`]] },
+    { ...detected, name: 'wrong', edits: [[find, 'boundKey: (']] },
+  ];
+  const file = join(tmpdir(), `tangaroa-test-mutants-${process.pid}.json`);
+  writeFileSync(file, JSON.stringify(mutants));
+  const args = [join(root, 'scripts/mutants.mjs'), '--file', file];
+  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 280_000 });
+  rmSync(file);
+  expect(stdout).toMatch(/^1 killed, 1 survived, 1 broke$/mu);
+});
 
 test('an interrupted runner leaves nothing behind', { tags: 'long' }, async () => {
   const dist = join(root, 'dist');

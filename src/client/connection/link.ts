@@ -10,8 +10,8 @@ import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
 import type { MissingNode } from '../errors.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
-import { LINK_NONCE_BYTES } from '../../consensus/model/handshake.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import { LINK_NONCE_BYTES, type LinkSession } from '../../consensus/model/handshake.ts';
+import type { NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { HandshakeInitiator } from '../../crypto/initiator.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
 import type { ClientIdentity } from '../identity.ts';
@@ -79,7 +79,7 @@ export class ClientLink {
   #fault: LinkFault | null = null;
   #pending: PendingAnswer | null = null;
   #wasDialedEncrypted = false;
-  #revision = 0;
+  #session: LinkSession | null = null;
 
   constructor(member: Member, deps: ClientLinkDeps) {
     this.member = member;
@@ -96,7 +96,12 @@ export class ClientLink {
 
   /** L5: the revision of this link, or of the last one while it is down. It is 0 if the node runs 0.6.0 or earlier. */
   get revision(): number {
-    return this.#revision;
+    return this.#session?.revision ?? 0;
+  }
+
+  /** L7: the node's key, if it has signed this link's TLS channel. */
+  get boundKey(): PublicKey | null {
+    return this.#session?.boundKey ?? null;
   }
 
   /** How many connections have ended, including those that never came up. */
@@ -252,7 +257,7 @@ export class ClientLink {
           return this.drop('it authenticated with a key that is no longer in the configuration');
         this.#state = { type: 'up', connection, sinceMs: this.#nowMs() };
         this.#fault = null;
-        this.#revision = step.session.revision;
+        this.#session = step.session;
         return this.#deps.events.up(this);
       case 'failed': {
         const isRejected = step.by === 'acceptor';

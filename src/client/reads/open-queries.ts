@@ -4,7 +4,7 @@
  * passes on only the answers to exactly what this client has asked.
  */
 import { toHex } from '../../base/bytes.ts';
-import type { Hash, NodeId } from '../../consensus/model/ids.ts';
+import type { Hash, NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { ReadReply, Refusal } from '../../consensus/model/message.ts';
 import {
   answeredQueryDigest,
@@ -27,6 +27,8 @@ export interface QueryReceiver {
    * `member` may answer in any epoch.
    */
   readonly signer: 'voter' | 'member';
+  /** L7: whether the query is a poll, for whose answers an encrypted link can vouch. */
+  readonly isPoll?: true;
   answered(link: ClientLink, answer: PairedAnswer): void;
   refused?(link: ClientLink, refusal: PlausibleRefusal): void;
 }
@@ -95,11 +97,13 @@ export class OpenQueries {
     const { nonce, queryDigest } = reply.signed.statement;
     const sent = this.#sent.get(nonce);
     if (sent === undefined) return false;
+    const { receiver } = sent;
+    const boundKey = receiver.isPoll === true ? link.boundKey : null;
     const isPaired =
       (queryDigest === sent.askerDigest || queryDigest === sent.queryDigest) &&
       sent.asked.includes(link.id) &&
-      isSignedBy(sent.receiver.signer, this.#deps.identity, link, reply);
-    if (isPaired) sent.receiver.answered(link, reply as PairedAnswer);
+      isSignedBy(receiver.signer, this.#deps.identity, link, reply, boundKey);
+    if (isPaired) receiver.answered(link, reply as PairedAnswer);
     return true;
   }
 
@@ -120,11 +124,12 @@ export function isSignedBy(
   { configuration: { epoch, voters }, trust }: ClientIdentity,
   link: ClientLink,
   message: ReadReply | Refusal,
+  boundKey: PublicKey | null = null,
 ): boolean {
   const { check, checkWord = check } = trust;
   const isOfEpoch = message.kind === 'refusal' || message.signed.statement.epoch === epoch;
   if (signer === 'voter' && !(isOfEpoch && voters.includes(link.id))) return false;
-  const verdict = signer === 'voter' ? check(message) : checkWord(message);
+  const verdict = signer === 'voter' ? check(message, boundKey) : checkWord(message);
   // In another epoch, an honest node may have another key.
   if (typeof verdict === 'object' && isOfEpoch) link.drop(verdict.invalid);
   return verdict === 'valid';

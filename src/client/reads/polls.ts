@@ -202,6 +202,7 @@ export class QuorumPoller {
     const pollRound: QuorumPollRound = new QuorumPollRound(options, clock.monotonicMs(), (query) =>
       queries.open(query, {
         signer: 'voter',
+        isPoll: true,
         answered: (link, answer) => this.#answered(pollRound, link, answer),
         refused: ({ id }) => pollRound.onResponse(id, clock.monotonicMs()),
       }),

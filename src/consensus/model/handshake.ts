@@ -21,7 +21,7 @@
  *                                             ←    Welcome
  */
 import type { EpochProof } from './certificate.ts';
-import type { ClusterId, Epoch, NodeId, Signature } from './ids.ts';
+import type { ClusterId, Epoch, NodeId, Signature, PublicKey } from './ids.ts';
 import type { PeerOrClient } from './statement.ts';
 
 /** Version of the frames and messages on a link. A node speaks one version. */
@@ -44,6 +44,8 @@ export interface LinkSession {
   readonly revision: number;
   readonly ownNonce: string;
   readonly remoteNonce: string;
+  /** L7: the other end's key, if it has signed the link's TLS channel. Null on plain links, and with browsers. */
+  readonly boundKey: PublicKey | null;
 }
 
 /** Length of the value that identifies a TLS channel (RFC 9266). */

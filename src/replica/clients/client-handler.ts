@@ -13,7 +13,7 @@ import type { Verified } from '../../consensus/model/verified.ts';
 import type { VerificationResult } from '../../crypto/verdict.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
 import { decodeClientMessage, messageIdForRefusal } from '../../wire/client.ts';
-import { decodeReadQuery } from '../../wire/read-query.ts';
+import { decodeReadQuery, isPoll } from '../../wire/read-query.ts';
 import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
 import type { ClientConnection } from '../ports.ts';
 import type { ReceivedRead } from './client-responder.ts';
@@ -221,9 +221,9 @@ export class ClientHandler {
       return this.#refuse(from, 'forbidden', 0n, detail);
     }
     this.#charge(client, WORK_COST_US.signature);
-    return message.kind === 'read'
-      ? this.#onRead({ ...message, from })
-      : this.#onRequest(from, message.request);
+    if (message.kind !== 'read') return this.#onRequest(from, message.request);
+    const { kind, statement, signature, query } = message;
+    this.#onRead({ kind, statement, signature, query, from });
   }
 
   #onRequest(from: ClientConnection, request: ClientRequest): void {
@@ -282,13 +282,13 @@ export class ClientHandler {
   }
 
   #onRead(read: ReceivedRead): void {
-    const { verifier, counters, onRead } = this.#deps;
-    const verdict = verifier.read(read);
+    const { verifier, counters, links, onRead } = this.#deps;
+    const query = decodeReadQuery(read.query);
+    const verdict = verifier.read(read, isPoll(query) ? links.boundKeyOf?.(read.from) : null);
     counters.reads++;
     if (verdict.type !== 'verified')
       return this.#reject(read.from, messageIdForRefusal(read), verdict);
     counters.verified++;
-    const query = decodeReadQuery(read.query);
     const readsState = !['status', 'evidence', 'reply-mode'].includes(query.type);
     if (readsState) onRead();
     this.#dispatcher.dispatch(read, query);
