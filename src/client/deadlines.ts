@@ -6,6 +6,7 @@ import type { AbortSignalLike, CallOptions, ClientClock } from './ports.ts';
 const TICK_MS = 25;
 
 export type CancelReason =
+  /** `afterMs` is a whole number, because errors quote it. */
   | { readonly type: 'timeout'; readonly afterMs: number }
   | { readonly type: 'aborted'; readonly reason: unknown };
 
@@ -127,7 +128,8 @@ export class DeadlineTracker {
   tick(nowMs: number): void {
     for (const [tick, group] of this.#callers) {
       if (tick * TICK_MS <= nowMs)
-        for (const caller of group) caller.giveUp({ type: 'timeout', afterMs: caller.timeoutMs });
+        for (const caller of group)
+          caller.giveUp({ type: 'timeout', afterMs: Math.round(caller.timeoutMs) });
       if (group.size === 0) this.#callers.delete(tick);
     }
   }
