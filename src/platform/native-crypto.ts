@@ -109,6 +109,13 @@ export function bestNativeEd25519(): Ed25519 {
   return withStrictEd25519Checks(loadSodium() ?? nodeCryptoEd25519());
 }
 
+/** Explains why this process is slower than it could be; null if it has libsodium. */
+export function describeMissingSodium(): string | null {
+  return loadSodium() === null
+    ? 'runs without libsodium, so signatures take about twice as long'
+    : null;
+}
+
 export interface KeyPair {
   /** 32 bytes (RFC 8032). */
   readonly secretKey: Uint8Array;

@@ -31,7 +31,7 @@ import { NodeSnapshots } from './snapshots.ts';
 import { RemovedError } from './removal-detector.ts';
 import { createReplicaHost } from './create-host.ts';
 import type { SharedReplicaDeps } from './protocols.ts';
-import { secureRandomBytes } from '../platform/native-crypto.ts';
+import { describeMissingSodium, secureRandomBytes } from '../platform/native-crypto.ts';
 import { RELEASE } from '../platform/release.ts';
 import { NodeLinks } from '../network/node-links.ts';
 import { servePublicFiles } from '../network/public-files.ts';
@@ -101,7 +101,9 @@ export async function openNodeComponents(
     await startHost(host, deps.stop);
     links.readLogTime = () => host.status().core.timeMs ?? 0;
     const address = formatAddress(links.address);
-    log('info', 'listening', `node ${data.self} listens on ${address}`, { address });
+    const slow = describeMissingSodium();
+    const text = `node ${data.self} listens on ${address}${slow === null ? '' : `. It ${slow}`}`;
+    log('info', 'listening', text, { address });
     const { epochs } = files.loaded;
     return { data, epochs, context, machine, host, links, disk, progress, tls, serveAt, useClient };
   } catch (error) {

@@ -83,6 +83,7 @@ test.each([[[]], [['--tls']]])('a healthy node passes all checks (%j)', async (f
     ...ANY_DISK,
     files: 'ok',
     'open files': 'ok',
+    signatures: 'ok',
     certificate: 'ok',
     address: 'ok',
     'peer node2': 'ok',

@@ -16,7 +16,12 @@ import {
   type NodeUnderDiagnosis,
 } from '../doctor/files.ts';
 import { warningFinding, type DoctorFinding } from '../doctor/finding.ts';
-import { checkDisk, checkOpenFiles, unwritableDiskFinding } from '../doctor/system.ts';
+import {
+  checkDisk,
+  checkOpenFiles,
+  checkSignatureLibrary,
+  unwritableDiskFinding,
+} from '../doctor/system.ts';
 import { checkPeers } from '../doctor/peers.ts';
 import { checkPorts } from '../doctor/ports.ts';
 import { checkSealingKeys } from '../doctor/sealing.ts';
@@ -57,6 +62,7 @@ async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<Docto
     ...checkSealingKeys(node),
     disk,
     checkOpenFiles(),
+    checkSignatureLibrary(),
     certificate,
     ...(await checkPorts(node, cli.flags, options, runs)),
   ];

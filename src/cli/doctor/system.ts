@@ -1,8 +1,9 @@
-/** Checks the computer that a node runs on: the disk's sync latency, its free space, and the limit on open files. */
+/** Checks the computer that a node runs on: its disk's sync latency and free space, its limit on open files, and libsodium. */
 import { open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { freeBytes, removeStaleTemporaries } from '../../platform/make-directory.ts';
+import { describeMissingSodium } from '../../platform/native-crypto.ts';
 import { toDiskError } from '../../storage/disk-error.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
@@ -59,6 +60,14 @@ async function timeSyncs(file: string): Promise<readonly [median: number, worst:
   } finally {
     await rm(file, { force: true });
   }
+}
+
+export function checkSignatureLibrary(): DoctorFinding {
+  const slow = describeMissingSodium();
+  if (slow === null) return okFinding('signatures', 'libsodium is installed');
+  const advice =
+    'install the optional package sodium-native (npm install --include=optional), if it has a build for this platform';
+  return warningFinding('signatures', `this node ${slow}`, advice);
 }
 
 interface Report {
