@@ -3,6 +3,7 @@
  * another certificate authority. Without this test, an operator might restart one node after another with such
  * certificates, until the cluster loses its quorum.
  */
+import { setMaxListeners } from 'node:events';
 import { formatList } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
@@ -41,16 +42,19 @@ export async function diagnoseTlsIsolation(
   const peers = members.filter(({ id }) => voters.includes(id) && id !== self);
   const accepting = new Set<NodeId>([self]);
   const refusing = new Map<NodeId, NodeProbeResult>();
+  const decided = new AbortController();
+  // Each probe listens to the signal.
+  setMaxListeners(0, decided.signal);
   const probe = async ({ id, address }: (typeof peers)[number]): Promise<void> => {
     const target = parseAddress(address);
     if (target === null) return;
     const node = { kind: 'node', name: id, host: target.host } as const;
     const over = { node, credentials: credentials.current };
-    let result = await probeNode(id, target, handshakes, over);
+    let result = await probeNode(id, target, handshakes, over, decided.signal);
     // The peer may have closed the TLS connection because it has no certificates. To confirm that, probe it again
     // without TLS.
     if (result.fault === 'reset' || result.fault === 'closed-before-tls') {
-      const { answer } = await probeNode(id, target, handshakes, null);
+      const { answer } = await probeNode(id, target, handshakes, null, decided.signal);
       if (answer === 'challenge') result = { ...result, fault: 'no-tls', reason: NO_TLS_MESSAGE };
     }
     if (isTlsTrustFailure(result)) refusing.set(id, result);
@@ -64,6 +68,7 @@ export async function diagnoseTlsIsolation(
     });
     void Promise.all(probes).then(() => resolve());
   });
+  decided.abort();
   const others = new Set(voters.filter((id) => !refusing.has(id)));
   const [refusal] = refusing;
   if (refusal === undefined || isQuorum(voters, others)) return null;

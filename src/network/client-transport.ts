@@ -29,7 +29,7 @@ import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
 import { parseAddress } from './address.ts';
-import { describeDialError, dialWebSocket, rawDataToBytes } from './web-socket.ts';
+import { describeDialError, dialWebSocket, rawDataToBytes, type DialStep } from './web-socket.ts';
 
 /** Certificates and keys in PEM, as text or bytes. */
 export interface ClientTls {
@@ -118,15 +118,14 @@ export function createNodeTransport(localAddress?: string, tls?: ClientTls): Tra
     checkArguments('transport', arguments);
     const host = parseAddress(address)?.host ?? null;
     const over = credentials && { node: { kind: 'node', name: node, host } as const, credentials };
-    let isWaiting = true;
-    const begun = (): void => void (isWaiting = false);
+    let step: DialStep = 'resolving';
     const ws = dialWebSocket(
       address,
       { localAddress },
       isEncrypted ? encryptedDialOptions(credentials) : (over ?? null),
-      begun,
+      (next) => (step = next),
     );
-    return dial(ws, events, () => isWaiting);
+    return dial(ws, events, () => step);
   };
 }
 
@@ -161,11 +160,7 @@ function blocksIn(file: string | Uint8Array, labelSuffix: string): string | Buff
   return text === '' ? Buffer.from(file as Uint8Array) : text;
 }
 
-function dial(
-  ws: WebSocket | null,
-  events: ConnectionEvents,
-  isWaiting: () => boolean,
-): Connection {
+function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialStep): Connection {
   if (ws === null) {
     // The event is deferred, because the caller has no connection object until this function returns.
     setImmediate(() => events.closed('its address is invalid'));
@@ -199,7 +194,10 @@ function dial(
       if (ws.readyState === ws.OPEN) ws.send(frame, { binary: true });
     },
     get isWaiting() {
-      return isWaiting();
+      return step() !== 'handshaking';
+    },
+    get isResolving() {
+      return step() === 'resolving';
     },
     get bufferedBytes() {
       return ws.bufferedAmount;

@@ -48,7 +48,7 @@ export class Dialer {
   #ws: WebSocket | null = null;
   /** Null until the handshake is complete. */
   #upSinceMs: number | null = null;
-  /** Ends an attempt that takes too long, or starts the next one. */
+  /** Ends a handshake that takes too long, or starts the next attempt. */
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
   /** Why this attempt failed. Only the first reason is kept. */
@@ -82,18 +82,23 @@ export class Dialer {
     const address = formatAddress(target);
     const node = { kind: 'node', name: this.#options.peer, host: target.host } as const;
     const overTls = peerDialOptions(node, this.#deps.tls(), this.#deps.isEncrypted());
-    const ws = dialWebSocket(address, { autoPong: false }, overTls);
+    const ws = dialWebSocket(address, { autoPong: false }, overTls, (step) => {
+      if (step === 'handshaking') this.#limitHandshake();
+    });
     if (ws === null) return this.#ended(`cannot connect to ${address}`);
     this.#ws = ws;
-    this.#timer = setTimeout(() => {
-      this.#failure ??= 'the handshake timed out';
-      ws.terminate();
-    }, handshakeTimeoutMs(this.#failures));
     ws.on('upgrade', ({ socket }) => ws.once('open', () => this.#startHandshake(ws, socket)));
     ws.on('error', (error) => (this.#failure ??= describeTlsError(error) ?? errorText(error)));
     ws.once('close', (code, reason) =>
       this.#ended(this.#failure ?? (reason.toString() || `connection closed (${code})`)),
     );
+  }
+
+  #limitHandshake(): void {
+    this.#timer = setTimeout(() => {
+      this.#failure ??= 'the handshake timed out';
+      this.#ws?.terminate();
+    }, handshakeTimeoutMs(this.#failures));
   }
 
   /** Stops dialing. An established link stays open, and its owner must close it. */

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { errorCode } from '../platform/error-code.ts';
+import { resolveListenHost } from './lookup.ts';
 
 /**
  * Operating systems use ports from 32768 on for outgoing connections. That range is avoided, because such a connection
@@ -9,7 +10,8 @@ import { errorCode } from '../platform/error-code.ts';
  */
 const FREE_PORTS = { min: 10_000, below: 32_768 } as const;
 
-export function isPortFree(host: string, port: number): Promise<boolean> {
+export async function isPortFree(name: string, port: number): Promise<boolean> {
+  const host = await resolveListenHost(name);
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', (error) => {

@@ -1,14 +1,9 @@
 /** Listens on all addresses of a host name. */
-import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, isIP, type AddressInfo, type Server } from 'node:net';
 import { errorCode } from '../platform/error-code.ts';
 import type { Address } from './address.ts';
-
-async function resolveName(host: string): Promise<readonly string[]> {
-  const found = await lookup(host, { all: true, order: 'ipv4first' });
-  return [...new Set(found.map(({ address }) => address))];
-}
+import { resolveListenHosts } from './lookup.ts';
 
 /**
  * Listens on every address of a host. A name such as localhost has an IPv4 and an IPv6 address, and programs may dial
@@ -20,7 +15,7 @@ async function resolveName(host: string): Promise<readonly string[]> {
 export async function listenOnAllAddresses(
   server: Server,
   { host, port }: Address,
-  resolve: typeof resolveName = resolveName,
+  resolve: typeof resolveListenHosts = resolveListenHosts,
 ): Promise<void> {
   const [first = host, ...others] = isIP(host) === 0 ? await resolve(host) : [host];
   server.listen({ host: first, port, exclusive: true });

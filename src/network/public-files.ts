@@ -10,7 +10,8 @@ import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-cr
 import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
-import { dialTls, encryptedDialOptions } from './tls/channel.ts';
+import { connectTo } from './connect.ts';
+import { encryptedDialOptions } from './tls/channel.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 
@@ -57,8 +58,9 @@ export async function fetchPublicFiles(
   fingerprint: string,
   signal: AbortSignal,
 ): Promise<PublicClusterFiles | string> {
+  const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const createConnection = () => dialTls(encryptedDialOptions(), address);
+    const createConnection = () => socket;
     get({ ...address, path: `/${fingerprint}`, createConnection, signal }, resolve).on(
       'error',
       reject,

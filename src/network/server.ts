@@ -21,6 +21,7 @@ import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf, type Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames, type HandshakeFactory } from './handshakes.ts';
+import { resolveListenHost } from './lookup.ts';
 import {
   channelBindingOf,
   isTlsWithoutCertificates,
@@ -147,10 +148,12 @@ export class LinkServer {
 
   /** @throws ListenError */
   async listen(at: Address): Promise<void> {
-    this.#listener.listen({ host: at.host, port: at.port, exclusive: true });
-    await once(this.#listener, 'listening').catch((error: Error) => {
-      throw toListenError(formatAddress(at), error);
-    });
+    try {
+      const host = await resolveListenHost(at.host);
+      await once(this.#listener.listen({ host, port: at.port, exclusive: true }), 'listening');
+    } catch (error) {
+      throw toListenError(formatAddress(at), error as Error);
+    }
     this.#listener.on('error', (error) => this.#deps.log('error', 'listen', errorText(error)));
   }
 

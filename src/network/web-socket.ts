@@ -1,10 +1,11 @@
 /** WebSocket settings and dialing (`ws`), shared by nodes and clients. */
 import './no-addons.ts';
 import { WebSocket, type ClientOptions, type RawData } from 'ws';
-import { connect, type Socket, type TcpSocketConnectOpts } from 'node:net';
+import type { Socket, TcpSocketConnectOpts } from 'node:net';
 import { limits } from '../base/limits.ts';
 import { isError, errorText, describeNetworkError } from '../base/text.ts';
-import { dialTls, describeTlsError, type TlsDialOptions } from './tls/channel.ts';
+import { connectTo } from './connect.ts';
+import { describeTlsError, type TlsDialOptions } from './tls/channel.ts';
 
 export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number } = {
   perMessageDeflate: false,
@@ -13,12 +14,6 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
   /** How many milliseconds the other end has to answer a close frame before the connection is ended. */
   closeTimeout: 1_000,
 };
-
-/**
- * A reachable server accepts a connection within this time. After that, a new attempt is more likely to succeed than
- * the old one.
- */
-const CONNECT_TIMEOUT_MS = 5_000;
 
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
 export const ENCRYPTION_SUPPORT_HEADER = 'tangaroa-encryption';
@@ -50,27 +45,41 @@ export class DialLimiter {
 
 const dialLimiter = new DialLimiter();
 
+/** L6: the steps of a dial. In the last one, TLS and the WebSocket are set up, and the ends authenticate. */
+export type DialStep = 'resolving' | 'connecting' | 'handshaking';
+
 /**
- * Dials a WebSocket. Returns null if `address` is not valid in a URL. The dial may wait in a queue, and `begun` is
- * called when it starts. The caller must enforce a timeout for the handshake.
+ * Dials a WebSocket. Returns null if `address` is not valid in a URL. `onStep` is called when a step after the first
+ * one begins. The caller must enforce a timeout for the last step; the others end by themselves.
  */
 export function dialWebSocket(
   address: string,
   options: ClientOptions = {},
   tls: TlsDialOptions | null = null,
-  begun: () => void = () => undefined,
+  onStep: (step: DialStep) => void = () => undefined,
 ): WebSocket | null {
-  let begin = (): void => undefined;
+  const canceled = new AbortController();
+  const { signal } = canceled;
+  let release = (): void => undefined;
+  const resolved = (): Promise<void> =>
+    new Promise((begin) => {
+      signal.throwIfAborted();
+      onStep('connecting');
+      release = dialLimiter.acquire(address, begin);
+    });
   /** Node's http waits for the socket until `created` is called. */
   const createConnection = (
-    to: TcpSocketConnectOpts,
-    created: (error: null, socket: Socket) => void,
-  ): void => {
-    begin = () => {
-      begun();
-      created(null, openSocket(to, tls));
-    };
-  };
+    { host = '', port, localAddress }: TcpSocketConnectOpts,
+    created: (error: Error | null, socket?: Socket) => void,
+  ): void =>
+    void connectTo({ host, port }, { tls, localAddress, signal, resolved }).then(
+      (socket) => {
+        if (signal.aborted) return void socket.destroy();
+        onStep('handshaking');
+        created(null, socket);
+      },
+      (error: Error) => signal.aborted || created(error),
+    );
   try {
     const ws = new WebSocket(`ws://${address}/`, {
       ...WEB_SOCKET_OPTIONS,
@@ -84,21 +93,15 @@ export function dialWebSocket(
         ClientOptions['createConnection']
       >,
     });
-    const end = dialLimiter.acquire(address, begin);
-    return ws.once('open', end).once('close', end);
+    ws.once('open', () => release());
+    return ws.once('close', () => {
+      canceled.abort();
+      release();
+    });
   } catch (error) {
     if (isError(error) && error.name === 'SyntaxError') return null;
     throw error;
   }
-}
-
-function openSocket(to: TcpSocketConnectOpts, tls: TlsDialOptions | null): Socket {
-  const { host = '', port, localAddress } = to;
-  const socket = tls === null ? connect({ host, port, localAddress }) : dialTls(tls, to);
-  const timeout = Object.assign(new Error('no answer'), { code: 'ETIMEDOUT' });
-  return socket
-    .setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(timeout))
-    .once('connect', () => socket.setTimeout(0));
 }
 
 /** Returns a message's data as a plain Uint8Array. Callers expect `slice` to copy, and `Buffer.slice` does not. */

@@ -3,6 +3,7 @@
  * cluster is migrating to TLS, or too many connections from this address have not authenticated (L2). In the second
  * case, the user must not be advised to turn encryption off.
  */
+import { setMaxListeners } from 'node:events';
 import { toHex } from '../../base/bytes.ts';
 import { copyError, TangaroaError, type MissingNode } from '../../client/errors.ts';
 import type { NodeReport } from '../../client/status.ts';
@@ -37,11 +38,18 @@ async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Prom
     id: configuration.clients[0]?.id ?? '',
     nonce: toHex(secureRandomBytes(LINK_NONCE_BYTES)),
   };
-  const answers = configuration.members.map(async ({ id, address }) => {
+  // The first answer cancels the other probes, so that the command does not wait for a node that is down.
+  const answered = new AbortController();
+  const { signal } = answered;
+  setMaxListeners(0, signal);
+  const probes = configuration.members.map(async ({ id, address }) => {
     const target = parseAddress(address);
-    return target && probeNode(id, target, { initiate: () => ({ hello }) }, null);
+    const found =
+      target && (await probeNode(id, target, { initiate: () => ({ hello }) }, null, signal));
+    if (found?.answer === 'challenge') answered.abort();
   });
-  return (await Promise.all(answers)).some((found) => found?.answer === 'challenge');
+  await Promise.all(probes);
+  return signal.aborted;
 }
 
 function isClosedBeforeTls({ code }: MissingNode): boolean {

@@ -11,7 +11,7 @@ import { JsonApi } from './net/json-api.ts';
 import { Http1Server } from './net/http1.ts';
 import { Http2Server } from './net/http2.ts';
 import { RequireLeaderGuard } from './net/leader-guard.ts';
-import { openEtcdListener } from './net/listener.ts';
+import { openEtcdListener, type EtcdListenerDeps } from './net/listener.ts';
 import { createStatusPages } from './net/pages.ts';
 import { WebSocketApi } from './net/web-sockets.ts';
 import type { Endpoint } from './ports.ts';
@@ -48,6 +48,8 @@ export interface EtcdServerOptions extends Omit<EtcdServiceOptions, 'time'> {
   /** W14: all endpoints except loopback addresses must use TLS. */
   readonly listen: readonly Endpoint[];
   readonly tls?: EtcdServerTlsOptions | null;
+  /** L6: resolves the hosts of `listen`. */
+  readonly resolve?: EtcdListenerDeps['resolve'];
 }
 
 export interface EtcdServer {
@@ -113,7 +115,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   try {
     const listener = await openEtcdListener(
       { endpoints: options.listen, secure: tls?.secure ?? null, hasAuthority },
-      { http1, http2, enter, log },
+      { http1, http2, enter, log, resolve: options.resolve },
     );
     inner.start();
     return {

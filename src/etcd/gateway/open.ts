@@ -4,6 +4,7 @@ import { TangaroaClient } from '../../client/client.ts';
 import { clientError } from '../../client/error-messages.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import type { ClusterMember, Endpoint } from '../api/ports.ts';
+import { resolveListenHosts } from '../../network/lookup.ts';
 import { openEtcdServer } from '../api/open.ts';
 import { REAL_SERVER_CLOCK } from '../api/state/clock.ts';
 import { formatAddress, ListenError, type Address } from '../../network/address.ts';
@@ -112,6 +113,7 @@ export async function openGateway(
     await client.close();
   };
   const server = await openEtcdServer({
+    resolve: resolveListenHosts,
     listen: addresses.map((address) => ({ ...address, isSecure: false })),
     node,
     members,

@@ -36,7 +36,7 @@ export interface EtcdListenerDeps {
   readonly enter: (connection: Socket) => void;
   readonly log: EtcdLogger;
   /** Default: the system's resolver. */
-  readonly resolve?: typeof resolveName;
+  readonly resolve?: typeof resolveName | undefined;
 }
 
 export interface EtcdListenOptions {
