@@ -33,7 +33,7 @@ export interface ConnectionHandlers {
   readonly pong?: (payload: Uint8Array) => void;
 }
 
-/** The other end is pinged after `pingIntervalMs` of idleness, and then has `silenceMs` to answer. */
+/** L8: the other end is pinged once either direction has been idle for `pingIntervalMs`, and has `silenceMs` to answer. */
 export interface KeepaliveOptions {
   readonly pingIntervalMs: number;
   readonly silenceMs: number;
@@ -48,8 +48,8 @@ const CLOSE_REASON_CHARACTERS = 120;
 /** RFC 6455, 5.2: the header of a short frame from a client. */
 const MASKED_HEADER_BYTES = 6;
 
-/** If the other end reads none of the queued bytes for this long, the connection is ended. */
-const WRITE_STALL_MS = 30_000;
+/** L8: if the other end reads none of the queued bytes for this long, the connection is ended. */
+const WRITE_STALL_MS = 28_000;
 
 /** The part of Node's internal socket handle that is used here. */
 interface SocketHandle {
@@ -85,6 +85,8 @@ export class Connection {
   #pingedMs: number | null = null;
   #flushedBytes = 0;
   #flushedMs: number;
+  /** The last check that found bytes sent since the check before. */
+  #sentMs: number;
   #controlBytes = 0;
   /** The value of `#dataRead` at the end of the last frame, and at the last check. */
   #readAtFrame = 0;
@@ -100,6 +102,7 @@ export class Connection {
     this.origin = sourceAddressOf(socket.remoteAddress);
     this.lastHeardMs = nowMs();
     this.#flushedMs = this.lastHeardMs;
+    this.#sentMs = this.lastHeardMs;
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -199,15 +202,17 @@ export class Connection {
     // Arriving data counts as an answer to the ping, because on a slow network the pong waits behind that data.
     if (this.progressBytes > 0) this.#pingedMs = null;
     const flushed = this.#flushed;
+    if (flushed > this.#flushedBytes) this.#sentMs = now;
     if (flushed > this.#flushedBytes || this.#ws.bufferedAmount === 0) {
       this.#flushedBytes = flushed;
       this.#flushedMs = now;
     }
+    // Pings also show the other end that the link is alive while this end has paused reading, and so answers nothing.
+    const idleMs = now - Math.min(this.lastHeardMs, this.#sentMs);
     if (now - this.#flushedMs >= WRITE_STALL_MS) this.terminate('stopped reading');
     else if (this.#pingedMs !== null && now - this.#pingedMs >= keepalive.silenceMs)
       this.terminate('silent');
-    else if (this.#pingedMs === null && now - this.lastHeardMs >= keepalive.pingIntervalMs)
-      this.#ping(now);
+    else if (this.#pingedMs === null && idleMs >= keepalive.pingIntervalMs) this.#ping(now);
   }
 
   /**

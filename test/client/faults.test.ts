@@ -245,10 +245,10 @@ describe('without a quorum', () => {
     ['is dialed again', 16, null],
     [
       'but may send more than a browser reports is dialed later',
-      61,
+      28,
       { bufferedBytes: 0, receivedBytes: null },
     ],
-    ['to which much is on its way, too', 61, { bufferedBytes: 1_000_000, receivedBytes: 9 }],
+    ['to which much is on its way, too', 28, { bufferedBytes: 1_000_000, receivedBytes: 9 }],
     [
       'from which bytes come is waited for',
       200,

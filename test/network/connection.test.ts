@@ -138,6 +138,17 @@ describe('L2: a peer that sends nothing', () => {
   });
 });
 
+it('L8: an end that hears the other, but sends nothing, pings it', () => {
+  let nowMs = 0;
+  const ping = vi.fn<() => void>();
+  const { ws, end } = held({ bytesRead: 0 }, { ping }, () => nowMs);
+  for (; nowMs <= WATCH.pingIntervalMs; nowMs += 1_000) {
+    ws.emit('message', Buffer.alloc(1), true);
+    end.check(WATCH);
+  }
+  expect(ping).toHaveBeenCalledOnce();
+});
+
 describe('L2: the unfinished bytes', () => {
   it('L2: include the received part of a frame, but no control frames', () => {
     const socket = { bytesRead: 0, bytesWritten: 0, writableLength: 0 };

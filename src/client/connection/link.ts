@@ -1,37 +1,41 @@
 /**
- * The link to one node. It dials, authenticates (L1), transfers frames, and redials with exponential backoff and
- * jitter.
+ * The link to one node. It dials (L6), authenticates (L1), transfers frames, and redials when the connection ends or
+ * falls silent (L8).
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { sanitizeRemoteText } from '../../base/text.ts';
-import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redial.ts';
+import {
+  handshakeTimeoutMs,
+  REDIAL_BACKOFF,
+  rejectedPauseMs,
+  REMOVED_BACKOFF,
+} from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
-import type { MissingNode } from '../errors.ts';
+import { RESOLVING_REASON, type MissingNode } from '../errors.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import { LINK_NONCE_BYTES, type LinkSession } from '../../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import type { HandshakeInitiator } from '../../crypto/initiator.ts';
+import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { decodeHandshake, encodeHandshake } from '../../wire/handshake.ts';
+import { NONCE_RANDOM_BYTES, nonceNamingAsker } from '../../wire/read-nonce.ts';
 import type { ClientIdentity } from '../identity.ts';
 import type { ClientDeps, Connection, ConnectionEvents } from '../ports.ts';
+import { LivenessMonitor } from './liveness.ts';
 
 /** A connected node that does not answer for this long counts as missing. */
 const SILENT_MS = 1_500;
-/** If not even a part of an answer arrives for this long, the client dials the node again. */
-const DEAD_MS = 15_000;
-/**
- * Replaces `DEAD_MS` while a large frame may be in transit: the time that a slow network needs for the largest frame.
- */
-const LARGE_FRAME_DEAD_MS = 60_000;
-/** Frames of at least this size count as large, for `LARGE_FRAME_DEAD_MS`. */
-const LARGE_BYTES = 65_536;
+/** L8: the query that probes a silent link. Every release answers it at once, for every role, and in few bytes. */
+const PROBE_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
 
 type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
 
 /** Reported for a node while the first attempt to connect to it is still running. */
 const CONNECTING: LinkFault = { reason: 'no answer yet', code: 'connecting' };
+const RESOLVING: LinkFault = { reason: RESOLVING_REASON, code: 'connecting' };
+const REMOVED: LinkFault = { reason: 'this client was removed', code: 'unknown-id' };
 const NEEDS_TLS =
   'the links of this cluster are encrypted, but the transport has dialed without TLS. A browser needs wss, and a node with a certificate';
 const ENCRYPTED = 'reconnecting, because links are now encrypted';
@@ -47,15 +51,6 @@ type State =
     }
   | { readonly type: 'up'; readonly connection: Connection; readonly sinceMs: number }
   | { readonly type: 'closed' };
-
-interface PendingAnswer {
-  readonly sinceMs: number;
-  /** The time when bytes last arrived, and the connection's count of received bytes at that time. */
-  stillSinceMs: number;
-  receivedBytes: number | null;
-  /** Whether a large frame was queued on the connection during the wait, which may delay the answer. */
-  isBehind: boolean;
-}
 
 export interface ClientLinkEvents {
   up(link: ClientLink): void;
@@ -77,7 +72,13 @@ export class ClientLink {
   #ended = 0;
   /** Why the last connection ended; null while the link is up. */
   #fault: LinkFault | null = null;
-  #pending: PendingAnswer | null = null;
+  /** When the oldest query was sent that no frame has followed. */
+  #askedMs: number | null = null;
+  readonly #liveness = new LivenessMonitor();
+  /** When the node first rejected this client, since the link was last up or the epoch changed. */
+  #rejectedSinceMs: number | null = null;
+  /** How many pauses this link has made since the client was removed. */
+  #removedPauses = 0;
   #wasDialedEncrypted = false;
   #session: LinkSession | null = null;
 
@@ -111,11 +112,21 @@ export class ClientLink {
 
   /** Why the node does not serve this client; null if the node does. */
   get whyMissing(): LinkFault | null {
-    if (!this.isUp) return this.#fault ?? CONNECTING;
-    const silentMs = this.#pending === null ? 0 : this.#nowMs() - this.#pending.sinceMs;
+    if (!this.isUp) return this.#whyDown;
+    const silentMs = this.#askedMs === null ? 0 : this.#nowMs() - this.#askedMs;
     return silentMs >= SILENT_MS
       ? { reason: `silent for ${Math.round(silentMs / 100) / 10} s` }
       : null;
+  }
+
+  get #whyDown(): LinkFault {
+    const [state, fault] = [this.#state, this.#fault];
+    if (fault === null)
+      return state.type === 'dialing' && state.connection.isResolving === true
+        ? RESOLVING
+        : CONNECTING;
+    // A removed client does not dial each node just to be rejected.
+    return this.#deps.identity.isRemoved && fault.code !== REMOVED.code ? REMOVED : fault;
   }
 
   /**
@@ -132,16 +143,22 @@ export class ClientLink {
 
   /** Called after sending a frame that an honest node answers at once. */
   expectAnswer(): void {
-    const nowMs = this.#nowMs();
-    this.#pending ??= { sinceMs: nowMs, stillSinceMs: nowMs, receivedBytes: null, isBehind: false };
+    this.#askedMs ??= this.#nowMs();
   }
 
   /**
-   * Clears the node's last rejection, because the new configuration may list this client. Drops a plain connection if
-   * TLS is now required.
+   * Clears the node's rejections and chooses the pause again, because the new configuration may add or remove this
+   * client. Drops a plain connection if TLS is now required.
    */
   onNewEpoch(): void {
     if (this.#fault !== null) this.#fault = { reason: this.#fault.reason };
+    this.#rejectedSinceMs = null;
+    const { isRemoved } = this.#deps.identity;
+    if (!isRemoved) this.#removedPauses = 0;
+    if (this.#state.type === 'idle' && this.#ended > 0) {
+      if (!isRemoved) this.#state = { type: 'idle', retryAtMs: 0 };
+      else if (this.#removedPauses === 0) this.#pause();
+    }
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
 
@@ -161,8 +178,19 @@ export class ClientLink {
     else if (state.type === 'dialing' && this.#isLate(state, nowMs)) this.drop('does not answer');
     else if (state.type === 'proving' && this.#isLate(state, nowMs))
       this.drop('the handshake took too long', 'timeout');
-    else if (state.type === 'up' && this.#pending !== null && isDead(state, this.#pending, nowMs))
-      this.drop(`was silent for ${Math.round((nowMs - this.#pending.sinceMs) / 1_000)} s`);
+    else if (state.type === 'up') this.#checkLiveness(state.connection, nowMs);
+  }
+
+  /** L8. Any frame shows that the link is alive, so nobody waits for the answer to a probe. */
+  #checkLiveness(connection: Connection, nowMs: number): void {
+    const { identity, randomBytes } = this.#deps;
+    const verdict = this.#liveness.check(nowMs, connection, this.#askedMs);
+    if (verdict === 'probe')
+      this.send(
+        identity.read(nonceNamingAsker(toHex(randomBytes(NONCE_RANDOM_BYTES))), PROBE_QUERY),
+      );
+    if (verdict === 'dead')
+      this.drop(`was silent for ${Math.round(this.#liveness.silentMs(nowMs) / 1_000)} s`);
   }
 
   /** Ends this connection, for example after an invalid signature (L2). The next one is dialed after a pause. */
@@ -170,16 +198,31 @@ export class ClientLink {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
     this.#fault = { reason, ...(code && { code }) };
-    this.#pending = null;
+    this.#askedMs = null;
     this.#ended++;
     const nowMs = this.#nowMs();
     // Only a stable link resets the backoff, because a link to a faulty node may break repeatedly.
     if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL_BACKOFF.stableMs) this.#failures = 0;
-    const pauseMs = backoffMs(REDIAL_BACKOFF, this.#failures++);
-    const retryAtMs = nowMs + pauseMs / 2 + this.#deps.random.below(pauseMs / 2 + 1);
-    this.#state = { type: 'idle', retryAtMs };
+    this.#pause();
+    this.#failures++;
     state.connection.close();
     if (state.type === 'up') this.#deps.events.down(this);
+  }
+
+  /** L6: chooses the time of the next dial. */
+  #pause(): void {
+    const { identity, random } = this.#deps;
+    const nowMs = this.#nowMs();
+    let pauseMs: number;
+    if (identity.isRemoved) {
+      // All programs with this key learn of the removal together, so the jitter covers the whole pause.
+      pauseMs = random.below(backoffMs(REMOVED_BACKOFF, this.#removedPauses++));
+    } else {
+      const rejectedMs = rejectedPauseMs(nowMs - (this.#rejectedSinceMs ?? nowMs));
+      const halfMs = Math.max(backoffMs(REDIAL_BACKOFF, this.#failures), rejectedMs) / 2;
+      pauseMs = halfMs + random.below(Math.floor(halfMs) + 1);
+    }
+    this.#state = { type: 'idle', retryAtMs: nowMs + pauseMs };
   }
 
   close(): void {
@@ -236,7 +279,8 @@ export class ClientLink {
   #receive(bytes: Uint8Array): void {
     const state = this.#state;
     if (state.type === 'up') {
-      this.#pending = null;
+      this.#askedMs = null;
+      this.#liveness.onReceive(this.#nowMs());
       this.#deps.events.received(this, bytes);
     }
     if (state.type !== 'proving') return;
@@ -257,10 +301,14 @@ export class ClientLink {
           return this.drop('it authenticated with a key that is no longer in the configuration');
         this.#state = { type: 'up', connection, sinceMs: this.#nowMs() };
         this.#fault = null;
+        this.#rejectedSinceMs = null;
+        this.#liveness.onUp(this.#nowMs());
         this.#session = step.session;
         return this.#deps.events.up(this);
       case 'failed': {
         const isRejected = step.by === 'acceptor';
+        if (isRejected && step.code !== 'stopping' && step.code !== 'timeout')
+          this.#rejectedSinceMs ??= this.#nowMs();
         return this.drop(
           isRejected ? `rejects this client: ${sanitizeRemoteText(step.reason)}` : step.reason,
           step.code,
@@ -268,19 +316,4 @@ export class ClientLink {
       }
     }
   }
-}
-
-function isDead(
-  { connection }: { readonly connection: Connection },
-  pending: PendingAnswer,
-  nowMs: number,
-): boolean {
-  const { bufferedBytes, receivedBytes } = connection;
-  if (bufferedBytes >= LARGE_BYTES) pending.isBehind = true;
-  if (receivedBytes !== pending.receivedBytes) {
-    pending.receivedBytes = receivedBytes;
-    pending.stillSinceMs = nowMs;
-  }
-  const isUnseen = pending.isBehind || receivedBytes === null;
-  return nowMs - pending.stillSinceMs >= (isUnseen ? LARGE_FRAME_DEAD_MS : DEAD_MS);
 }
