@@ -116,6 +116,11 @@ export function mayWrite(role: string): boolean {
   return role === 'admin' || permittedPrefixes(role, 'write').length > 0;
 }
 
+/** Whether no request of a client with this role can change anything. */
+export function isReadOnlyRole(role: string): boolean {
+  return !mayWrite(role) && findAdminPrivilege(role) === undefined;
+}
+
 export function prefixInterval(prefix: string): KeyInterval {
   return prefixRange(utf8(prefix));
 }

@@ -53,6 +53,20 @@ export function sessionEvictedError(): TangaroaError {
   return clientError('too-old', message, { outcome: 'unknown' });
 }
 
+/** C2: a timeout of a request that was voided `times` times. `within` names the timeout. */
+export function supersededError(
+  key: string,
+  times: number,
+  within: string,
+  outcome: ErrorOutcome,
+): TangaroaError {
+  const message =
+    `no result ${within}, because other programs that share the client key ${key} voided the request ` +
+    `${times === 1 ? 'once' : `${times} times`}: each new process voids the requests that its key has in flight. ` +
+    'Give this program its own key, or give a reader key to the programs that only read';
+  return clientError('timeout', message, { outcome, retryable: true });
+}
+
 const REFUSAL_ERRORS = {
   forbidden: ['forbidden', "this client's role does not allow it"],
   'not-sealed': [

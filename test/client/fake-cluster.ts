@@ -40,6 +40,8 @@ export interface FakeClusterOptions {
   readonly edition?: number;
   /** Q4: the prefixes that accept only sealed values. */
   readonly sealed?: readonly string[];
+  /** The role of Alice. */
+  readonly role?: 'reader' | 'writer';
 }
 
 export interface FrameDelays {
@@ -80,6 +82,7 @@ export class FakeCluster {
       nonce = '11'.repeat(32),
       edition = 1,
       sealed = [],
+      role = 'writer',
     }: FakeClusterOptions = {},
   ) {
     this.ed25519 = ed25519;
@@ -99,7 +102,7 @@ export class FakeCluster {
           {
             name: 'alice',
             publicKey: toHex(ed25519.publicKey(CLIENT_KEY)),
-            role: administrators > 1 ? 'admin' : 'writer',
+            role: administrators > 1 ? 'admin' : role,
           },
           {
             name: 'root',
@@ -135,7 +138,7 @@ export class FakeCluster {
     return new TangaroaClient(
       { genesis: this.genesis, secretKey: CLIENT_KEY, ...options },
       {
-        transport: (address, events) => this.#connect(address, events),
+        transport: (address, events) => this.connect(address, events),
         clock: this.clock,
         randomBytes: (count) => Uint8Array.from({ length: count }, () => random.below(256)),
         digest: nativeDigest,
@@ -234,7 +237,7 @@ export class FakeCluster {
     return node.up && (wasAsked || this.genesis.document.protocol === 'tangaroa');
   }
 
-  #connect(address: string, events: ConnectionEvents) {
+  connect(address: string, events: ConnectionEvents) {
     const { members } = this.node(1).epochs.configuration;
     const member = members.find((other) => other.address === address);
     const node = this.nodes.find(({ id }) => id === member?.id);

@@ -9,7 +9,7 @@ import {
   type TangaroaError,
 } from '../errors.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { resultsDivergedError, clientError } from '../error-messages.ts';
+import { resultsDivergedError, clientError, supersededError } from '../error-messages.ts';
 import { ClientLink, type ClientLinkDeps } from './link.ts';
 
 /** The state of an operation when its caller gave up. */
@@ -19,6 +19,8 @@ interface OperationState {
   readonly isOverloaded: boolean;
   /** Nodes that executed the request and answered differently. */
   readonly disagreeing: readonly NodeId[];
+  /** C2: how often new processes with the same key have voided the request. */
+  readonly superseded?: number;
 }
 
 const UNSENT: OperationState = {
@@ -145,7 +147,7 @@ export class ClientLinkSet {
   }
 
   explainNoAnswer(why: CancelReason, state: OperationState = UNSENT): TangaroaError {
-    const { outcome, isOverloaded, disagreeing } = state;
+    const { outcome, isOverloaded, disagreeing, superseded = 0 } = state;
     if (why.type === 'aborted')
       return clientError('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
     const fault = this.#rejectionError(outcome);
@@ -167,6 +169,8 @@ export class ClientLinkSet {
       );
     if (disagreeing.length > 0)
       return resultsDivergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
+    if (superseded > 0)
+      return supersededError(this.#deps.identity.client.name, superseded, within, outcome);
     return clientError(
       'timeout',
       (run) =>

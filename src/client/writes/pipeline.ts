@@ -86,8 +86,8 @@ export class RequestPipeline {
   /** The highest sequence number of a write whose caller gave up after it was sent. */
   #abandoned = 0n;
   /**
-   * Whether the cluster has executed a request of this process. The first such request voids all outstanding requests
-   * of earlier processes with the same client key.
+   * Whether the cluster has executed a request of this process that voids all outstanding requests of earlier processes
+   * with the same client key. The first one does, unless the session is read-only.
    */
   #hasBegun = false;
   #isFlushDue = false;
@@ -307,6 +307,7 @@ export class RequestPipeline {
       outcome: request === null ? 'not-applied' : this.#abandon(request, command),
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
       disagreeing: request === null ? [] : this.#disagreeing(request),
+      superseded: command.superseded ?? 0,
     });
     this.#waiting.delete(command);
     if (request === null) return error;
@@ -338,7 +339,7 @@ export class RequestPipeline {
   #flush(): void {
     if (this.#waiting.size === 0) return;
     if (this.#session.isOutdated) {
-      // The switch to a per-process session waits until all outstanding requests have ended.
+      // The switch to a new session waits until all outstanding requests have ended.
       if (this.#oldest !== undefined) return;
       this.#session.close({ isForgotten: false });
     }
@@ -403,6 +404,7 @@ export class RequestPipeline {
     const isNew = code === 'superseded' || code === 'sequence-reused';
     for (const command of commands) {
       if (command === null) continue;
+      if (code === 'superseded') command.superseded = (command.superseded ?? 0) + 1;
       const changesNothing = isReadCommand(command.type);
       if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command);
       else if (code === 'too-old') command.caller.reject(sessionEvictedError());
@@ -419,7 +421,7 @@ export class RequestPipeline {
     // more (see `#mayLaunch`).
     if (index > 0 && request.statement.first > this.#abandoned) this.#abandoned = 0n;
     if (index === 0) return this.#onVoid(request, results[0]);
-    this.#hasBegun = true;
+    this.#hasBegun ||= request.statement.session === this.#session.id && !this.#session.isReadOnly;
     const provenance = this.#deps.identity.trust.verifies
       ? { index: BigInt(index), verified: true, node: null }
       : singleNodeProvenance(signed.signer, index);

@@ -15,6 +15,8 @@ export interface QueuedCommand {
   readonly caller: Pick<WaitingCaller<DecodedReply>, 'resolve' | 'reject'>;
   /** R2: whether the command needs a request of its own, so that its receipt shows nothing else. */
   readonly wantsReceipt?: boolean;
+  /** C2: how often new processes with the same key have voided a request with this command. */
+  superseded?: number;
 }
 
 const COMMANDS_MAX = 65_536;

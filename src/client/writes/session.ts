@@ -6,6 +6,7 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
+import { isReadOnlyRole } from '../../base/role.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { RequestStatement } from '../../consensus/model/statement.ts';
 import { SESSION_ID_BYTES } from '../../consensus/model/signing.ts';
@@ -29,10 +30,11 @@ export class ClientProcessSession {
   #id: string | undefined;
   /** The next free sequence number, above all used ones. */
   #next = 1n;
-  /**
-   * The first sequence number of each request that the nodes still remember, from the oldest unacknowledged request on.
-   */
-  #unacknowledged: readonly bigint[] = [];
+  /** The requests that the nodes still remember, from the oldest unacknowledged one on. */
+  #unacknowledged: readonly { readonly first: bigint; readonly last: bigint }[] = [];
+  /** The last number of this process's newest acknowledged request. */
+  #ownAcknowledged = 0n;
+  #isReadOnly = false;
 
   constructor(deps: ClientComponentDeps, reads: NodeQuerySender, leader: LeaderTracker) {
     this.#deps = deps;
@@ -53,9 +55,27 @@ export class ClientProcessSession {
     return this.#id !== undefined;
   }
 
-  /** Whether this process still uses the shared session, although the cluster now supports per-process sessions. */
+  /**
+   * C2: whether the session began under a role that can only read. Such a key has no writes to void, so the session
+   * acknowledges only its own numbers, and leaves the requests of other processes alone.
+   */
+  get isReadOnly(): boolean {
+    return this.#isReadOnly && this.isPerProcess;
+  }
+
+  /**
+   * Whether this process needs a new session: it uses the shared one although the cluster now supports per-process
+   * sessions, or a read-only one although its role now permits more.
+   */
   get isOutdated(): boolean {
-    return this.isOpen && !this.isPerProcess && this.#leader.supportsSessions;
+    if (!this.isOpen) return false;
+    return this.isPerProcess
+      ? this.#isReadOnly && !this.#hasReadOnlyRole
+      : this.#leader.supportsSessions;
+  }
+
+  get #hasReadOnlyRole(): boolean {
+    return isReadOnlyRole(this.#deps.identity.client.role);
   }
 
   /**
@@ -69,8 +89,11 @@ export class ClientProcessSession {
     try {
       const used = await this.#highestUsed();
       if (this.#leader.isUndecided) return false;
-      if (this.#leader.supportsSessions)
-        this.#id ??= toHex(this.#deps.randomBytes(SESSION_ID_BYTES));
+      if (this.#isReadOnly && !this.#hasReadOnlyRole) this.#id = undefined;
+      if (this.#leader.supportsSessions && this.#id === undefined) {
+        this.#id = toHex(this.#deps.randomBytes(SESSION_ID_BYTES));
+        this.#isReadOnly = this.#hasReadOnlyRole;
+      }
       // A whole session window is skipped, because another process may have outstanding requests with numbers in that
       // window.
       this.#advancePast(used + BigInt(limits.sessionWindow));
@@ -113,15 +136,18 @@ export class ClientProcessSession {
    */
   unacknowledged(oldest: bigint | undefined): number {
     if (oldest === undefined) return 0;
-    return this.#unacknowledged.filter((first) => first >= oldest).length;
+    return this.#unacknowledged.filter(({ first }) => first >= oldest).length;
   }
 
   takeNumbers(commands: number, oldest: bigint = this.#next): RequestSequenceNumbers {
     if (this.#id !== undefined) this.#advancePast(0n);
     const first = this.#next;
     this.#next += BigInt(commands);
-    this.#unacknowledged = [...this.#unacknowledged.filter((each) => each >= oldest), first];
-    const numbers = { first, acknowledged: oldest - 1n };
+    const passed = this.#unacknowledged.findLast((each) => each.first < oldest);
+    this.#ownAcknowledged = passed?.last ?? this.#ownAcknowledged;
+    const kept = this.#unacknowledged.filter((each) => each.first >= oldest);
+    this.#unacknowledged = [...kept, { first, last: this.#next - 1n }];
+    const numbers = { first, acknowledged: this.isReadOnly ? this.#ownAcknowledged : oldest - 1n };
     return this.#id === undefined ? numbers : { session: this.#id, ...numbers };
   }
 

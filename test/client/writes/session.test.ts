@@ -5,7 +5,8 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { lastSequenceNumber, type ClientRequest } from '../../../src/consensus/model/request.ts';
-import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
+import { ADMIN_KEY, FakeCluster, clusterWithSession } from '../fake-cluster.ts';
+import { ReconfigurableFakeCluster } from '../reconfigurable-cluster.ts';
 
 /** The statement of the newest request. */
 const newest = ({ leader }: FakeCluster) => leader.requests.at(-1)!.statement;
@@ -103,6 +104,64 @@ describe('C2: processes that share a key', () => {
     expect((await cluster.until(late)).value).toBe(2n);
     const sent = distinct(cluster.leader.requests).map(({ statement }) => statement.session);
     expect(sent.filter((session) => session === newest(cluster).session)).toHaveLength(2);
+  });
+
+  /** Starts a process near the nodes every 20 ms, which orders a read in the log, until `slow` has ended. */
+  async function besideShortLived<T>(cluster: FakeCluster, slow: Promise<T>): Promise<T> {
+    let isOver = false;
+    const result = slow.finally(() => (isOver = true));
+    const startMany = async (): Promise<void> => {
+      while (!isOver) {
+        await using near = cluster.client();
+        await near.get('a', { timeoutMs: 400 });
+        await sleep(cluster, 20);
+      }
+    };
+    return (await cluster.until(Promise.all([result, startMany()])))[0];
+  }
+
+  /** A client whose frames take 150 ms to the nodes. */
+  async function distantClient(cluster: FakeCluster): Promise<TangaroaClient> {
+    const client = cluster.client(
+      {},
+      {
+        transport: (address, events) => {
+          const connection = cluster.connect(address, events);
+          const send = (frame: Uint8Array): void =>
+            cluster.clock.after(150, () => connection.send(frame));
+          return { bufferedBytes: 0, receivedBytes: null, send, close: () => connection.close() };
+        },
+      },
+    );
+    await cluster.until(client.get('a', { receipt: true }));
+    return client;
+  }
+
+  test('C2: a distant one that short-lived ones starve is told the cause and the remedy', async () => {
+    const cluster = new FakeCluster();
+    const put = (await distantClient(cluster)).put('a', '1', { timeoutMs: 1_000 });
+    await expect(besideShortLived(cluster, put)).rejects.toThrow(
+      /share the client key alice voided the request \d+ times.*its own key/u,
+    );
+  });
+
+  test('C2: those that can only read void nothing', async () => {
+    const cluster = new FakeCluster(4, 'tangaroa', { role: 'reader' });
+    const get = (await distantClient(cluster)).get('a', { timeoutMs: 400 });
+    expect((await besideShortLived(cluster, get)).verified).toBe(true);
+  });
+
+  test('C6: one that gains the right to write begins a session that voids', async () => {
+    const cluster = new ReconfigurableFakeCluster({ role: 'reader' });
+    const client = cluster.client();
+    await cluster.until(client.get('a', { timeoutMs: 400 }));
+    const { session, acknowledged, first } = newest(cluster);
+    expect(acknowledged).toBe(0n);
+    const admin = cluster.client({ secretKey: ADMIN_KEY });
+    await cluster.until(admin.change({ type: 'set-role', name: 'alice', role: 'writer' }).next());
+    await cluster.until(client.get('a'));
+    expect(newest(cluster).session).not.toBe(session);
+    expect(newest(cluster).acknowledged).toBeGreaterThan(first);
   });
 
   test('if the cluster has forgotten a session, the next operation uses a new one', async () => {
