@@ -113,7 +113,8 @@ export function permittedPrefixes(role: string, access: AccessMode): readonly st
 }
 
 export function mayWrite(role: string): boolean {
-  return role === 'admin' || permittedPrefixes(role, 'write').length > 0;
+  if (isBasicClientRole(role)) return role !== 'reader';
+  return permittedPrefixes(role, 'write').length > 0;
 }
 
 /** Whether no request of a client with this role can change anything. */

@@ -21,15 +21,15 @@ export interface EntryExecutionOptions {
   /** A9: by default true. */
   readonly isMetered?: boolean;
   /** Decides whether an expiry time has passed. By default it compares with `timestamp`. */
-  readonly isPast?: RawQueryContext['isPast'];
+  readonly isPast?: RawQueryContext['isPast'] | undefined;
 }
 
-export const QUERY_EXECUTION_OPTIONS: EntryExecutionOptions = {
-  index: 0,
-  timestamp: 0,
-  arena: new ByteWriter(0),
-  scans: [],
-};
+/** A query writes nothing. */
+const NO_ARENA = new ByteWriter(0);
+
+export function queryExecutionOptions(isPast?: RawQueryContext['isPast']): EntryExecutionOptions {
+  return { index: 0, timestamp: 0, arena: NO_ARENA, scans: [], isPast };
+}
 
 export class EntryExecutionState {
   readonly timestamp: number;
@@ -50,7 +50,7 @@ export class EntryExecutionState {
   /** How many writes the state machine has made in this entry so far. */
   written = 0;
 
-  constructor(database: DatabaseReader, options: EntryExecutionOptions = QUERY_EXECUTION_OPTIONS) {
+  constructor(database: DatabaseReader, options: EntryExecutionOptions = queryExecutionOptions()) {
     this.timestamp = options.timestamp;
     this.sealed = options.sealed ?? [];
     this.isPast = options.isPast ?? ((expiresAtMs) => expiresAtMs <= options.timestamp);

@@ -4,7 +4,7 @@ import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
 import type { MachineDatabase } from './database.ts';
 import { encodeError } from './error-result.ts';
-import { EntryExecutionState, QUERY_EXECUTION_OPTIONS } from './execution.ts';
+import { EntryExecutionState, queryExecutionOptions } from './execution.ts';
 import { QueryExpiryClock } from './expiry.ts';
 import { encodeBuiltInQueryResult } from './built-in-query.ts';
 import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
@@ -88,8 +88,7 @@ export class QueryRunner {
       for (const query of queries) {
         if (bytes > limits.resultBytesMax || hasTimedOut) return;
         const time = new QueryExpiryClock(snapshot, nowMs);
-        const options = { ...QUERY_EXECUTION_OPTIONS, isPast: time.isPast };
-        const execution = new EntryExecutionState(snapshot, options);
+        const execution = new EntryExecutionState(snapshot, queryExecutionOptions(time.isPast));
         const context = new CommandContext(execution, client, budget, snapshot);
         let result: Uint8Array;
         try {

@@ -74,7 +74,8 @@ export class ClientLinks {
   #select(client: ClientId, ids?: readonly ConnectionId[]): Connection[] {
     const connections = this.#clients.get(client);
     if (connections === undefined) return [];
-    return ids?.flatMap((id) => connections.get(id) ?? []) ?? [...connections.values()];
+    if (ids === undefined) return [...connections.values()];
+    return ids.map((id) => connections.get(id)).filter((connection) => connection !== undefined);
   }
 
   /**

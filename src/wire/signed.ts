@@ -56,7 +56,9 @@ export function withDigestCheckedField<
       const value = field.read(reader, context);
       if (context.digest(rest) !== digestOf(message))
         throw new DecodeError(`the ${name} ${doesNot} match the signed digest`);
-      return { ...message, [name]: value } as H & { readonly [k in K]: V };
+      // `head` has just created this object, so it need not be copied.
+      (message as Record<K, V>)[name] = value;
+      return message as H & { readonly [k in K]: V };
     },
   };
 }

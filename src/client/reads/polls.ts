@@ -283,11 +283,15 @@ export class QuorumPoller {
   }
 
   tick(nowMs: number): void {
-    const open = [...this.#rounds].flatMap((pollRound) => [...pollRound.open]);
-    for (const poll of open.concat(this.#waiting.all)) if (nowMs >= poll.untilMs) this.#leave(poll);
+    if (this.#waiting.size > 0) this.#expire(this.#waiting.all, nowMs);
+    for (const { open } of this.#rounds) this.#expire(open, nowMs);
     for (const pollRound of [...this.#rounds])
       if (nowMs >= pollRound.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
+  }
+
+  #expire(polls: Iterable<PendingQuorumPoll>, nowMs: number): void {
+    for (const poll of polls) if (nowMs >= poll.untilMs) this.#leave(poll);
   }
 
   close(): void {

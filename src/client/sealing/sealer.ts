@@ -176,9 +176,9 @@ export class Sealer {
    * @throws SealError
    */
   open(key: Uint8Array, value: Uint8Array): Uint8Array {
-    const ring = this.#ringOf(key);
-    const sealed = ring === undefined ? null : parseSealed(value);
-    if (sealed === null) return value;
+    // A plain value needs no look at the key files.
+    const sealed = parseSealed(value);
+    if (sealed === null || !this.covers(key)) return value;
     const { keyId, nonce, box } = sealed;
     const known = this.#openingKeys(key).filter(({ id }) => id === keyId);
     for (const { secret } of known) {
