@@ -20,6 +20,7 @@ import { sleepUnlessStopped, runningTargetNodes, type TargetNode } from '../atta
 import { runManInTheMiddle } from './man-in-the-middle.ts';
 import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-impersonation.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
+import { swapAnswers } from './swapped-answers.ts';
 
 /**
  * The interval between two forged messages on one link. The next constants are how long a node gets to close the link.
@@ -142,6 +143,15 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     by: 'outsider',
     hasMembers: true,
     act: runManInTheMiddle,
+  },
+  {
+    name: 'swapped-answers',
+    tries:
+      "an attacker on a client's path asks for another key under the nonces of its gets, with its own client key or the victim's, and hands over the genuine answers",
+    holds:
+      'a client accepts an answer only for the nonce, the query and the client that the node has signed (C5)',
+    by: 'outsider',
+    act: swapAnswers,
   },
   {
     name: 'replayed-frames',
