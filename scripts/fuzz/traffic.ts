@@ -51,6 +51,8 @@ export function planOf(protocol: ProtocolName, attacks: readonly string[] | null
     traitors: protocol === 'tangaroa' ? 1 : 0,
     attacks,
     stormMs: STORM_MS,
+    // The recording needs frames as they were sent, because the fuzzer makes its own changes.
+    without: ['bit-flips', 'replays', 'redirects', 'stolen-nonces', 'clock-stops'],
   });
   return {
     ...plan,

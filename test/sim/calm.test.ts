@@ -9,6 +9,7 @@ import { replaceVoters } from '../../scripts/sim/simulator/changes/next-node-cha
 import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../scripts/sim/simulator/run.ts';
+import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
 import { faultlessCluster, leaderOf, reconfigurationPlanWith } from './faultless-cluster.ts';
@@ -26,7 +27,8 @@ async function withSecondClient() {
   const client = clients.find(({ id }) => world.kindOf(id) === 'program')?.id as ClientId;
   const repliers = new Set<NodeId>();
   world.clients.receiveFor(client, {
-    receive: (from, { kind }) => kind === 'client-reply' && repliers.add(from),
+    received: (from, [, kind]) => kind === STATEMENT_CODE['client-reply'] && repliers.add(from),
+    closed: () => undefined,
   });
   const send = (to: readonly string[], first: number, bytes = 1): void => {
     const commands = [new Uint8Array(bytes)];

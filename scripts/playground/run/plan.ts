@@ -55,6 +55,7 @@ export function buildPlaygroundPlan(
     skewMs: 0,
     driftPpm: 0,
     clockJumps: false,
+    clockStops: false,
     diskFailures: false,
     crashInside: false,
     resigns: false,

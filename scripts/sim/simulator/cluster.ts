@@ -1,6 +1,6 @@
 /** A simulated cluster: keys, genesis, nodes, traitors, clients, and the checkers that observe everything. */
 import { toHex } from '../../../src/base/bytes.ts';
-import type { Random } from '../../../src/base/random.ts';
+import { Random } from '../../../src/base/random.ts';
 import type { ClientRecord, Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { ClientId, HashFunction, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
@@ -25,6 +25,7 @@ import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import type { SimContext, SimProtocol } from './protocol.ts';
 import { SimRaft } from './raft/raft.ts';
 import { VirtualTimeScheduler } from './scheduler.ts';
+import { FrameTamperer } from './tampering.ts';
 import { SimTangaroa } from './tangaroa.ts';
 import { SimTrace } from './trace.ts';
 import { keyValueAndEtcdMachine } from './combined-machine.ts';
@@ -75,6 +76,7 @@ export class SimCluster implements SimClientEnvironment {
   readonly history: ConfigurationHistory;
   readonly context: WireContext;
   readonly network: SimNetwork;
+  readonly tamperer: FrameTamperer;
   readonly protocol: SimProtocol;
   /** All processes: those of nodes, and the twins of traitors. */
   readonly nodes: readonly SimNode[];
@@ -118,14 +120,24 @@ export class SimCluster implements SimClientEnvironment {
     };
     this.protocol = makeProtocol(this);
     const addresses = this.#addresses();
+    // Tampering has generators of its own, so that it shifts no other random choice of a run.
+    const networkSeed = random.u32();
+    const tampering = new Random(~networkSeed);
+    this.tamperer = new FrameTamperer({
+      scheduler: this.scheduler,
+      random: tampering.fork(),
+      trace: this.trace,
+      rates: () => this.network.faults,
+    });
     this.network = new SimNetwork(addresses, {
       scheduler: this.scheduler,
-      random: random.fork(),
+      random: new Random(networkSeed),
+      tamperer: this.tamperer,
       reconnected: (a, b) => this.#reconnected(a, b),
     });
     this.protocol.adversary.join(this.network);
     this.nodes = addresses.map((address) => this.#makeNode(address));
-    this.clients = new SimClients(this);
+    this.clients = new SimClients(this, tampering.fork());
     this.history.onEpoch((configuration) => this.#install(configuration));
   }
 

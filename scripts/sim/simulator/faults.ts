@@ -1,6 +1,6 @@
 /** Injects the faults of the plan during the fault phase of a run (the "storm"), at times that the seed determines. */
 import type { Random } from '../../../src/base/random.ts';
-import type { ProcessAddress } from './network.ts';
+import { NO_NETWORK_FAULTS, type ProcessAddress } from './network.ts';
 import type { SimNode } from './node/node.ts';
 import type { SimCluster } from './cluster.ts';
 
@@ -12,6 +12,7 @@ export type FaultKind =
   | 'flaps'
   | 'isolations'
   | 'clock jumps'
+  | 'clock stops'
   | 'disk failures'
   | 'slow disks'
   | 'old disks'
@@ -51,6 +52,9 @@ export class FaultInjector {
     this.#injectPeriodically(plan.clockJumps, 4_000, 'clock jumps', () => {
       random.pick(nodes).skewMs += random.pick([-3_600_000, -500, 500, 8_000]);
     });
+    this.#injectPeriodically(plan.clockStops, 4_000, 'clock stops', () =>
+      random.pick(nodes).stopClock(random.pick([100, 1_000, 8_000])),
+    );
     this.#injectPeriodically(plan.diskFailures, 6_000, 'disk failures', () =>
       random.pick(nodes).failDisk(random.pick(['full', 'torn'])),
     );
@@ -214,13 +218,10 @@ export class FaultInjector {
 export function healAllFaults(world: SimCluster): void {
   const { healedDelayMsMax } = world.plan;
   world.network.faults = {
-    ...world.network.faults,
-    lossPerMille: 0,
+    ...NO_NETWORK_FAULTS,
     // A slow network delays every frame, so that no election succeeds through a few lucky fast frames.
     delayMsMin: Math.max(1, Math.floor(healedDelayMsMax / 2) - 10),
     delayMsMax: healedDelayMsMax,
-    tailPerMille: 0,
-    duplicatePerMille: 0,
   };
   world.network.partition(new Set());
   for (const node of world.nodes) {

@@ -1,5 +1,6 @@
 /** The optional features that a seed may turn on for its run. `npm run sim -- --list` lists them. */
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
+import type { NetworkFaults } from './network.ts';
 import type { SimPlan } from './plan.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 
@@ -26,6 +27,7 @@ function flag(
     | 'allHear'
     | 'slowDisks'
     | 'clockJumps'
+    | 'clockStops'
     | 'diskFailures'
     | 'crashInside'
     | 'resigns'
@@ -52,12 +54,13 @@ function amount(
 }
 
 function ofNetwork(
-  name: 'lossPerMille' | 'duplicatePerMille' | 'tailPerMille',
+  name: Exclude<keyof NetworkFaults, 'delayMsMin' | 'delayMsMax'>,
   what: string,
+  protocol: ProtocolName | null = null,
 ): SimFeature {
   return {
     what,
-    protocol: null,
+    protocol,
     isOn: ({ network }) => network[name] > 0,
     off: (plan) => ({ ...plan, network: { ...plan.network, [name]: 0 } }),
   };
@@ -130,6 +133,11 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   crashes: flag('crashes', 'one node or all nodes crash; writes that were not synced are lost'),
   'crash-inside': flag('crashInside', 'crashes happen exactly during a write or a send'),
   'clock-jumps': flag('clockJumps', 'wall clocks jump by up to an hour'),
+  'clock-stops': flag(
+    'clockStops',
+    "a node's wall clock and timers stop for up to 8 s",
+    'tangaroa',
+  ),
   'disk-failures': flag(
     'diskFailures',
     'the disk is full, or a write fails half-way; the whole batch is there afterwards, or none of it',
@@ -140,6 +148,22 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   loss: ofNetwork('lossPerMille', 'frames are lost'),
   duplicates: ofNetwork('duplicatePerMille', 'frames arrive twice, each after a delay of its own'),
   tails: ofNetwork('tailPerMille', 'a few frames take up to ten times the longest delay'),
+  'bit-flips': ofNetwork(
+    'flipEveryMs',
+    'the network flips a bit of a frame, and of most of its copies',
+    'tangaroa',
+  ),
+  replays: ofNetwork('replayEveryMs', 'frames arrive again, up to 10 s later', 'tangaroa'),
+  redirects: ofNetwork(
+    'redirectEveryMs',
+    "frames also arrive at other nodes or clients, or over another sender's link",
+    'tangaroa',
+  ),
+  'stolen-nonces': ofNetwork(
+    'nonceReusePerMille',
+    "a faulty client asks under the nonce of a library's read, with its own key or the victim's, and the victim gets the answers",
+    'tangaroa',
+  ),
   'slow-for-good': {
     protocol: 'tangaroa',
     what: 'the network stays slow after the storm, and only doubled timeouts are long enough for it',

@@ -1,20 +1,28 @@
 /**
- * Links that lose, delay, duplicate and reorder frames, and partitions of any shape. A process listens at an address:
- * its node's name, or that of a twin, which is a second process with the same name and key.
+ * Links that lose, delay, duplicate, reorder and tamper with frames, and partitions of any shape. A process listens at
+ * an address: its node's name, or that of a twin, which is a second process with the same name and key.
  */
 import type { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { Links } from '../../../src/replica/ports.ts';
 import { isSnapshotFrame } from '../../../src/wire/snapshot.ts';
 import type { VirtualTimeScheduler } from './scheduler.ts';
+import {
+  NO_TAMPERING,
+  type DeliverFrame,
+  type FrameTamperer,
+  type TamperingRates,
+} from './tampering.ts';
 
-export interface NetworkFaults {
+export interface NetworkFaults extends TamperingRates {
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
   readonly delayMsMin: number;
   readonly delayMsMax: number;
   /** How many of a thousand frames take up to ten times the longest delay. */
   readonly tailPerMille: number;
+  /** For how many of a thousand reads a faulty client asks first, under the same nonce (`adversary/nonce-thief.ts`). */
+  readonly nonceReusePerMille: number;
 }
 
 export const NO_NETWORK_FAULTS: NetworkFaults = {
@@ -23,6 +31,8 @@ export const NO_NETWORK_FAULTS: NetworkFaults = {
   delayMsMin: 1,
   delayMsMax: 3,
   tailPerMille: 0,
+  nonceReusePerMille: 0,
+  ...NO_TAMPERING,
 };
 
 /** A frame between two nodes, or between a node and a client. */
@@ -52,6 +62,7 @@ export function nodeIdOfAddress(address: ProcessAddress): NodeId {
 export interface SimNetworkDeps {
   readonly scheduler: VirtualTimeScheduler;
   readonly random: Random;
+  readonly tamperer: Pick<FrameTamperer, 'pass'>;
   /** Called when frames can pass between two addresses again in both directions. */
   readonly reconnected: (a: ProcessAddress, b: ProcessAddress) => void;
 }
@@ -163,21 +174,25 @@ export class SimNetwork {
     if (heldMs === Infinity) return true;
     const copies = this.#chance(this.faults.duplicatePerMille) ? 2 : 1;
     const sender = nodeIdOfAddress(from);
-    const arrive = (): void => {
-      if (!this.#isCut(from, to)) this.#deliver(sender, to, frame);
+    const arrive = (arrived: Uint8Array): void => {
+      if (!this.#isCut(from, to)) this.#deliver(sender, to, arrived);
     };
     for (let i = 0; i < copies; i++) this.carry({ from, to, frame }, arrive, heldMs);
     return true;
   }
 
-  /** Calls `arrive` when the frame arrives. */
-  carry(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, arrive: () => void, heldMs = 0): void {
-    const { scheduler } = this.#deps;
+  /** Calls `arrive` when the frame arrives, and for each frame that the network inserts into this link. */
+  carry(
+    frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>,
+    arrive: DeliverFrame,
+    heldMs = 0,
+  ): void {
+    const { scheduler, tamperer } = this.#deps;
     const drawnMs = heldMs + this.delayMs() + (this.lagMs.get(`${frame.from}>${frame.to}`) ?? 0);
     const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
     const { nowMs: sentMs } = scheduler;
     this.watch?.({ ...frame, sentMs, arrivesMs: sentMs + delayMs });
-    scheduler.after(delayMs, arrive);
+    scheduler.after(delayMs, () => tamperer.pass(frame, frame.frame, arrive));
   }
 
   /**

@@ -48,10 +48,11 @@ export interface SimPlan {
   /** The longest sync in milliseconds, and whether single disks are slow for a while. */
   readonly syncMsMax: number;
   readonly slowDisks: boolean;
-  /** How far the nodes' wall clocks differ, how fast they drift, and whether they jump. */
+  /** How far the nodes' wall clocks differ, how fast they drift, and whether they jump or stop. */
   readonly skewMs: number;
   readonly driftPpm: number;
   readonly clockJumps: boolean;
+  readonly clockStops: boolean;
   /** Whether writes sometimes fail, after which the node stops and is started again. */
   readonly diskFailures: boolean;
   /** Whether nodes also crash during a write or a send, and not only between events. */

@@ -96,6 +96,9 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const { sizes, storms, thinksMsMax, catalogue, toleratedFaults, hasFaultyClients, hasBackoff } =
     SIM_SETTINGS_BY_PROTOCOL[fixed.protocol];
   const isRaft = fixed.protocol === 'raft';
+  // Plain Raft signs nothing, and so needs a network that changes nothing.
+  const tamperEveryMs = (fault: string): number =>
+    !isRaft && maybe(fault) ? of(`interval of ${fault}`).between(2_000, 12_000) : 0;
   // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
   // sets `nodes`.
   const nodes = fixed.nodes ?? Math.max(of('nodes').pick(sizes), 3 * (fixed.traitors ?? 0) + 1);
@@ -128,6 +131,10 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
         ? of('delays').between(20, 200)
         : of('delays').between(1, 20),
       tailPerMille: maybe('tails') ? of('late frames').between(1, 50) : 0,
+      flipEveryMs: tamperEveryMs('bit-flips'),
+      replayEveryMs: tamperEveryMs('replays'),
+      redirectEveryMs: tamperEveryMs('redirects'),
+      nonceReusePerMille: !isRaft && maybe('stolen-nonces') ? of('thefts').between(100, 500) : 0,
     },
     healedDelayMsMax,
     crashes: maybe('crashes'),
@@ -143,6 +150,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     skewMs: of('skew').pick([0, 10, 2_000, 20_000]),
     driftPpm: of('drift').pick([0, 0, 200, 20_000]),
     clockJumps: maybe('clock-jumps', RARELY),
+    clockStops: !isRaft && maybe('clock-stops', RARELY),
     diskFailures: maybe('disk-failures', RARELY),
     crashInside: maybe('crash-inside'),
     resigns: maybe('resignations'),

@@ -209,7 +209,7 @@ function resultOf(
   return {
     seed,
     plan,
-    faults: Object.fromEntries(faults),
+    faults: Object.fromEntries([...faults, ...world.tamperer.exercised]),
     attacks: Object.fromEntries([...world.protocol.adversary.exercised, ...clients.exercised]),
     answered: clients.honest.reduce((sum, client) => sum + client.answered, answered),
     terms,

@@ -140,6 +140,7 @@ export class FaultyClient {
     const { isHonest, cluster, requests } = this.#deps;
     if (message.kind === 'succession') return void cluster.follow([message.body]);
     if (message.kind !== 'client-reply' || !isHonest(from)) return;
+    if (message.signed.statement.client !== this.id || message.signed.signer !== from) return;
     if (cluster.verifier.reply(message).type === 'verified') requests.replied(from, message);
   }
 }

@@ -44,6 +44,8 @@ export const CHECKER_DESCRIPTIONS = {
   linearizable:
     "for each key, the clients' history has a linear order that agrees with real time and with every answer",
   'exactly once': 'an acknowledged increment was applied once, an unanswered one at most once',
+  outcomes:
+    'a write of the client library that ends with the outcome `not-applied` is never applied',
   sessions: 'a reply belongs to the request that was executed under its sequence numbers',
   'local reads': 'local reads of one node are monotonic while its process runs',
   receipts: 'every receipt that a client gets proves its request to a third party (R3)',
@@ -53,7 +55,8 @@ export const CHECKER_DESCRIPTIONS = {
     'each response to an etcd client shows the state at the revision in its header, and is no staler than guaranteed; no write is executed twice',
   'etcd watches': 'a watch receives each event once, in order',
   'etcd leases': 'no lease expires early, and every lease eventually expires',
-  links: 'no honest node closes its link to an honest node or client',
+  links:
+    'no honest node closes its link to an honest node or client, unless the network has just forged a frame on it',
   running: 'no honest node stops, except after a disk failure',
   calm: 'with --calm: a cluster without a faulty node holds no election, and no entry or query stalls a node, whatever clients and administrators do',
   censorship:

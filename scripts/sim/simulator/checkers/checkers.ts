@@ -7,6 +7,7 @@ import type { InvariantChecker } from './checker.ts';
 import { QuorumReadChecker } from './quorum-reads.ts';
 import { LocalReadChecker } from './local-reads.ts';
 import { LinearizabilityChecker } from './linearizability.ts';
+import { WriteOutcomeChecker } from './outcomes.ts';
 import { EqualStateChecker } from './state.ts';
 
 type ProtocolSpecificEvent = 'received' | 'decided' | 'polled';
@@ -22,6 +23,7 @@ export class CheckerSet<M, S> {
   readonly requests: LinearizabilityChecker = new LinearizabilityChecker();
   readonly localReads: LocalReadChecker = new LocalReadChecker();
   readonly countedReads: QuorumReadChecker = new QuorumReadChecker();
+  readonly outcomes: WriteOutcomeChecker = new WriteOutcomeChecker();
   readonly #all: InvariantChecker<M, S>[];
   #firstViolation: { readonly error: unknown } | null = null;
 
@@ -33,6 +35,7 @@ export class CheckerSet<M, S> {
       this.localReads,
       this.countedReads,
       this.requests,
+      this.outcomes,
     ];
   }
 

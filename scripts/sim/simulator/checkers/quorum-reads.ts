@@ -1,7 +1,9 @@
 /**
  * C5, C8: checks each quorum read of the client library, and the honest voters' replies to it, against
- * `specification/read-rules.ts`. Also checks that a false reply cannot make a read wait.
+ * `specification/read-rules.ts`. Also checks that a false reply cannot make a read wait, and that no read rests on a
+ * reply to another client.
  */
+import { toHex } from '../../../../src/base/bytes.ts';
 import type { QuorumReadAnswers } from '../../../../src/client/ports.ts';
 import type { Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { ReadRequest, ReadReply } from '../../../../src/consensus/model/message.ts';
@@ -25,6 +27,8 @@ export class QuorumReadChecker implements InvariantChecker {
   #reads = 0;
   /** The highest index that any honest node has stored. The genesis has index 1. */
   #highest = 1;
+  /** The signatures of the replies that `answeredThief` has recorded. */
+  readonly #foreign = new Set<string>();
 
   get tallies(): Readonly<Record<string, number>> {
     return { 'reads without the log': this.#reads };
@@ -49,8 +53,19 @@ export class QuorumReadChecker implements InvariantChecker {
       );
   }
 
+  /** Called with an honest node's reply to a client that has stolen another client's nonce. */
+  answeredThief({ signed }: Pick<ReadReply, 'signed'>): void {
+    this.#foreign.add(toHex(signed.signature));
+  }
+
   served({ since, ...answers }: QuorumReadAnswers, cluster: QuorumReadCheckerDeps): void {
     this.#reads++;
+    for (const { signed } of [...answers.lowest, ...answers.counted])
+      if (this.#foreign.size > 0 && this.#foreign.has(toHex(signed.signature)))
+        throw new InvariantViolation(
+          this.name,
+          `C5: A client counts only answers to its own read. But it counted what ${signed.signer} answered another client under the nonce ${signed.statement.nonce}`,
+        );
     const [heard, counted] = [answers.lowest.map(answerOf), answers.counted.map(answerOf)];
     const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;
     const { voters } = cluster.history.configurationOf(epoch);

@@ -312,6 +312,7 @@ export class SimClient implements HonestSimClient {
 
   #replied(from: NodeId, message: NormalizedReply): void {
     const { statement } = message.signed;
+    if (statement.client !== this.id) return;
     const isHonest = this.#deps.isHonest(from);
     // Do not check early replies against the log: a prepared entry may never commit, and another entry may then execute
     // the request.

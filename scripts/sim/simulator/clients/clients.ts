@@ -1,17 +1,19 @@
 /** The clients of a simulated cluster, and their connections to the nodes. */
+import type { Random } from '../../../../src/base/random.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import type { Configuration } from '../../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { RefusalCode } from '../../../../src/consensus/model/message.ts';
+import type { NodeToClientMessage, RefusalCode } from '../../../../src/consensus/model/message.ts';
 import { decodeNodeToClientMessage } from '../../../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../../../src/wire/request.ts';
 import { testSecretKey } from '../fake-ed25519.ts';
 import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { SimAdministrator } from '../changes/administrator.ts';
 import { FaultyClient } from '../adversary/faulty-client.ts';
+import { NonceThief } from '../adversary/nonce-thief.ts';
 import type { SimClientKind } from './client-keys.ts';
 import type { HonestSimClient } from './client.ts';
-import type { SimClientEnvironment } from './environment.ts';
+import type { SimClientEndpoint, SimClientEnvironment } from './environment.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
 import { randomWorkloadProfile } from './workload.ts';
@@ -39,9 +41,15 @@ export class SimClients {
   /** The clients whose handshake with a node is in progress. */
   readonly #connecting = new Set<ClientId>();
   #areActive = false;
-  readonly #receivers = new Map<ClientId, Pick<HonestSimClient, 'receive'>>();
+  /** The clients that use the client library, or that a test plays. */
+  readonly #endpoints = new Map<ClientId, SimClientEndpoint>();
+  readonly #thief: NonceThief;
+  /** The frames that a node sent just after the network had forged one of the client. */
+  readonly #provoked = new WeakSet<Uint8Array>();
+  /** Numbers the reads of all simple clients, so that no two have the same nonce. */
+  #reads = 0;
 
-  constructor(world: SimClientEnvironment) {
+  constructor(world: SimClientEnvironment, thiefRandom: Random) {
     this.#world = world;
     const ids = world.genesis.configuration.clients.map(({ id }) => id);
     const ofKind = (kind: SimClientKind): readonly ClientId[] =>
@@ -54,6 +62,12 @@ export class SimClients {
     this.faulty = ofKind('faulty').map((id) =>
       this.#makeFaultyClient(id, world.random.pick(this.honest).id),
     );
+    this.#thief = new NonceThief({
+      world,
+      random: thiefRandom,
+      accomplices: ofKind('faulty'),
+      toNode: (client, node, frame) => this.#toNode(client, node, frame),
+    });
     this.administrator = this.#makeAdministrator();
     world.history.onEpoch((configuration) => this.#startGuests(configuration));
   }
@@ -92,7 +106,7 @@ export class SimClients {
 
   get exercised(): ReadonlyMap<string, number> {
     const sums = new Map<string, number>();
-    for (const { exercised } of this.faulty)
+    for (const { exercised } of [...this.faulty, this.#thief])
       for (const [name, count] of exercised) sums.set(name, (sums.get(name) ?? 0) + count);
     return sums;
   }
@@ -114,7 +128,6 @@ export class SimClients {
     const sign = world.protocol.makeClientSigner(id);
     const random = world.random.fork();
     const cluster = new ClientEpochTracker(world);
-    let reads = 0;
     const client: HonestSimClient = world.makeClient(id, {
       scheduler: world.scheduler,
       random,
@@ -131,7 +144,7 @@ export class SimClients {
       reconnect: (node) => this.#reconnect(id, node, cluster, (proofs) => client.follow(proofs)),
       mayRefuse: (code) => this.#mayRefuse(id, code),
       checkers: world.checkers,
-      makeRead: (query, nonce = (++reads).toString(16).padStart(32, '0')) => {
+      makeRead: (query, nonce = (++this.#reads).toString(16).padStart(32, '0')) => {
         const statement = { kind: 'read', client: id, nonce, queryDigest: digest(query) } as const;
         return { kind: 'read', statement, signature: sign(statement), query };
       },
@@ -233,45 +246,69 @@ export class SimClients {
   }
 
   send(client: ClientId, to: NodeId, frame: Uint8Array): void {
-    const world = this.#world;
     if (this.#lost(to, client)) return;
-    world.network.carry({ from: client, to, frame }, () => {
-      if (this.#isClosed(to, client)) return;
-      for (const node of world.nodes) if (node.id === to) node.clientFrame(client, frame);
-    });
+    const heldMs = this.#endpoints.has(client) ? this.#thief.overhear(client, to, frame) : 0;
+    const arrive = (arrived: Uint8Array): void => this.#toNode(client, to, arrived);
+    this.#world.network.carry({ from: client, to, frame }, arrive, heldMs);
   }
 
-  /** Routes all replies for `client` to `receiver`. The genesis must list that client. */
-  receiveFor(client: ClientId, receiver: Pick<HonestSimClient, 'receive'>): void {
-    this.#receivers.set(client, receiver);
+  #toNode(client: ClientId, to: NodeId, frame: Uint8Array): void {
+    if (this.#isClosed(to, client)) return;
+    for (const node of this.#world.nodes) if (node.id === to) node.clientFrame(client, frame);
+  }
+
+  /** Routes all frames for `client` to `endpoint`. The genesis must list that client. */
+  receiveFor(client: ClientId, endpoint: SimClientEndpoint): void {
+    this.#endpoints.set(client, endpoint);
   }
 
   /** Delivers a node's frame to a client. */
   answer(from: NodeId, client: ClientId, frame: Uint8Array): void {
-    const world = this.#world;
+    const { network, tamperer } = this.#world;
     if (this.#lost(from, client)) return;
-    world.network.carry({ from, to: client, frame }, () => {
-      const decoded = decodeNodeToClientMessage(frame, world.context);
-      if (!decoded.ok && world.isHonest(from))
-        throw new Error(`${from} sent a client a malformed frame: ${decoded.reason}`);
-      // Drop a frame for an unknown client. It may be listed in an epoch that only traitors have entered so far.
-      if (!decoded.ok || world.history.client(client) === null) return;
-      if (world.kindOf(client) === 'administrator')
-        return this.administrator?.receive(from, client, decoded.value);
-      const receiver = this.#receivers.get(client);
-      if (receiver !== undefined) return receiver.receive(from, decoded.value);
-      for (const each of [...this.honest, ...this.faulty])
-        if (each.id === client) each.receive(from, decoded.value);
-    });
+    if (tamperer.hasMisled({ from: client, to: from })) this.#provoked.add(frame);
+    network.carry({ from, to: client, frame }, (arrived) => this.#toClient(from, client, arrived));
+  }
+
+  #toClient(from: NodeId, client: ClientId, frame: Uint8Array): void {
+    const world = this.#world;
+    const isForged = world.tamperer.isForged(frame);
+    const isFromHonest = world.isHonest(from) && !isForged;
+    const decoded = decodeNodeToClientMessage(frame, world.context);
+    if (!decoded.ok && isFromHonest)
+      throw new Error(`${from} sent a client a malformed frame: ${decoded.reason}`);
+    const endpoint = this.#endpoints.get(client);
+    if (endpoint !== undefined) return endpoint.received(from, frame);
+    // Drop a frame for an unknown client. It may be listed in an epoch that only traitors have entered so far.
+    if (!decoded.ok || world.history.client(client) === null) return;
+    const message = decoded.value;
+    // The simple clients hold a refusal against its node, which would be wrong if the network caused it.
+    if (message.kind === 'refusal' && (isForged || this.#provoked.has(frame))) return;
+    if (message.kind === 'read-reply') {
+      const victim = this.#thief.victimOf(client, message);
+      if (victim !== null && isFromHonest) world.checkers.countedReads.answeredThief(message);
+      if (victim !== null) this.#toClient(from, victim, frame);
+    }
+    this.#toSimpleClients(from, client, message);
+  }
+
+  #toSimpleClients(from: NodeId, client: ClientId, message: NodeToClientMessage): void {
+    if (this.#world.kindOf(client) === 'administrator')
+      return this.administrator?.receive(from, client, message);
+    for (const each of [...this.honest, ...this.faulty])
+      if (each.id === client) each.receive(from, message);
   }
 
   /**
-   * L2: a node closes its connection to a faulty client. Frames in flight are lost, and the connection stays closed for
-   * a while.
+   * L2: a node closes its connection to a client. The client library learns so after the node's last frames, and dials
+   * again. For other clients, frames in flight are lost, and the connection stays closed for a while.
    */
   close(node: NodeId, client: ClientId): void {
-    const untilMs = this.#world.scheduler.nowMs + RECONNECT_MS;
-    this.#closed.set(`${node} ${client}`, untilMs);
+    const { scheduler, network } = this.#world;
+    const endpoint = this.#endpoints.get(client);
+    if (endpoint === undefined)
+      this.#closed.set(`${node} ${client}`, scheduler.nowMs + RECONNECT_MS);
+    else scheduler.after(network.faults.delayMsMax, () => endpoint.closed(node));
   }
 
   #isClosed(node: NodeId, client: ClientId): boolean {

@@ -6,6 +6,13 @@ import type { SimNode } from '../node/node.ts';
 import type { SimClientKind } from './client-keys.ts';
 import type { HonestSimClient, SimClientDeps } from './client.ts';
 
+/** The client's end of its connections to the nodes. */
+export interface SimClientEndpoint {
+  received(from: NodeId, frame: Uint8Array): void;
+  /** L2: the node has closed the connection. */
+  closed(by: NodeId): void;
+}
+
 export interface SimClientEnvironment extends SimNodeEnvironment {
   readonly checkers: CommonCheckerSet;
   readonly nodes: readonly SimNode[];
@@ -14,7 +21,7 @@ export interface SimClientEnvironment extends SimNodeEnvironment {
   readonly makeClient: (id: ClientId, deps: SimClientDeps) => HonestSimClient;
   readonly clients: {
     send(client: ClientId, to: NodeId, frame: Uint8Array): void;
-    receiveFor(client: ClientId, receiver: Pick<HonestSimClient, 'receive'>): void;
+    receiveFor(client: ClientId, endpoint: SimClientEndpoint): void;
   };
   node(id: NodeId): SimNode;
   kindOf(client: ClientId): SimClientKind;

@@ -2,6 +2,7 @@
  * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
  * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9).
  */
+import { utf8 } from '../../../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import { TangaroaError } from '../../../../src/client/errors.ts';
 import { verifyReceipt } from '../../../../src/client/receipt-proof.ts';
@@ -43,7 +44,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
     this.id = id;
     this.#world = world;
     this.#counters = counters;
-    this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(world);
+    this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(id, world);
   }
 
   get idle(): boolean {
@@ -88,7 +89,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
   }
 
   async #call(library: TangaroaClient): Promise<void> {
-    const { random, plan } = this.#world;
+    const { random, plan, checkers } = this.#world;
     if (this.#watchWorkload !== null && random.chance(1, 2)) {
       await this.#watchWorkload.call(library, TIMEOUT_MS);
       this.answered++;
@@ -102,7 +103,11 @@ export class LibraryWorkloadClient implements HonestSimClient {
     try {
       const answer = await (isRead
         ? library.get(key, options)
-        : library.increment(key, 1n, options));
+        : checkers.outcomes.track(
+            this.id,
+            { type: 'increment', key: utf8(key), by: 1n },
+            library.increment(key, 1n, options),
+          ));
       check(typeof answer.value === 'bigint' ? answer.value : 0n);
       if (answer.receipt !== undefined) this.#verify(answer.receipt);
       this.answered++;

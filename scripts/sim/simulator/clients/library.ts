@@ -4,17 +4,19 @@
 import { TangaroaClient } from '../../../../src/client/client.ts';
 import type { ClientClock, Connection, ConnectionEvents } from '../../../../src/client/ports.ts';
 import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { NodeToClientMessage } from '../../../../src/consensus/model/message.ts';
 import { HandshakeAcceptor } from '../../../../src/crypto/acceptor.ts';
-import { decodeClientMessage, encodeNodeToClientMessage } from '../../../../src/wire/client.ts';
+import { decodeClientMessage } from '../../../../src/wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../../src/wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import type { DeliverFrame, DirectedLink } from '../tampering.ts';
 import type { SimClientEnvironment } from './environment.ts';
 
-/** The delay of each handshake frame. These frames arrive in order, and none is lost. */
+/** The delay of each handshake frame. These frames arrive in order, and none is lost, but the network may tamper with them. */
 const HANDSHAKE_MS = 2;
 
-export function simulatedClientClock(world: SimClientEnvironment): ClientClock {
+export function simulatedClientClock(
+  world: Pick<SimClientEnvironment, 'scheduler' | 'wallMs'>,
+): ClientClock {
   const { scheduler } = world;
   return {
     monotonicMs: () => scheduler.nowMs,
@@ -36,12 +38,14 @@ export function simulatedClientClock(world: SimClientEnvironment): ClientClock {
 export function openClientInSimulator(id: ClientId, world: SimClientEnvironment): TangaroaClient {
   const { genesis, random, context } = world;
   /** The newest connection to each node that has accepted one. */
-  const links = new Map<NodeId, ConnectionEvents>();
+  const links = new Map<NodeId, { events: ConnectionEvents; close: (reason: string) => void }>();
   world.clients.receiveFor(id, {
-    receive: (from: NodeId, message: NodeToClientMessage) =>
-      links.get(from)?.received(encodeNodeToClientMessage(message, context.digest)),
+    received: (from, frame) => links.get(from)?.events.received(frame),
+    closed: (by) => links.get(by)?.close('closed by the node'),
   });
   const soon = (run: () => void): void => world.scheduler.after(HANDSHAKE_MS, run);
+  const carry = (link: DirectedLink, frame: Uint8Array, deliver: DeliverFrame): void =>
+    soon(() => world.tamperer.pass(link, frame, deliver));
   const send = (to: NodeId, frame: Uint8Array): void => {
     const sent = decodeClientMessage(frame, context);
     if (sent.ok && sent.value.kind === 'read') world.checkers.countedReads.asked(sent.value);
@@ -57,7 +61,7 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
     const close = (reason: string): void => {
       if (isOver) return;
       isOver = true;
-      if (links.get(node) === events) links.delete(node);
+      if (links.get(node)?.events === events) links.delete(node);
       soon(() => events.closed(reason));
     };
     const acceptor =
@@ -72,11 +76,16 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
     const handshake = (bytes: Uint8Array): void => {
       if (isOver || acceptor === null) return;
       const frame = decodeHandshake(bytes, acceptor.takesEpochs ? context : null);
-      if (!frame.ok) throw new Error(frame.reason);
+      if (isAccepted || !frame.ok) {
+        if (!isAccepted && !world.tamperer.hasMisled({ from: id, to: node }))
+          throw new Error(`${id} sent ${node} a malformed handshake frame`);
+        return close('an unexpected handshake frame');
+      }
       const step = acceptor.receive(frame.value);
-      for (const next of step.frames) soon(() => events.received(encodeHandshake(next)));
+      for (const next of step.frames)
+        carry({ from: node, to: id }, encodeHandshake(next), (arrived) => events.received(arrived));
       isAccepted = step.type === 'accepted';
-      if (isAccepted) links.set(node, events);
+      if (isAccepted) links.set(node, { events, close });
       if (step.type === 'rejected') close(step.reject.reason);
     };
     if (acceptor === null) close('nobody listens');
@@ -87,7 +96,7 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
       send: (frame) => {
         if (world.node(node).epochs !== epochs) close('the node stopped');
         else if (isAccepted) send(node, frame);
-        else soon(() => handshake(frame));
+        else carry({ from: id, to: node }, frame, handshake);
       },
       close: () => close('closed'),
     };

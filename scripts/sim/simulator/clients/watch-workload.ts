@@ -1,7 +1,9 @@
 /** A workload for the client library that puts, reads and watches values, some of which expire (C9, X1). */
+import { utf8 } from '../../../../src/base/bytes.ts';
 import type { GetAnswer } from '../../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import { TangaroaError } from '../../../../src/client/errors.ts';
+import type { ClientId } from '../../../../src/consensus/model/ids.ts';
 import { WATCHED_KEYS, type ReadValueChecker } from '../checkers/read-values.ts';
 import type { SimClientEnvironment } from './environment.ts';
 
@@ -9,12 +11,14 @@ import type { SimClientEnvironment } from './environment.ts';
 const TTLS_MS = [50, 400, 3_000];
 
 export class WatchWorkload {
+  readonly #id: ClientId;
   readonly #world: SimClientEnvironment;
   readonly #shown: ReadValueChecker;
   readonly #lastAnswers = new Map<string, GetAnswer>();
   #values = 0;
 
-  constructor(world: SimClientEnvironment) {
+  constructor(id: ClientId, world: SimClientEnvironment) {
+    this.#id = id;
     this.#world = world;
     this.#shown = world.checkers.requests.shown;
   }
@@ -53,19 +57,27 @@ export class WatchWorkload {
 
   /** Makes a random delete, get or put. */
   async call(library: TangaroaClient, timeoutMs: number): Promise<void> {
-    const { random, plan } = this.#world;
+    const { random, plan, checkers } = this.#world;
     const key = random.pick(WATCHED_KEYS);
     switch (random.below(4)) {
-      case 0:
-        await library.delete(key, { timeoutMs });
+      case 0: {
+        const command = { type: 'delete', key: utf8(key) } as const;
+        await checkers.outcomes.track(this.#id, command, library.delete(key, { timeoutMs }));
         return;
+      }
       case 1: {
         const check = this.#shown.reads(key);
         return check(await library.get(key, { timeoutMs }));
       }
       default: {
         const lasting = plan.expiry ? { ttlMs: random.pick(TTLS_MS) } : {};
-        await library.put(key, `value ${++this.#values}`, { timeoutMs, ...lasting });
+        const value = utf8(`value ${++this.#values}`);
+        const call = library.put(key, value, { timeoutMs, ...lasting });
+        await checkers.outcomes.track(
+          this.#id,
+          { type: 'put', key: utf8(key), value, ...lasting },
+          call,
+        );
       }
     }
   }

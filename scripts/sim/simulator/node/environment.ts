@@ -4,6 +4,7 @@ import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/id
 import type { RawMachine } from '../../../../src/machine/raw.ts';
 import type { SimNetwork, ProcessAddress } from '../network.ts';
 import type { SimContext, SimProtocol } from '../protocol.ts';
+import type { FrameTamperer } from '../tampering.ts';
 
 export interface SimPeer {
   readonly id: NodeId;
@@ -19,6 +20,7 @@ export interface SimNodeEnvironment extends SimContext {
   makeMachine(): RawMachine;
   readonly protocol: SimProtocol;
   readonly network: SimNetwork;
+  readonly tamperer: FrameTamperer;
   readonly nodes: readonly SimPeer[];
   /** Terms in which a leader was elected. */
   readonly elections: Set<number>;

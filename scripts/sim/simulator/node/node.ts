@@ -61,6 +61,8 @@ export class SimNode {
    */
   #isHalted = false;
   #isOldCopy = false;
+  /** When the node's clock stopped; null while it runs. */
+  #clockStoppedMs: number | null = null;
   /** This node's wall clock minus the true time, and the clock's drift in parts per million. */
   skewMs = 0;
   driftPpm = 0;
@@ -280,6 +282,20 @@ export class SimNode {
     this.#interruption.plan(count, act);
   }
 
+  /** Stops the node's wall clock and its periodic timers. Afterwards the clock is late by `forMs`. */
+  stopClock(forMs: number): void {
+    if (this.#clockStoppedMs !== null) return;
+    const { scheduler } = this.#world;
+    this.trace(`its clock stops for ${forMs} ms`);
+    this.#clockStoppedMs = scheduler.nowMs;
+    this.missesTicks = true;
+    scheduler.after(forMs, () => {
+      if (this.#clockStoppedMs !== null) this.skewMs -= forMs;
+      this.#clockStoppedMs = null;
+      this.missesTicks = false;
+    });
+  }
+
   /** Every write fails from now on. */
   failDisk(failure: DiskFailure): void {
     if (this.up) this.#directory.log.failure = failure;
@@ -296,6 +312,7 @@ export class SimNode {
     this.syncMsMax = this.#world.plan.syncMsMax;
     this.skewMs = 0;
     this.driftPpm = 0;
+    this.#clockStoppedMs = null;
     this.missesTicks = false;
   }
 
@@ -345,19 +362,22 @@ export class SimNode {
   }
 
   #skewNow(): number {
-    return this.skewMs + Math.round((this.#world.scheduler.nowMs * this.driftPpm) / 1_000_000);
+    const { nowMs } = this.#world.scheduler;
+    const runMs = this.#clockStoppedMs ?? nowMs;
+    return this.skewMs + Math.round((runMs * this.driftPpm) / 1_000_000) - (nowMs - runMs);
   }
 
   /**
    * L2: closes the link to a peer. Doing so to an honest peer is a violation, unless this node does not yet know the
-   * peer's newest key or epoch, which it would learn by reconnecting.
+   * peer's newest key or epoch, which it would learn by reconnecting, or the network has forged a frame of the peer.
    */
   #closesPeer(peer: NodeId, reason: string): void {
     this.trace(`closes its link to ${peer}: ${reason}`);
     if (
       this.#watch.isWatched &&
       this.#world.isHonest(peer) &&
-      this.#process?.hasProven(peer) === true
+      this.#process?.hasProven(peer) === true &&
+      !this.#wasMisledAbout(peer)
     ) {
       const text = `${this.id} closed its link to honest ${peer}: ${reason}`;
       this.#failure ??= new InvariantViolation('links', text);
@@ -368,9 +388,17 @@ export class SimNode {
 
   #closesClient(client: ClientId, reason: string): void {
     const text = `${this.id} closed its link to honest client ${client}: ${reason}`;
-    if (this.#watch.isWatched && this.#world.isHonestClient(client))
+    if (
+      this.#watch.isWatched &&
+      this.#world.isHonestClient(client) &&
+      !this.#wasMisledAbout(client)
+    )
       this.#failure ??= new InvariantViolation('links', text);
     this.#world.closeClient(this.id, client);
+  }
+
+  #wasMisledAbout(sender: NodeId | ClientId): boolean {
+    return this.#world.tamperer.hasMisled({ from: sender, to: this.address });
   }
 
   #reports(level: string, report: NodeLogLine): void {
