@@ -1,5 +1,6 @@
 /** All targets. A target records traffic, listens or writes files only when it gets its first input. */
 import type { FuzzTarget } from './target.ts';
+import { clientTarget } from './targets/client.ts';
 import { clusterTarget } from './targets/cluster.ts';
 import { etcdMachineTarget } from './targets/etcd.ts';
 import { FRAME_TARGETS } from './targets/frames.ts';
@@ -17,6 +18,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   stateRecordsTarget,
   hostTarget('tangaroa'),
   hostTarget('raft'),
+  clientTarget,
   acceptedLinksTarget,
   grpcFramesTarget,
   clusterTarget,
@@ -25,7 +27,6 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
 /** Released names of former targets, whose inputs the tests of `npm test` now feed. */
 export const TESTS_OF_FORMER_TARGETS: Readonly<Record<string, string>> = {
   arguments: 'test/wire/address',
-  client: 'test/client/writes/tally',
   'dialed-links': 'test/network/node-links',
   'evidence-files': 'test/fuzz/text',
   genesis: 'test/fuzz/text',

@@ -23,7 +23,7 @@ export interface FuzzCluster {
   readonly stolenKeys: SigningKeys;
 }
 
-function makeGround(plan: SimPlan): FuzzCluster {
+export function makeFuzzCluster(plan: SimPlan): FuzzCluster {
   const { genesis, context } = new SimCluster(plan, new Random(1), NODE_RUNTIME);
   const { members, clients } = genesis.configuration;
   const secrets = new Map<string, Uint8Array>(members.map(({ id }, i) => [id, testSecretKey(i)]));
@@ -51,7 +51,7 @@ function makeGround(plan: SimPlan): FuzzCluster {
 const grounds = new Map<ProtocolName, FuzzCluster>();
 
 export function fuzzClusterOf(protocol: ProtocolName): FuzzCluster {
-  const ground = grounds.get(protocol) ?? makeGround(planOf(protocol, []));
+  const ground = grounds.get(protocol) ?? makeFuzzCluster(planOf(protocol, []));
   grounds.set(protocol, ground);
   return ground;
 }
@@ -70,7 +70,7 @@ export function otherClusterPlan(): SimPlan {
 let other: FuzzCluster | null = null;
 
 export function otherFuzzCluster(): FuzzCluster {
-  other ??= makeGround(otherClusterPlan());
+  other ??= makeFuzzCluster(otherClusterPlan());
   return other;
 }
 
