@@ -8,6 +8,7 @@ import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { randomSimPlan } from '../sim/simulator/random-plan.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../sim/simulator/protocol-profiles.ts';
+import { FEATURES_AFTER_RECORDED_SEEDS } from '../sim/simulator/features.ts';
 import { FaultInjector } from '../sim/simulator/faults.ts';
 import { nodeIdOfAddress } from '../sim/simulator/network.ts';
 import { NO_PLAN_OVERRIDES, type SimPlan } from '../sim/simulator/plan.ts';
@@ -51,8 +52,7 @@ export function planOf(protocol: ProtocolName, attacks: readonly string[] | null
     traitors: protocol === 'tangaroa' ? 1 : 0,
     attacks,
     stormMs: STORM_MS,
-    // The recording needs frames as they were sent, because the fuzzer makes its own changes.
-    without: ['bit-flips', 'replays', 'redirects', 'stolen-nonces', 'clock-stops'],
+    without: FEATURES_AFTER_RECORDED_SEEDS,
   });
   return {
     ...plan,

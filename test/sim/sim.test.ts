@@ -5,13 +5,15 @@
  */
 import { expect, test } from 'vitest';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
+import { FEATURES_AFTER_RECORDED_SEEDS } from '../../scripts/sim/simulator/features.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../scripts/sim/simulator/plan.ts';
 import { REGRESSIONS } from './regressions.ts';
 import { runSeed, SimFailure } from '../../scripts/sim/simulator/run.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 
 test.for(REGRESSIONS)('regression: seed $seed, $cause', async ({ seed, fixed }) => {
-  await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed });
+  const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed.without ?? [])];
+  await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed, without });
 });
 
 test('the same seed gives the same run of plain Raft', async () => {

@@ -110,6 +110,16 @@ function ofSnapshots(
 export const HEALED_NETWORK_DELAY_MS = 20;
 export const SLOW_NETWORK_DELAY_MS = 1_000;
 
+/** The features that no recorded seed had. A run keeps its recorded schedule if it leaves them out. */
+export const FEATURES_AFTER_RECORDED_SEEDS: readonly string[] = [
+  'drops',
+  'bit-flips',
+  'replays',
+  'redirects',
+  'stolen-nonces',
+  'clock-stops',
+];
+
 export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   partitions: flag(
     'partitions',
@@ -148,6 +158,11 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   loss: ofNetwork('lossPerMille', 'frames are lost'),
   duplicates: ofNetwork('duplicatePerMille', 'frames arrive twice, each after a delay of its own'),
   tails: ofNetwork('tailPerMille', 'a few frames take up to ten times the longest delay'),
+  drops: ofNetwork(
+    'dropEveryMs',
+    'frames of snapshots and handshakes vanish too, although their link stays up',
+    'tangaroa',
+  ),
   'bit-flips': ofNetwork(
     'flipEveryMs',
     'the network flips a bit of a frame, and of most of its copies',

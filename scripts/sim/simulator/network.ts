@@ -197,7 +197,7 @@ export class SimNetwork {
 
   /**
    * Decides at random whether a frame is lost. Snapshot frames are exempt: each checkpoint is sent only once per
-   * connection (K2), so, as over TCP, they are lost only when the link fails.
+   * connection (K2), so, as over TCP, only a failing link or an attacker (`tampering.ts`) loses them.
    */
   #loses(frame: Uint8Array): boolean {
     return !isSnapshotFrame(frame) && this.#chance(this.faults.lossPerMille);

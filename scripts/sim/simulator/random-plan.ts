@@ -131,6 +131,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
         ? of('delays').between(20, 200)
         : of('delays').between(1, 20),
       tailPerMille: maybe('tails') ? of('late frames').between(1, 50) : 0,
+      dropEveryMs: tamperEveryMs('drops'),
       flipEveryMs: tamperEveryMs('bit-flips'),
       replayEveryMs: tamperEveryMs('replays'),
       redirectEveryMs: tamperEveryMs('redirects'),

@@ -1,23 +1,24 @@
 /**
- * What the network can do to links without TLS, besides losing and delaying frames: it flips bits, replays old frames,
- * and delivers frames over other links.
+ * What an attacker on the path can do to links without TLS: it drops single frames, flips bits, replays old frames, and
+ * delivers frames over other links.
  *
  * A fixed probability per frame would hit heartbeats, and almost never a snapshot part or a handshake. So faults come at
  * a rate in time, for each _stream_: the frames of one kind on one link.
  */
 import type { Random } from '../../../src/base/random.ts';
-import { logUniform } from './calm/parameters.ts';
 import type { VirtualTimeScheduler } from './scheduler.ts';
 import type { SimTrace } from './trace.ts';
 
 /** The mean time between two faults of one stream; 0 if there are none. */
 export interface TamperingRates {
+  readonly dropEveryMs: number;
   readonly flipEveryMs: number;
   readonly replayEveryMs: number;
   readonly redirectEveryMs: number;
 }
 
 export const NO_TAMPERING: TamperingRates = {
+  dropEveryMs: 0,
   flipEveryMs: 0,
   replayEveryMs: 0,
   redirectEveryMs: 0,
@@ -49,7 +50,7 @@ export interface FrameTampererDeps {
 const HIT_ONCE_IN = 3;
 /** For so long, most copies of a damaged frame get the same damage. So several nodes refuse it for the same reason. */
 const SAME_DAMAGE_MS = 1_000;
-const REPLAY_DELAY_MS_MAX = 10_000;
+const REPLAY_DELAYS_MS = [1, 10, 100, 1_000, 10_000];
 /** How long a forged frame may wait in its receiver's queue. */
 const REACTION_MS_MAX = 1_000;
 
@@ -67,11 +68,11 @@ export class FrameTamperer {
     this.#deps = deps;
   }
 
-  /** Called when a frame reaches the end of a link. Delivers it, perhaps damaged, and may schedule copies. */
+  /** Called when a frame reaches the end of a link. Delivers, damages or drops it, and may schedule copies. */
   pass(link: DirectedLink, frame: Uint8Array, deliver: DeliverFrame): void {
     const { scheduler, random, rates } = this.#deps;
-    const { flipEveryMs, replayEveryMs, redirectEveryMs } = rates();
-    if (flipEveryMs + replayEveryMs + redirectEveryMs === 0) return deliver(frame);
+    const { dropEveryMs, flipEveryMs, replayEveryMs, redirectEveryMs } = rates();
+    if (dropEveryMs + flipEveryMs + replayEveryMs + redirectEveryMs === 0) return deliver(frame);
     const stream = this.#streamOf(link, frame, deliver);
     const idleMs = scheduler.nowMs - stream.lastFrameMs;
     stream.lastFrameMs = scheduler.nowMs;
@@ -79,6 +80,7 @@ export class FrameTamperer {
       everyMs > 0 && random.chance(Math.min(idleMs, everyMs / HIT_ONCE_IN), everyMs);
     if (isHit(replayEveryMs)) this.#replay(stream, frame);
     if (isHit(redirectEveryMs)) this.#redirect(stream, frame);
+    if (isHit(dropEveryMs)) return this.#note('dropped frames', `drops ${describe(stream)}`);
     const earlier = this.#damage.get(frame);
     if (earlier !== undefined && earlier.untilMs > scheduler.nowMs && random.chance(2, 3))
       this.#flip(stream, frame, earlier.bit);
@@ -118,7 +120,7 @@ export class FrameTamperer {
 
   #replay(stream: Stream, frame: Uint8Array): void {
     const { scheduler, random } = this.#deps;
-    const delayMs = logUniform(random, 1, REPLAY_DELAY_MS_MAX);
+    const delayMs = random.between(1, random.pick(REPLAY_DELAYS_MS));
     scheduler.after(delayMs, () => {
       this.#note('replayed frames', `replays ${describe(stream)} after ${delayMs} ms`);
       stream.deliver(frame);

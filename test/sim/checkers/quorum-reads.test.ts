@@ -52,6 +52,18 @@ test('an honest voter shows no state after the end of its epoch, a traitor may',
   expect(broken([answer('n1', 0, 5), answer('n4', 0, 5)], lowest)).toBe('C5 (end)');
 });
 
+test('a read rests on no answer that a node gave to another client', () => {
+  const [own, foreign] = ['n1', 'n2'].map((voter, at) => {
+    const { signed } = answer(voter, 1, 7);
+    return { signed: { ...signed, signature: Uint8Array.of(at) } };
+  });
+  const checker = new QuorumReadChecker();
+  const serve = () => checker.served({ since: 7, counted: [own!, foreign!], lowest: [] }, CLUSTER);
+  expect(serve).not.toThrow();
+  checker.answeredThief(foreign!);
+  expect(serve).toThrow('it counted what n2 answered another client');
+});
+
 test('a reader waits for an entry that an honest node has held, or for the next one', () => {
   const checker = new QuorumReadChecker();
   const entry = (index: number) => ({ type: 'entry', entry: { header: { index } } }) as StoreRecord;

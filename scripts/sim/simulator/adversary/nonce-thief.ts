@@ -1,9 +1,9 @@
 /**
  * A faulty client that sees the nonce of another client's read, and asks first under that nonce. Honest nodes then sign
- * genuine answers that carry the victim's nonce, but answer another query, or another client (C5).
+ * genuine answers that carry the victim's nonce, but answer another query, or another client (C12).
  *
- * With its own key, the thief needs the network to hand the answers to the victim. With the victim's key it does not,
- * because nodes send an answer to every process of a key.
+ * The thief signs with its own key, or with the victim's, as a second process of that key would. Either way, the network
+ * hands the answers to the victim.
  */
 import { equalBytes } from '../../../../src/base/bytes.ts';
 import type { Random } from '../../../../src/base/random.ts';

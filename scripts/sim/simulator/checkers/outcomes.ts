@@ -28,7 +28,7 @@ export class WriteOutcomeChecker implements InvariantChecker {
   /** Passes on the result of `call`, which writes `command`, and records its outcome. */
   async track<T>(client: ClientId, command: KeyValueCommand, call: Promise<T>): Promise<T> {
     const key = keyOf(client, encodeCommand(command));
-    const name = `a ${command.type} command of ${client.slice(0, 8)}`;
+    const name = `the same ${command.type} of ${client.slice(0, 8)}`;
     const calls = this.#calls.get(key) ?? { name, begun: 0, applied: 0, denials: [] };
     this.#calls.set(key, calls);
     calls.begun++;
@@ -60,11 +60,10 @@ export class WriteOutcomeChecker implements InvariantChecker {
   }
 
   #check({ name, begun, applied, denials }: Calls): void {
-    if (applied <= begun - denials.length) return;
-    const denied = denials.length === 0 ? '' : `, and ${denials.length} ended with not-applied: `;
+    if (denials.length === 0 || applied <= begun - denials.length) return;
     throw new InvariantViolation(
       this.name,
-      `${name} was applied ${applied} times, but had ${begun} calls${denied}${denials.at(-1) ?? ''}`,
+      `${name} was applied ${applied} times, but ${denials.length} of its ${begun} calls ended with not-applied: ${denials.at(-1)}`,
     );
   }
 }

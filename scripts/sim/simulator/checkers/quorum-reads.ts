@@ -64,7 +64,7 @@ export class QuorumReadChecker implements InvariantChecker {
       if (this.#foreign.size > 0 && this.#foreign.has(toHex(signed.signature)))
         throw new InvariantViolation(
           this.name,
-          `C5: A client counts only answers to its own read. But it counted what ${signed.signer} answered another client under the nonce ${signed.statement.nonce}`,
+          `C12: A client counts only answers to its own read. But it counted what ${signed.signer} answered another client under the nonce ${signed.statement.nonce}`,
         );
     const [heard, counted] = [answers.lowest.map(answerOf), answers.counted.map(answerOf)];
     const epoch = Math.max(...counted.map((answer) => answer.epoch)) as Epoch;

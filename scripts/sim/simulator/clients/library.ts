@@ -11,7 +11,7 @@ import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
 import type { DeliverFrame, DirectedLink } from '../tampering.ts';
 import type { SimClientEnvironment } from './environment.ts';
 
-/** The delay of each handshake frame. These frames arrive in order, and none is lost, but the network may tamper with them. */
+/** The delay of each handshake frame. These frames arrive in order, unless the network tampers with them. */
 const HANDSHAKE_MS = 2;
 
 export function simulatedClientClock(

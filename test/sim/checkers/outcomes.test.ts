@@ -1,0 +1,55 @@
+/** C3: tests the checker of outcomes with real writes, of which a faulty library says that they were not applied. */
+import { expect, test } from 'vitest';
+import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
+import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
+import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
+import { utf8 } from '../../../src/base/bytes.ts';
+import { Random } from '../../../src/base/random.ts';
+import { TangaroaError, type ErrorOutcome } from '../../../src/client/errors.ts';
+import { faultlessPlan } from '../faultless-cluster.ts';
+
+const INCREMENT = { type: 'increment', key: utf8('paid'), by: 1n } as const;
+const VIOLATION = 'was applied 2 times, but 1 of its 2 calls ended with not-applied';
+
+type Call = (increment: () => Promise<unknown>) => Promise<unknown>;
+
+function failure(outcome: ErrorOutcome): Promise<never> {
+  return Promise.reject(new TangaroaError('timeout', 'no answer', { outcome, retryable: true }));
+}
+
+/** Increments a counter, and then makes `call`. Rejects with the checker's violation. */
+async function afterOneIncrement(call: Call): Promise<void> {
+  const world = new SimCluster({ ...faultlessPlan(), programs: 1 }, new Random(1), NODE_RUNTIME);
+  for (const node of world.nodes) node.start();
+  const { clients } = world.genesis.configuration;
+  const { id } = clients.find((client) => world.kindOf(client.id) === 'program')!;
+  const library = openClientInSimulator(id, world);
+  const increment = (): Promise<unknown> => library.increment(INCREMENT.key);
+  const { outcomes } = world.checkers;
+  const calls = outcomes
+    .track(id, INCREMENT, increment())
+    .then(() => outcomes.track(id, INCREMENT, call(increment)))
+    .catch((error: unknown) => {
+      if (!(error instanceof TangaroaError)) throw error;
+    });
+  await Promise.all([calls, world.run(1_500)]);
+}
+
+/** Sends the write, and fails at once. */
+function givesUp(outcome: ErrorOutcome): Call {
+  return (increment) => Promise.race([increment(), failure(outcome)]);
+}
+
+test('a write that is applied after its call ended with not-applied is found', async () => {
+  await expect(afterOneIncrement(givesUp('not-applied'))).rejects.toThrow(VIOLATION);
+});
+
+test('a write that was applied before its call ended with not-applied is found', async () => {
+  const call: Call = (increment) => increment().then(() => failure('not-applied'));
+  await expect(afterOneIncrement(call)).rejects.toThrow(VIOLATION);
+});
+
+test('an unknown outcome allows the write, and not-applied is true of one that was never sent', async () => {
+  await expect(afterOneIncrement(givesUp('unknown'))).resolves.toBeUndefined();
+  await expect(afterOneIncrement(() => failure('not-applied'))).resolves.toBeUndefined();
+});
