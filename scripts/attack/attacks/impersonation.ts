@@ -149,7 +149,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     tries:
       "an attacker on a client's path asks for another key under the nonces of its gets, with its own client key or the victim's, and hands over the genuine answers",
     holds:
-      'a client accepts an answer only for the nonce, the query and the client that the node has signed (C5)',
+      'a client accepts an answer only for the nonce, the query and the client that the node has signed (C12)',
     by: 'outsider',
     act: swapAnswers,
   },

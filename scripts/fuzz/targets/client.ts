@@ -2,7 +2,7 @@
  * The client library among a network that sends anything, and one node that signs anything. The seed input has what
  * honest nodes answered a fixed series of calls. It also has their genuine answers to other questions under the same
  * nonces, and their refusals of damaged copies. Whatever the fuzzer makes of that, a call returns what it returned in
- * the recording, or fails with a true outcome (C3, C5).
+ * the recording, or fails with a true outcome (C3, C12).
  */
 import { toHex, utf8 } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
