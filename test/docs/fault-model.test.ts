@@ -1,10 +1,16 @@
-/** Tests that each guarantee names rules in titles of tests, and attacks of the lab, because a guarantee needs evidence. */
-import { readdirSync, readFileSync } from 'node:fs';
+/**
+ * Tests that each guarantee names rules in titles of tests, and attacks of the lab, because a guarantee needs evidence.
+ * Also tests that each power of an attacker has a fault, an attack or a test that exercises it.
+ */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { listAllAttacks } from '../../scripts/sim/simulator/adversary/random-plans.ts';
+import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
+import { SIM_SETTINGS_BY_PROTOCOL } from '../../scripts/sim/simulator/protocol-profiles.ts';
 import { RULES } from './rules.ts';
 
 const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
@@ -54,4 +60,47 @@ test('the page has the limits of the attack lab', () => {
     `within ${ATTACK_TOLERANCES.delaysForMs / 1_000} s if it delays everything`,
   );
   expect(text).toContain(`below ${peakBytesMax / 2 ** 20} MiB`);
+});
+
+const [, granted = ''] = /^## Who may do what\n(.*?)^\w/msu.exec(page) ?? [];
+const [, table = ''] =
+  /^## How each power is tested\n.*?^\| -[^\n]*\n(.*?)\n\n/msu.exec(page) ?? [];
+const namesIn = (cell = ''): readonly string[] => cell.match(/[\w/-]+/gu) ?? [];
+const powers = table.split('\n').map((row) => {
+  const [, who = '', power = '', ...cells] = row.split('|').map((cell) => cell.trim());
+  const [faults, attacks, tests] = [namesIn(cells[0]), namesIn(cells[1]), namesIn(cells[2])];
+  return { who, power, faults, attacks, tests };
+});
+
+test('the table of powers quotes all that "Who may do what" grants, in order', () => {
+  let unread = granted.replaceAll('**', '').replaceAll(/\s+/gu, ' ');
+  let unquoted = '';
+  for (const { power } of powers) {
+    expect(unread).toContain(power);
+    unquoted += `${unread.slice(0, unread.indexOf(power))}…`;
+    unread = unread.slice(unread.indexOf(power) + power.length);
+  }
+  // If this text changes, give each new power a row. What remains here must grant nothing.
+  expect(`${unquoted}${unread}`.split(' - ').map((line) => line.trim())).toEqual([
+    '',
+    'At most `f = floor((n-1)/3)` voters …: 1 of 4, 2 of 7. They …, and …. A node is faulty once it breaks a rule, whether by …, … or …. ….',
+    'Honest nodes, …, …, and have a … or ….',
+    'The network may …, …, …, … and … messages, and …. For progress, ….',
+    'Clocks may … or …. For progress, those of honest nodes ….',
+    'Clients …, and strangers …, also ….',
+  ]);
+});
+
+test.each(powers)('$who: "$power" is exercised', ({ faults, attacks, tests }) => {
+  const { catalogue } = SIM_SETTINGS_BY_PROTOCOL.tangaroa;
+  const simulated = [
+    ...Object.keys(SIM_FEATURES).filter((name) => SIM_FEATURES[name]?.protocol !== 'raft'),
+    ...listAllAttacks(catalogue).map(({ name }) => name),
+  ];
+  for (const name of faults) expect(simulated).toContain(name);
+  for (const name of attacks) expect(LAB_ATTACKS.map((attack) => attack.name)).toContain(name);
+  for (const name of tests)
+    expect(existsSync(path.join(REPO_ROOT, `test/${name}.test.ts`)), name).toBe(true);
+  // An attack of the lab alone is not enough, because the lab is too slow to run after every change.
+  expect(faults.length + tests.length).toBeGreaterThan(0);
 });
