@@ -158,10 +158,10 @@ test('a leader whose clock has stopped reads no later time, and is replaced', as
     stepped: (node, { wallMs }) => node === leader.id && shown.add(wallMs),
   });
   const stoppedAtMs = world.wallMs();
-  leader.stopClock(5_000);
+  leader.clock.stop(5_000);
   await world.run(scheduler.nowMs + 4_900);
   expect([...shown]).toEqual([stoppedAtMs]);
   expect(world.elections.size).toBe(2);
   await world.run(scheduler.nowMs + 200);
-  expect(leader.skewMs).toBe(-5_000);
+  expect(leader.clock.offsetMs).toBe(-5_000);
 });

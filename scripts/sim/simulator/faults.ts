@@ -50,10 +50,10 @@ export class FaultInjector {
     });
     this.#injectPeriodically(plan.isolations, 600, 'isolations', () => this.#isolate());
     this.#injectPeriodically(plan.clockJumps, 4_000, 'clock jumps', () => {
-      random.pick(nodes).skewMs += random.pick([-3_600_000, -500, 500, 8_000]);
+      random.pick(nodes).clock.skewMs += random.pick([-3_600_000, -500, 500, 8_000]);
     });
     this.#injectPeriodically(plan.clockStops, 4_000, 'clock stops', () =>
-      random.pick(nodes).stopClock(random.pick([100, 1_000, 8_000])),
+      random.pick(nodes).clock.stop(random.pick([100, 1_000, 8_000])),
     );
     this.#injectPeriodically(plan.diskFailures, 6_000, 'disk failures', () =>
       random.pick(nodes).failDisk(random.pick(['full', 'torn'])),

@@ -26,7 +26,7 @@ test('a client that asks a deposed leader reads the write of the next one', asyn
   expect(await finish(reader!.get('key'))).toMatchObject({ node: old.id, index });
 
   // The leader loses all frames of its peers, but neither its links nor CheckQuorum notify it.
-  old.missesTicks = true;
+  old.clock.missesTicks = true;
   const { network, nodes } = world;
   const links = new Map(nodes.map(({ address }) => [address, network.peersOf(address)]));
   network.peersOf = (address) => links.get(address)!;

@@ -17,6 +17,7 @@ import {
 } from '../checkers/checker.ts';
 import { SimDataDirectory } from './directory.ts';
 import type { DiskFailure } from './disk.ts';
+import { ClockFaults } from './clock-faults.ts';
 import { CrashPointTrigger } from './crash-point-trigger.ts';
 import type { SimNodeKeys } from './keys.ts';
 import { SimProcess } from './process.ts';
@@ -43,6 +44,7 @@ export class SimNode {
   readonly address: ProcessAddress;
   readonly isHonest: boolean;
   readonly keys: SimNodeKeys;
+  readonly clock: ClockFaults;
   /**
    * The epoch proofs that the node was installed with. Null until a configuration lists one of the node's keys; the
    * node cannot start before then.
@@ -61,13 +63,6 @@ export class SimNode {
    */
   #isHalted = false;
   #isOldCopy = false;
-  /** When the node's clock stopped; null while it runs. */
-  #clockStoppedMs: number | null = null;
-  /** This node's wall clock minus the true time, and the clock's drift in parts per million. */
-  skewMs = 0;
-  driftPpm = 0;
-  /** Whether the node's periodic timers are stalled, while it still handles frames. */
-  missesTicks = false;
   /** How many steps the node's cores have taken. A core's state only changes by a step. */
   steps = 0;
   syncMsMax: number;
@@ -94,8 +89,9 @@ export class SimNode {
     this.#makeDirectory = () =>
       new SimDataDirectory(scheduler, { syncMs, readTiming, digest: world.context.digest });
     this.#directory = this.#makeDirectory();
-    this.skewMs = draws.between(-plan.skewMs, plan.skewMs);
-    this.driftPpm = draws.between(-plan.driftPpm, plan.driftPpm);
+    this.clock = new ClockFaults(scheduler);
+    this.clock.skewMs = draws.between(-plan.skewMs, plan.skewMs);
+    this.clock.driftPpm = draws.between(-plan.driftPpm, plan.driftPpm);
     this.#status = initialCoreStatus(this.id);
   }
 
@@ -194,8 +190,8 @@ export class SimNode {
       // Do not check a node that runs on an old copy of its disk, because it is expected to lack records. Its messages
       // are still checked at their receivers.
       watch: { ...this.#watch, isWatched: this.#watch.isWatched && !this.#isOldCopy },
-      skewMs: () => this.#skewNow(),
-      missesTicks: () => this.missesTicks,
+      skewMs: () => this.clock.offsetMs,
+      missesTicks: () => this.clock.missesTicks,
       connected: (peer) => this.connected(peer),
       closesPeer: (peer, reason) => this.#closesPeer(peer, reason),
       closesClient: (client, reason) => this.#closesClient(client, reason),
@@ -282,20 +278,6 @@ export class SimNode {
     this.#interruption.plan(count, act);
   }
 
-  /** Stops the node's wall clock and its periodic timers. Afterwards the clock is late by `forMs`. */
-  stopClock(forMs: number): void {
-    if (this.#clockStoppedMs !== null) return;
-    const { scheduler } = this.#world;
-    this.trace(`its clock stops for ${forMs} ms`);
-    this.#clockStoppedMs = scheduler.nowMs;
-    this.missesTicks = true;
-    scheduler.after(forMs, () => {
-      if (this.#clockStoppedMs !== null) this.skewMs -= forMs;
-      this.#clockStoppedMs = null;
-      this.missesTicks = false;
-    });
-  }
-
   /** Every write fails from now on. */
   failDisk(failure: DiskFailure): void {
     if (this.up) this.#directory.log.failure = failure;
@@ -310,10 +292,7 @@ export class SimNode {
     this.#interruption.cancel();
     this.#directory.log.failure = null;
     this.syncMsMax = this.#world.plan.syncMsMax;
-    this.skewMs = 0;
-    this.driftPpm = 0;
-    this.#clockStoppedMs = null;
-    this.missesTicks = false;
+    this.clock.clear();
   }
 
   /**
@@ -359,12 +338,6 @@ export class SimNode {
     const status = this.#process?.poll() ?? null;
     if (status !== null) this.#status = status.core;
     return status;
-  }
-
-  #skewNow(): number {
-    const { nowMs } = this.#world.scheduler;
-    const runMs = this.#clockStoppedMs ?? nowMs;
-    return this.skewMs + Math.round((runMs * this.driftPpm) / 1_000_000) - (nowMs - runMs);
   }
 
   /**
