@@ -17,6 +17,7 @@ import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
 import {
   generateNextSigningKey,
+  linkKeyOf,
   publicKeysOf,
   completeKeyRotation,
   whyNodeRemoved,
@@ -37,7 +38,6 @@ import { NodeLinks } from '../network/node-links.ts';
 import { servePublicFiles } from '../network/public-files.ts';
 import type { NodeNetworkOptions } from './node-options.ts';
 import { measureThreadTimes } from '../platform/clock.ts';
-import type { NodeKeys } from '../storage/node-keys.ts';
 import { openNodeTlsIfIssued, openNodeTls, type NodeTlsOptions } from '../network/tls/node-tls.ts';
 import { parseListenAddress } from '../network/user-address.ts';
 
@@ -132,7 +132,7 @@ async function createLinks(
       randomBytes: secureRandomBytes,
       random: Math.random,
       lateTls: () => openNodeTlsIfIssued(...tlsArguments),
-      sign: (message) => deps.ed25519.sign(message, handshakeKeyOf(self, keys, epochs)),
+      sign: (message) => deps.ed25519.sign(message, linkKeyOf(self, keys, epochs)),
     },
   );
 }
@@ -241,14 +241,4 @@ async function startHost(host: ReplicaHost, stop: AbortSignal): Promise<void> {
     throw Object.assign(error, { code: 'ABORT_ERR' });
   }
   if (host.removed !== null) throw new RemovedError(host.removed);
-}
-
-/**
- * L1: the key for handshakes, which is the newest of the node's keys that any configuration lists. If only an earlier
- * configuration lists it, peers send the node nothing but the proof of its removal.
- */
-function handshakeKeyOf(self: NodeId, keys: NodeKeys, epochs: EpochHistory): Uint8Array {
-  const known = [...epochs.latestKeysOf(self), ...epochs.keysOf('peer', self)];
-  const listed = known.map((key) => keys.pairOf(key));
-  return (listed.find((pair) => pair !== null) ?? keys.present).secretKey;
 }

@@ -16,6 +16,7 @@ import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { STATUS_OPCODE } from '../../wire/report.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
 import type { CreateReplicaHostDeps } from '../create-host.ts';
+import { linkKeyOf } from '../membership.ts';
 
 interface CatchUpResponderDeps extends Pick<
   CreateReplicaHostDeps,
@@ -30,9 +31,10 @@ export function createCatchUpResponder(
   { self, keys }: Pick<NodeStorage, 'self' | 'keys'>,
   { machine, context, ed25519, links, knownEpochs, processStatus }: CatchUpResponderDeps,
 ): (from: ClientConnection, frame: Uint8Array) => void {
-  const { secretKey } = keys.present;
-  const signer = makeSigner({ self, secretKey, ...context }, { ed25519, encodeBody });
   return ({ client, connection }, frame) => {
+    // G4: the key may have been rotated since the node started.
+    const secretKey = linkKeyOf(self, keys, knownEpochs);
+    const signer = makeSigner({ self, secretKey, ...context }, { ed25519, encodeBody });
     const send = (answer: NodeToClientMessage): void =>
       void links.sendToClient(client, encodeNodeToClientMessage(answer, context.digest), [
         connection,
