@@ -4,7 +4,11 @@ import type { Socket } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { limits } from '../../src/base/limits.ts';
-import type { NodeId } from '../../src/consensus/model/ids.ts';
+import {
+  HANDSHAKE_REJECT_CODES,
+  type HandshakeFrame,
+} from '../../src/consensus/model/handshake.ts';
+import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { dialDelayMs } from '../../src/network/dialer.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { isLinkFrame } from '../../src/wire/link-frame.ts';
@@ -16,7 +20,12 @@ import {
   useNetworkFixture,
   type NetworkFixture,
 } from './harness.ts';
-import { CLIENT, SteppedClock } from '../../scripts/lib/fixtures/handshakes.ts';
+import {
+  CLIENT,
+  epochsAfter,
+  nextProof,
+  SteppedClock,
+} from '../../scripts/lib/fixtures/handshakes.ts';
 import { makeAcceptor } from './handshakes.ts';
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'] as [NodeId, NodeId, NodeId];
@@ -154,6 +163,36 @@ describe('L2: links between peers', () => {
     expect(new Set(received)).toEqual(new Set(['hello', 'answer']));
     const said = alpha.log.filter((line) => line.includes('does not have that node'));
     expect(said).toHaveLength(1);
+  });
+
+  const challenge = {
+    kind: 'challenge',
+    id: BETA,
+    nonce: '00'.repeat(32),
+    epoch: 99 as Epoch,
+  } as const;
+  it.each<[string, readonly HandshakeFrame[]]>([
+    ...HANDSHAKE_REJECT_CODES.map((code): [string, HandshakeFrame[]] => [
+      `Reject '${code}'`,
+      [{ kind: 'reject', code, reason: 'alpha was removed' }],
+    ]),
+    ['Turn', [{ kind: 'turn' }]],
+    ['Challenge and Epoch', [challenge, { kind: 'epoch', proof: nextProof(epochsAfter({})) }]],
+  ])('M1: after a forged %s, a node dials its peer again', async (_, forged) => {
+    let calls = 0;
+    await using beta = await atBeta((ws) => {
+      const [side, isForged] = [makeAcceptor(), calls++ === 0];
+      ws.on('message', (data: Buffer) => {
+        const frame = decodeHandshake(new Uint8Array(data));
+        if (!frame.ok) return;
+        for (const next of isForged ? forged : side.receive(frame.value).frames)
+          ws.send(encodeHandshake(next));
+      });
+    });
+    stage.knows('beta', beta.address);
+    const alpha = await stage.node('alpha');
+    await until(() => isUp(alpha, BETA));
+    expect(calls).toBe(2);
   });
 
   it("L1: frames right after a peer's proof are read, however large they are", async () => {
