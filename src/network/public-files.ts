@@ -1,5 +1,6 @@
 /** G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. */
 import { get, type IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { utf8 } from '../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
 import { formatEpochs, parseEpochs } from '../client/epochs.ts';
@@ -12,8 +13,12 @@ import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
 import { connectTo } from './connect.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
+import { describeDialError } from './web-socket.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
+
+/** A response header by which a node says that it would serve files, but has none for this path. */
+export const UNKNOWN_FINGERPRINT_HEADER = 'tangaroa-unknown-fingerprint';
 
 export interface PublicClusterFiles {
   readonly genesis: Genesis;
@@ -50,8 +55,12 @@ export function servePublicFiles(
 }
 
 /**
- * Downloads the files for a joining node or client, and checks them against the fingerprint. Returns the files, or an
- * error message. @throws network errors
+ * Downloads the files for a joining node or client, and checks them against the fingerprint. Returns the files, or why
+ * the node's answer is useless.
+ *
+ * If TLS fails, as at an HTTP proxy, it asks without. The fingerprint authenticates the files either way.
+ *
+ * @throws errors of the network, or of a proxy
  */
 export async function fetchPublicFiles(
   address: Address,
@@ -59,13 +68,42 @@ export async function fetchPublicFiles(
   signal: AbortSignal,
 ): Promise<PublicClusterFiles | string> {
   const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const createConnection = () => socket;
-    get({ ...address, path: `/${fingerprint}`, createConnection, signal }, resolve).on(
-      'error',
-      reject,
-    );
+  const secure = await request(socket, address, fingerprint, signal).catch((error: Error) => error);
+  if (!(secure instanceof Error)) return readFiles(secure, fingerprint);
+  signal.throwIfAborted();
+  const fail = (reason: string): never => {
+    throw new Error(`over TLS, ${describeDialError(secure)}; without TLS, ${reason}`);
+  };
+  const plain = await connectTo(address, { tls: null, signal })
+    .then((other) => request(other, address, fingerprint, signal))
+    .catch((error: Error) => fail(describeDialError(error)));
+  const { statusCode, headers } = plain;
+  if (statusCode === 200 || UNKNOWN_FINGERPRINT_HEADER in headers)
+    return readFiles(plain, fingerprint);
+  plain.destroy();
+  return fail(
+    statusCode === 426
+      ? 'the node serves no files: it accepts only TLS, or runs a release before 0.7.0'
+      : `a proxy or another server answers with HTTP status ${statusCode}`,
+  );
+}
+
+function request(
+  socket: Socket,
+  address: Address,
+  fingerprint: string,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const options = { ...address, path: `/${fingerprint}`, createConnection: () => socket, signal };
+    get(options, resolve).on('error', reject);
   });
+}
+
+async function readFiles(
+  response: IncomingMessage,
+  fingerprint: string,
+): Promise<PublicClusterFiles | string> {
   if (response.statusCode !== 200) {
     response.destroy();
     return 'does not know this fingerprint: it is mistyped, or belongs to another cluster, or this node is behind';

@@ -3,7 +3,7 @@
  * few bytes. Excess connections are refused before anything is allocated for them (L2).
  */
 import { once } from 'node:events';
-import { Server as HttpServer, type IncomingMessage } from 'node:http';
+import { Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket, type Server as TlsServer } from 'node:tls';
@@ -21,6 +21,7 @@ import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf, type Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames, type HandshakeFactory } from './handshakes.ts';
+import { UNKNOWN_FINGERPRINT_HEADER } from './public-files.ts';
 import { resolveListenHost } from './lookup.ts';
 import {
   channelBindingOf,
@@ -122,11 +123,7 @@ export class LinkServer {
     const options = { pauseOnConnect: true };
     this.#listener = new NetServer(options, (socket) => this.#accept(socket));
     this.#http = new HttpServer({ maxHeaderSize: limits.handshakeBytesMax });
-    this.#http.on('request', ({ socket, url = '' }, response) => {
-      const files = isTlsWithoutCertificates(socket) ? deps.filesFor?.(url.slice(1)) : null;
-      if (files) response.writeHead(200, { connection: 'close' }).end(files);
-      else response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
-    });
+    this.#http.on('request', (request, response) => this.#serveFiles(request, response));
     // The response headers carry this node's time, so that other nodes can compare clocks before they have a link.
     this.#upgrader.on('headers', (headers) => {
       headers.push(`Date: ${new Date().toUTCString()}`);
@@ -267,6 +264,16 @@ export class LinkServer {
     };
     const onEnd = (): void => void socket.destroy();
     socket.on('data', read).on('end', onEnd).resume();
+  }
+
+  /** G5: serves the public files over TLS, and also without if this node accepts plain links, as behind a proxy. */
+  #serveFiles({ socket, url = '' }: IncomingMessage, response: ServerResponse): void {
+    const { isEncrypted, tls, filesFor } = this.#deps;
+    const mayServe = isTlsWithoutCertificates(socket) || (!isEncrypted() && tls()?.plain !== false);
+    const files = mayServe ? filesFor?.(url.slice(1)) : undefined;
+    if (files) return void response.writeHead(200, { connection: 'close' }).end(files);
+    if (files === null) response.setHeader(UNKNOWN_FINGERPRINT_HEADER, '1');
+    response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
   }
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {

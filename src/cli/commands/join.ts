@@ -117,7 +117,7 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
     displayPath(directory, runtime.cwd),
   );
   const signal = AbortSignal.any([runtime.stop, AbortSignal.timeout(FETCH_MS)]);
-  const hint = 'try the address of another node, of release 0.4.0 or later';
+  const hint = 'check the argument of --from, or try the address of another node';
   const files = await fetchPublicFiles(target, expected, signal).catch((error: Error) => {
     if (runtime.stop.aborted) throw interruptedError(runtime.stop);
     const reason = signal.aborted ? 'no answer in time' : describeDialError(error);
