@@ -61,7 +61,11 @@ const WATCHED: ShapeCheck = (value) => {
   return problem && `${problem}; to watch many keys, pass { prefix }`;
 };
 
-const SUBMIT = { ...CALL, ignoreOldNodes: is.nullable(is.flag) };
+const SUBMIT = {
+  ...CALL,
+  ignoreOldNodes: is.nullable(is.flag),
+  ignoreUnreachable: is.nullable(is.flag),
+};
 const CHANGE = {
   edit: EDIT_ARGUMENT_CHECK,
   'options?': { ...SUBMIT, allowFaults: is.nullable(is.number) },

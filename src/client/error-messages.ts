@@ -2,7 +2,7 @@
  * Builds the client's errors. Each says what happened, what to do about it, and what is known about the operation's
  * effect.
  */
-import { formatHint, withHint, type Hint } from '../base/hint.ts';
+import { formatHint, hintOf, withHint, type Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
 import { formatList, sanitizeRemoteText, sanitize, stateDivergenceCauses } from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
@@ -16,9 +16,10 @@ import {
   type TangaroaErrorDetail,
 } from './errors.ts';
 
+const NOTHING_APPLIED = 'Nothing was applied';
 const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
   applied: 'It was applied.',
-  'not-applied': 'Nothing was applied.',
+  'not-applied': `${NOTHING_APPLIED}.`,
   unknown: 'It was sent, so it may have been applied: read before you try again.',
 };
 
@@ -29,7 +30,7 @@ export function clientError(
 ): TangaroaError {
   const { outcome = 'not-applied', retryable = false } = detail;
   const isSafe = outcome === 'not-applied' && retryable;
-  const effect = isSafe ? 'Nothing was applied; it is safe to try again.' : EFFECT[outcome];
+  const effect = isSafe ? `${NOTHING_APPLIED}; it is safe to try again.` : EFFECT[outcome];
   const text: Hint = (run) => `${formatHint(message, run)}. ${effect}`;
   const error = new TangaroaError(code, formatHint(text), { ...detail, outcome, retryable });
   return withHint(error, text);
@@ -65,6 +66,25 @@ export function supersededError(
     `${times === 1 ? 'once' : `${times} times`}: each new process voids the requests that its key has in flight. ` +
     'Give this program its own key, or give a reader key to the programs that only read';
   return clientError('timeout', message, { outcome, retryable: true });
+}
+
+/**
+ * G3: a query has failed with `error` after a change took effect in `epoch`. What `error` says about its effect is true
+ * only of that query. The outcome is `unknown` if the voters have yet to change.
+ */
+export function unconfirmedChangeError(
+  error: TangaroaError,
+  epoch: number,
+  outcome: 'applied' | 'unknown',
+): TangaroaError {
+  const { code, missing, cause } = error;
+  const state = outcome === 'applied' ? 'took effect' : 'began, and may still complete,';
+  const text: Hint = (run) => {
+    const [reason] = formatHint(hintOf(error), run).split(` ${NOTHING_APPLIED}`);
+    return `the change ${state} in epoch ${epoch}, but the nodes have not answered since: ${reason}`;
+  };
+  const detail = { outcome, retryable: false, missing, cause };
+  return withHint(new TangaroaError(code, formatHint(text), detail), text);
 }
 
 const REFUSAL_ERRORS = {

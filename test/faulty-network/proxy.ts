@@ -21,6 +21,8 @@ export class FaultyProxy implements AsyncDisposable {
   bytesPerSecond: number = Infinity;
   /** How many connections have arrived. */
   accepted = 0;
+  /** Whether a connection that begins with anything but an HTTP request gets status 400, as from nginx. */
+  isHttpOnly = false;
   /** The bytes that were forwarded to the target, and from it. */
   readonly bytes: { up: number; down: number } = { up: 0, down: 0 };
   readonly #server: Server = createServer({ allowHalfOpen: true }, (near) => this.#accept(near));
@@ -75,6 +77,12 @@ export class FaultyProxy implements AsyncDisposable {
             this.#connections.delete(connection);
         });
     if (far === null) return;
+    near.once('data', (first: Buffer) => {
+      if (!this.isHttpOnly || first.toString().startsWith('GET ')) return;
+      connection.isDropped = true;
+      far.destroy();
+      near.end('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n', () => near.destroy());
+    });
     this.#forward(connection, near, far, 'up');
     this.#forward(connection, far, near, 'down');
   }

@@ -17,13 +17,13 @@ import { editConfiguration, type Edit, type EditOptions } from './edit.ts';
 import { EPOCH_PROBE_COMMAND } from './epoch-probe.ts';
 import { findErasedKeyOwner } from './erased-keys.ts';
 import { TangaroaError } from '../errors.ts';
-import { clientError, commandNotExecutedError } from '../error-messages.ts';
+import { clientError, commandNotExecutedError, unconfirmedChangeError } from '../error-messages.ts';
 import { progressOfJoiningNodes, type Joining } from './joining.ts';
+import { requireWorkingLinks, type LinkCheckDeps } from './link-check.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
 import type { CallOptions } from '../ports.ts';
-import type { NodeQuerySender } from '../reads/local-reads.ts';
 import { requireFeatureSupport } from './release-check.ts';
 import {
   formatSignedChange,
@@ -50,6 +50,8 @@ export interface SubmitChangeOptions extends CallOptions {
    * lies. If the reports are true, those voters cannot take part until they are upgraded.
    */
   readonly ignoreOldNodes?: boolean | undefined;
+  /** Changes the encryption or a voter's address without first trying whether this client will still reach the nodes. */
+  readonly ignoreUnreachable?: boolean | undefined;
 }
 
 export type ChangeOptions = SubmitChangeOptions & EditOptions;
@@ -71,17 +73,13 @@ const ATTEMPTS = 8;
 const NOT_IN_FORCE = 'the change was sent and has not taken effect yet; it still may';
 const NOT_READY = 'the change continues in the background until all new voters are ready';
 
-export interface ReconfigurerDeps extends Pick<
-  ClientComponentDeps,
-  'identity' | 'links' | 'clock' | 'deadlines'
-> {
+export interface ReconfigurerDeps extends LinkCheckDeps, Pick<ClientComponentDeps, 'deadlines'> {
   readonly ed25519: Ed25519;
   readonly leader: LeaderTracker;
-  readonly reads: NodeQuerySender;
   readonly pipeline: RequestPipeline;
 }
 
-interface ChangeDeadline extends Pick<SubmitChangeOptions, 'signal' | 'ignoreOldNodes'> {
+interface ChangeDeadline extends Omit<SubmitChangeOptions, 'timeoutMs'> {
   readonly deadlineMs: number;
 }
 
@@ -262,6 +260,8 @@ export class Reconfigurer {
     const fault = identity.changeFault(change);
     if (fault !== null) throw clientError('forbidden', fault);
     await requireFeatureSupport(change.configuration, until, this.#deps);
+    if (until.ignoreUnreachable !== true)
+      await requireWorkingLinks(change.configuration, until, this.#deps);
     const { signal } = until;
     if (signal?.aborted === true)
       throw clientError('aborted', 'aborted before the change was sent', {
@@ -294,9 +294,20 @@ export class Reconfigurer {
   async *#steps(begun: Configuration, until: ChangeDeadline): AsyncGenerator<ChangeStep, void> {
     const { epoch, target } = begun;
     yield { type: 'epoch', epoch, target };
-    if (target !== null) yield* this.#join(begun, until);
-    const { epoch: last } = await this.newest(this.#remaining(until));
-    yield { type: 'done', epoch: last };
+    const { identity } = this.#deps;
+    try {
+      if (target !== null) yield* this.#join(begun, until);
+      // An administrator that has removed its own key cannot ask any more.
+      const isListed = identity.configuration.clients.some(({ id }) => id === identity.client.id);
+      if (isListed) await this.newest(this.#remaining(until));
+    } catch (error) {
+      if (!(error instanceof TangaroaError) || error.outcome !== 'not-applied') throw error;
+      const isOver = target === null || this.#outcomeOf(begun) === 'voting';
+      throw unconfirmedChangeError(error, epoch, isOver ? 'applied' : 'unknown');
+    }
+    if (target !== null && this.#outcomeOf(begun) === 'cancelled')
+      throw clientError('aborted', 'another change cancelled this one');
+    yield { type: 'done', epoch: identity.configuration.epoch };
   }
 
   async *#join(joint: Configuration, until: ChangeDeadline): AsyncGenerator<ChangeStep, void> {
@@ -321,8 +332,6 @@ export class Reconfigurer {
       }
       await this.#pause(until, NOT_READY);
     }
-    if (this.#outcomeOf(joint) === 'cancelled')
-      throw clientError('aborted', 'another change cancelled this one');
   }
 
   /**
@@ -355,8 +364,13 @@ export class Reconfigurer {
   }
 
   #until(options: SubmitChangeOptions): ChangeDeadline {
-    const { signal, ignoreOldNodes } = options;
-    return { signal, ignoreOldNodes, deadlineMs: this.#deps.deadlines.deadlineMs(options) };
+    const { signal, ignoreOldNodes, ignoreUnreachable } = options;
+    return {
+      signal,
+      ignoreOldNodes,
+      ignoreUnreachable,
+      deadlineMs: this.#deps.deadlines.deadlineMs(options),
+    };
   }
 
   /** The options for one of several operations that share a deadline. */

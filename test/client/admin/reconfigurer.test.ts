@@ -77,6 +77,40 @@ describe('a change', () => {
     expect(stage.present.target).toEqual(stage.present.voters);
   });
 
+  test('of an address is made while the other voters are a quorum, and otherwise only on demand', async () => {
+    const stage = new Stage();
+    const move = (id: string, ignoreUnreachable = false): Promise<void> => {
+      const edit = { type: 'move-member', id, address: `${id}.invalid:7101` } as const;
+      return stage.follow(stage.client.change(edit, { ignoreUnreachable }));
+    };
+    stage.cluster.node(4).stop();
+    const error = await stage.cluster.failureOf(move('n3'));
+    expect(error).toMatchObject({ code: 'unreachable', outcome: 'not-applied' });
+    expect(String(error)).toContain('n3 at n3.invalid:7101');
+    expect(stage.cluster.nodes.flatMap(({ changes }) => changes)).toEqual([]);
+    await stage.until(move('n4'));
+    await stage.until(move('n3', true));
+    expect(stage.present.epoch).toBe(2);
+  });
+
+  test('that is in force is never reported as not applied', async () => {
+    const stage = new Stage();
+    const steps = stage.client.change(ANNA);
+    await stage.until(steps.next());
+    stage.cluster.mute(1, 2, 3, 4);
+    const error = await stage.cluster.failureOf(steps.next());
+    expect(error).toMatchObject({ outcome: 'applied', retryable: false });
+    expect(String(error)).toContain('the change took effect in epoch 1');
+    expect(String(error)).not.toContain('Nothing was applied');
+  });
+
+  test('that removes its own author is done', async () => {
+    const stage = new Stage();
+    await stage.until(stage.follow(stage.client.change({ ...ANNA, role: 'admin' })));
+    await stage.until(stage.follow(stage.client.change({ type: 'remove-client', name: 'root' })));
+    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 2 });
+  });
+
   test('P1: is not sent if some nodes cannot read prefixes, and the error names these', async () => {
     const stage = new Stage();
     const [, second, third] = stage.cluster.nodes;
