@@ -188,6 +188,7 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
         'if (compareCertificateRanks(statement.baseRank, s.lock.rank) >= 0) return vote(s, from, message);',
         'if (compareCertificateRanks(statement.baseRank, s.genesis.rank) >= 0) return vote(s, from, message);',
       ],
+      ['compareCertificateRanks(baseRank, s.lock.rank) >= 0,', 'true,'],
     ],
   },
   {

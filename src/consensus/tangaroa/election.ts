@@ -3,6 +3,7 @@
  * at least as high as the voter's own certificate. The votes of a quorum form the vote bundle, which proves the
  * election (E4).
  */
+import { assert } from '../../base/assert.ts';
 import { electionBaseOf, compareBySigner, type ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';
 import type { NodeId } from '../model/ids.ts';
@@ -41,7 +42,7 @@ export function campaign(s: TangaroaState): boolean {
   };
   // E6: the term and the base are durable before anything is sent in the term.
   emitSendEffect(s, 'all', role.request, s.ticket);
-  countVote(s, s.deps.sign({ kind: 'vote', ...names }));
+  countVote(s, signVote(s, names));
   return true;
 }
 
@@ -95,10 +96,23 @@ function vote(s: TangaroaState, to: NodeId, { signed }: RequestVote): void {
   const key = electionBaseKey(signed.statement);
   // Signs a bounded number of Votes per term, because an honest candidate asks with at most n + 1 bases (E3).
   if (!s.votes.has(key) && s.votes.size > s.leaderOrder.length) return;
-  const kind = 'vote';
-  const answer = s.votes.get(key) ?? { kind, signed: s.deps.sign({ ...signed.statement, kind }) };
+  const answer = s.votes.get(key) ?? { kind: 'vote', signed: signVote(s, signed.statement) };
   s.votes.set(key, answer);
   emitSendEffect(s, to, answer, s.termTicket);
+}
+
+/** The only place that signs a Vote. A bug stops the node here, before it can elect a leader that lacks an entry. */
+export function signVote(
+  s: TangaroaState,
+  { epoch, term, baseRank, base }: Omit<VoteStatement, 'kind'>,
+): Signed<VoteStatement> {
+  assert(s.isVoter, 'G1: only a voter signs a Vote');
+  assert(epoch === s.epoch && term === s.term, 'E3: a voter votes only in its current term');
+  assert(
+    compareCertificateRanks(baseRank, s.lock.rank) >= 0,
+    'E3: a voter votes for no base below its own certificate',
+  );
+  return s.deps.sign({ kind: 'vote', epoch, term, baseRank, base });
 }
 
 /**

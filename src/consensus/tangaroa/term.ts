@@ -6,13 +6,19 @@ import type { Entry, VoteBundle } from '../model/entry.ts';
 import type { NodeId, Term } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/message.ts';
 import { faultsTolerated, highestValueOfQuorum } from '../model/quorum.ts';
-import type { Position, CertificateRank } from '../model/position.ts';
+import {
+  compareCertificateRanks,
+  samePosition,
+  type Position,
+  type CertificateRank,
+} from '../model/position.ts';
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import { isWithinPeerRateLimit, chargePeerRateLimit } from './peer-rate-limit.ts';
 import {
   dropUnneededEntries,
   TermState,
   oldestPendingSinceMs,
+  type PositionWrites,
   type TangaroaState,
 } from './state.ts';
 import { emitLogEffect, emitSendEffect, emitStoreEffect } from '../core-state.ts';
@@ -55,7 +61,16 @@ export function termProofsIn(message: PeerMessage): readonly TermProof[] {
       return [...certified(message.body.commit), ...bundlesIn(message.body.entries)];
     case 'proof':
       return [message.body.term, ...certified(message.body.commit)];
-    default:
+    case 'append-entries-response':
+    case 'evidence':
+    case 'fetch-entries':
+    case 'forward':
+    case 'forward-change':
+    case 'ready':
+    case 'silent':
+    case 'succession':
+    case 'transfer-leadership':
+    case 'vote':
       return [];
   }
 }
@@ -217,13 +232,35 @@ export function resendLastResponse(s: TangaroaState, to: NodeId | 'all'): void {
   if (response !== null) emitSendEffect(s, to, response, s.termTicket);
 }
 
+/** The only place that signs a Response. A bug stops the node here, before it can contradict itself. */
 export function signResponse(
-  { epoch, term, deps, history }: TangaroaState,
+  s: TangaroaState,
   accepted: Position,
   prepared: Position,
 ): AppendEntriesResponse {
+  const { epoch, term, acceptance, deps, history } = s;
+  assert(s.isVoter, 'G1: only a voter signs a Response');
+  assertNameable(s, accepted, acceptance.accepted);
+  assertNameable(s, prepared, acceptance.prepared);
+  assert(
+    prepared.index === 0 ||
+      compareCertificateRanks({ epoch, term, index: prepared.index }, s.best.rank) <= 0,
+    'N4: a voter names as prepared only what its certificate proves',
+  );
   const kind = 'append-entries-response';
   const statement = { kind, epoch, term, accepted, prepared } as const;
   history?.sign(statement);
   return { kind, signed: deps.sign(statement) };
+}
+
+function assertNameable(s: TangaroaState, position: Position, writes: PositionWrites): void {
+  if (position.index === 0) return;
+  assert(
+    writes.some((write) => write.ticket <= s.durable && samePosition(write.position, position)),
+    'N3: a Response names only positions that are durable',
+  );
+  assert(
+    position.index > s.acceptance.silentUpTo,
+    'V3: a voter that has switched chains names no index twice',
+  );
 }
