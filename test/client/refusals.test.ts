@@ -77,7 +77,7 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
     await clock.advance(forMs);
     reject(cluster, numbers, false);
     await cluster.until(cluster.client().put('a', '2'));
-    expect((await cluster.until(next)).value?.text()).toBe('2');
+    expect(await cluster.until(next)).toMatchObject({ value: { value: Uint8Array.of(0x32) } });
   });
 
   test('do not end a query that another node answers', async () => {

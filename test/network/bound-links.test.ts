@@ -9,7 +9,7 @@ import type { NodeId } from '../../src/consensus/model/ids.ts';
 
 test.each([true, false])('L7: a get on links that are encrypted: %s', async (encrypted) => {
   const [port] = await findFreePorts('127.0.0.1', 1);
-  const { cluster } = generateCluster(
+  const made = generateCluster(
     {
       protocol: 'tangaroa',
       name: 'bound',
@@ -20,7 +20,8 @@ test.each([true, false])('L7: a get on links that are encrypted: %s', async (enc
     },
     Date.now(),
   );
-  const { genesis, nodes, clients } = cluster;
+  if (!made.ok) throw new Error(made.reason);
+  const { genesis, nodes, clients } = made.cluster;
   const store = { genesis: formatGenesis(genesis.document), secretKey: nodes[0]!.secretKey };
   await using _node = await startNode({ store }, { log: () => undefined });
 

@@ -3,8 +3,7 @@ import { utf8 } from '../../base/bytes.ts';
 import type { LogIndex } from '../../consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../consensus/model/message.ts';
 import { makeSigner } from '../../crypto/sign.ts';
-import type { ClientConnection } from '../../replica/ports.ts';
-import type { Links } from '../../replica/ports.ts';
+import type { ClientConnection, Links } from '../../replica/ports.ts';
 import type { ProcessStatus } from '../../replica/replica-deps.ts';
 import { encodeBody } from '../../wire/body.ts';
 import {
