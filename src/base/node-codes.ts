@@ -1,7 +1,22 @@
 /**
- * The first bytes of commands and queries that the node handles itself. Codes below 16 belong to state machines. A code
- * is never reused. Nodes of earlier releases reject a query with an unknown code as invalid.
+ * The first byte of every command and query. They share one space of codes, and a code is never reused. A result begins
+ * with the code of its command, or with 0 for an error. Nodes of earlier releases reject an unknown code as invalid.
  */
+
+/** The key-value service. Its next free code is 9. */
+export const KEY_VALUE_OPCODES = {
+  put: 1,
+  get: 2,
+  delete: 3,
+  increment: 4,
+  scan: 5,
+  transaction: 6,
+} as const;
+
+/** Custom state machines. The etcd service is one, and its own codes follow this byte. */
+export const CUSTOM_MACHINE_OPCODES = { command: 7, query: 8 } as const;
+
+/** What the node handles itself. Codes below 16 belong to state machines. */
 export const NODE_OPCODES = {
   /** C2: returns the sequence numbers of the client's session. */
   session: 0x10,

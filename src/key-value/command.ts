@@ -16,6 +16,7 @@ import {
   type UnionCodecs,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { KEY_VALUE_OPCODES } from '../base/node-codes.ts';
 import { transactionList, type OrderRelation } from '../base/transaction.ts';
 import {
   rangeBoundCodec,
@@ -98,16 +99,6 @@ export interface TransactionCommand {
 
 export type KeyValueCommand = KeyValueOperation | ScanCommand | TransactionCommand;
 
-/** A code is never reused for another meaning. */
-export const COMMAND_CODE = {
-  put: 1,
-  get: 2,
-  delete: 3,
-  increment: 4,
-  scan: 5,
-  transaction: 6,
-} as const;
-
 const relation = oneOf<Relation>(['equal', 'not-equal', 'less', 'greater'], 'relation');
 
 const compare: Codec<TransactionCompare> = union(
@@ -134,7 +125,7 @@ const OPERATIONS: UnionCodecs<KeyValueOperation, 'type', KeyValueFormatVersion> 
 };
 
 const operations = transactionList(
-  union('type', COMMAND_CODE, OPERATIONS, 'unknown operation'),
+  union('type', KEY_VALUE_OPCODES, OPERATIONS, 'unknown operation'),
   'operations',
 );
 
@@ -158,7 +149,7 @@ const COMMANDS: UnionCodecs<KeyValueCommand, 'type', KeyValueFormatVersion> = {
 
 const command: Codec<KeyValueCommand, KeyValueFormatVersion> = union(
   'type',
-  COMMAND_CODE,
+  KEY_VALUE_OPCODES,
   COMMANDS,
   'unknown command',
 );

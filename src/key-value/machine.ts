@@ -1,4 +1,5 @@
 /** The key-value service, as a state machine with its own encoding. */
+import { KEY_VALUE_OPCODES } from '../base/node-codes.ts';
 import { limits } from '../base/limits.ts';
 import { findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { ByteWriter } from '../base/writer.ts';
@@ -16,7 +17,6 @@ import {
   type RawQueryContext,
 } from '../machine/raw.ts';
 import {
-  COMMAND_CODE,
   decodeCommand,
   type KeyValueCommand,
   type GetCommand,
@@ -55,7 +55,9 @@ function costOf(
       const operations = 1 + command.compares.length + longest;
       return { operations, reads: operations };
     }
-    default:
+    case 'put':
+    case 'delete':
+    case 'increment':
       return { operations: 1, reads: 0 };
   }
 }
@@ -81,7 +83,9 @@ function run(command: KeyValueCommand, context: RawContext, arena: ByteWriter): 
       return read(command, context);
     case 'transaction':
       return executeTransaction(command, new ItemStore(context, arena), context);
-    default:
+    case 'put':
+    case 'delete':
+    case 'increment':
       return executeOperation(command, new ItemStore(context, arena));
   }
 }
@@ -123,7 +127,7 @@ class KeyValueMachine implements RawMachine {
   }
 
   scanOf(command: Uint8Array): KeyRange | null {
-    if (command[0] !== COMMAND_CODE.scan) return null;
+    if (command[0] !== KEY_VALUE_OPCODES.scan) return null;
     const decoded = decodeCommand(command);
     return decoded.ok && decoded.value.type === 'scan' ? decoded.value : null;
   }

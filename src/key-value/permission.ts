@@ -32,7 +32,10 @@ function touchedBy(command: KeyValueCommand): readonly KeyRangeAccess[] {
         ...command.then.map(touchedByOne),
         ...command.else.map(touchedByOne),
       ];
-    default:
+    case 'put':
+    case 'get':
+    case 'delete':
+    case 'increment':
       return [touchedByOne(command)];
   }
 }
@@ -48,7 +51,9 @@ export function valuesWrittenBy(command: KeyValueCommand): readonly WrittenValue
       return [{ key: command.key, value: null }];
     case 'transaction':
       return [...command.then, ...command.else].flatMap(valuesWrittenBy);
-    default:
+    case 'get':
+    case 'delete':
+    case 'scan':
       return [];
   }
 }

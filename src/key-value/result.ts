@@ -13,9 +13,9 @@ import {
   type Codec,
   type UnionCodecs,
 } from '../base/codec.ts';
+import { KEY_VALUE_OPCODES } from '../base/node-codes.ts';
 import { limits } from '../base/limits.ts';
 import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from '../machine/error-result.ts';
-import { COMMAND_CODE } from './command.ts';
 import {
   rangeBoundCodec,
   expiringValueCodec,
@@ -78,7 +78,7 @@ const OPERATION_RESULTS: UnionCodecs<OperationResult, 'type'> = {
 };
 
 /** A result has the code of its command. */
-const RESULT_CODE = { error: ERROR_RESULT_TAG, ...COMMAND_CODE };
+const RESULT_CODE = { error: ERROR_RESULT_TAG, ...KEY_VALUE_OPCODES };
 
 const RESULTS: UnionCodecs<KeyValueResult, 'type'> = {
   ...OPERATION_RESULTS,

@@ -1,6 +1,6 @@
 /**
- * The encoding of commands, queries and results for custom state machines. The first byte is a type code, and codes
- * below 7 belong to the key-value service. Runs in a browser too.
+ * The encoding of commands, queries and results for custom state machines. The first byte is a type code
+ * (`base/node-codes.ts`). Runs in a browser too.
  */
 import { decode, DecodeError, type DecodeResult } from '../base/binary.ts';
 import { fromUtf8, utf8 } from '../base/bytes.ts';
@@ -15,6 +15,7 @@ import {
   type Codec,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { CUSTOM_MACHINE_OPCODES } from '../base/node-codes.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { ERROR_RESULT_TAG, errorResultCodec, type ErrorResult } from './error-result.ts';
 import type { SerializeFunction } from './raw.ts';
@@ -29,15 +30,13 @@ const body = restBytes(limits.requestBytesMax, 'body');
 
 export const CUSTOM_MACHINE_TAG_BYTES = 1;
 
-const CUSTOM_COMMAND_CODE = { command: 7, query: 8 } as const;
-
 export function isCustomMachineCommand([code]: Uint8Array): boolean {
-  return code === CUSTOM_COMMAND_CODE.command || code === CUSTOM_COMMAND_CODE.query;
+  return code === CUSTOM_MACHINE_OPCODES.command || code === CUSTOM_MACHINE_OPCODES.query;
 }
 
 const framed: Codec<CustomMachineCommand> = union(
   'type',
-  CUSTOM_COMMAND_CODE,
+  CUSTOM_MACHINE_OPCODES,
   {
     command: struct({ type: constant('command'), body }),
     query: struct({ type: constant('query'), body }),
@@ -72,7 +71,11 @@ const unboundedText: Codec<string> = mapCodec(bytes(limits.resultBytesMax), utf8
   return text;
 });
 
-const RESULT_CODE = { error: ERROR_RESULT_TAG, answer: 7, rejected: 8 } as const;
+const RESULT_CODE = {
+  error: ERROR_RESULT_TAG,
+  answer: CUSTOM_MACHINE_OPCODES.command,
+  rejected: CUSTOM_MACHINE_OPCODES.query,
+} as const;
 
 /**
  * Whether a result is a custom state machine's answer or rejection. False for errors, whose encoding all state machines

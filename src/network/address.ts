@@ -83,7 +83,7 @@ export function toListenError(address: string, cause: NodeJS.ErrnoException): Li
 }
 
 function describe(address: string, cause: NodeJS.ErrnoException): [ListenErrorCode, string] {
-  switch (cause.code) {
+  switch (cause.code ?? '') {
     case 'EADDRINUSE':
       return ['address-in-use', `${address} is taken by another process`];
     case 'EACCES':

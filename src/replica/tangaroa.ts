@@ -42,7 +42,19 @@ function isUseful(message: PeerMessage, term: Term): boolean {
     case 'entries':
     case 'forward':
       return true;
-    default:
+    case 'append-entries-response':
+    case 'evidence':
+    case 'fetch-entries':
+    case 'forward-change':
+    case 'proof':
+    case 'ready':
+    case 'request-vote':
+    case 'silent':
+    case 'succession':
+    case 'suspect':
+    case 'transfer-leadership':
+    case 'vote':
+    case 'vote-refusal':
       return false;
   }
 }

@@ -39,7 +39,8 @@ function operationOf(fields: JsonFieldReader): Operation {
       return { type, key, ...fields.expiry(), value: fields.valueOrFail() };
     case 'increment':
       return { type, key, by: fields.int64('by') ?? 1n };
-    default:
+    case 'get':
+    case 'delete':
       return { type, key };
   }
 }

@@ -40,11 +40,17 @@ function sealValue(sealer: Sealer, key: Uint8Array, value: Value): Value {
 }
 
 function sealOperation<O extends Machine.KeyValueOperation>(sealer: Sealer, operation: O): O {
-  if (operation.type === 'put')
-    return { ...operation, value: sealValue(sealer, operation.key, operation.value) };
-  // Throws if the key is sealed, because nodes cannot increment a sealed value.
-  if (operation.type === 'increment') sealValue(sealer, operation.key, operation.by);
-  return operation;
+  switch (operation.type) {
+    case 'put':
+      return { ...operation, value: sealValue(sealer, operation.key, operation.value) };
+    case 'increment':
+      // Throws if the key is sealed, because nodes cannot increment a sealed value.
+      sealValue(sealer, operation.key, operation.by);
+      return operation;
+    case 'get':
+    case 'delete':
+      return operation;
+  }
 }
 
 /**

@@ -94,7 +94,8 @@ function signaturesIn({ content }: Entry): number {
       return content.checkpoints.length;
     case 'term':
       return content.bundle.votes.length;
-    default:
+    case 'configuration':
+    case 'malformed':
       return 0;
   }
 }

@@ -148,7 +148,16 @@ export function asEtcdError(error: unknown): EtcdError | null {
     case 'aborted':
     case 'unreachable':
       return etcdError('timed-out');
-    default:
+    case 'diverged':
+    case 'incompatible':
+    case 'invalid-argument':
+    case 'no-expiry':
+    case 'no-receipt':
+    case 'not-sealed':
+    case 'sealed':
+    case 'sequence-reused':
+    case 'too-old':
+    case 'wrong-type':
       return new EtcdError('INTERNAL', `etcdserver: ${error.message}`);
   }
 }

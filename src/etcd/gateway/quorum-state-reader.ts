@@ -100,7 +100,9 @@ export class QuorumStateReader {
         const found = await this.poll(query, since, this.#notOlder(agreedRevisionCounters));
         return found === null ? this.#ordered(query) : { type: 'state', ...stateOf(found) };
       }
-      default:
+      case 'judge':
+      case 'lease':
+      case 'leases':
         return (
           (await this.poll(query, since, this.#notOlder(agreedSameStateAnswer))) ??
           this.#ordered(query)

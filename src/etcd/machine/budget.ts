@@ -40,7 +40,10 @@ export function chargeCommandBudget(
     case 'end':
     case 'sweep':
       return chargeReads(1, 1, context);
-    default:
+    case 'compact':
+    case 'grant':
+    case 'piece':
+    case 'renew':
       return context.budget.begin(1, 1);
   }
 }

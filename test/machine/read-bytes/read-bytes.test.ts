@@ -4,7 +4,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { ETCD_COMMAND_CODE } from '../../../src/etcd/machine/command.ts';
 import { ETCD_QUERY_CODE } from '../../../src/etcd/machine/query.ts';
-import { COMMAND_CODE } from '../../../src/key-value/command.ts';
+import { KEY_VALUE_OPCODES } from '../../../src/base/node-codes.ts';
 import { encodeBuiltInQuery } from '../../../src/machine/built-in-query.ts';
 import { CustomMachineStore } from '../../../src/machine/custom-store.ts';
 import type { EntryToExecute } from '../../../src/machine/machine.ts';
@@ -134,7 +134,7 @@ const typesOf = ({ rows }: Subject, isQuery?: boolean) =>
   new Set(rows.filter((row) => row.isQuery === (isQuery ?? row.isQuery)).map(({ type }) => type));
 
 test('the table has every command and query', () => {
-  expect(typesOf(KEY_VALUE)).toEqual(new Set(Object.keys(COMMAND_CODE)));
+  expect(typesOf(KEY_VALUE)).toEqual(new Set(Object.keys(KEY_VALUE_OPCODES)));
   expect(typesOf(ETCD, false)).toEqual(new Set(Object.keys(ETCD_COMMAND_CODE)));
   expect(typesOf(ETCD, true)).toEqual(new Set(Object.keys(ETCD_QUERY_CODE)));
   const internal = ['constructor', 'end', 'hasScans', 'closeScans'];
