@@ -1,0 +1,92 @@
+/** L1, M7: what the ends of a link compare. */
+import { FOLLOWER, LEADER, OTHER_FOLLOWER } from '../cluster.ts';
+import * as story from '../stories.ts';
+import type { Table } from './row.ts';
+
+const HANDSHAKE_FIELDS = [
+  'role',
+  'side',
+  'initiator',
+  'acceptor',
+  'initiatorNonce',
+  'acceptorNonce',
+  'epoch',
+] as const;
+
+const UNSIGNED_EPOCH = "earlier releases do not sign the acceptor's epoch (L5)";
+
+export const LINKS = {
+  'link-frame': [
+    {
+      exchanges: {
+        'an announcement': { story: story.announcement, to: FOLLOWER, content: 'announcement' },
+        FetchEntries: {
+          story: story.putPastFollower,
+          to: OTHER_FOLLOWER,
+          content: 'fetch-entries',
+          isLong: true,
+        },
+        Checkpoints: { story: story.snapshot, to: FOLLOWER, content: 'checkpoint', isLong: true },
+        'forwarded Checkpoints': {
+          story: story.snapshotPastLeader,
+          to: LEADER,
+          content: 'forward-checkpoints',
+          isLong: true,
+        },
+        'an offer': { story: story.download, to: FOLLOWER, content: 'offer', isLong: true },
+        'a request for headers': {
+          story: story.download,
+          to: OTHER_FOLLOWER,
+          content: 'want-headers',
+          isLong: true,
+        },
+        headers: { story: story.download, to: FOLLOWER, content: 'headers', isLong: true },
+        'a request for a part': {
+          story: story.download,
+          to: OTHER_FOLLOWER,
+          content: 'want-part',
+          isLong: true,
+        },
+        'a part': { story: story.download, to: FOLLOWER, content: 'part', isLong: true },
+      },
+      checked: ['addressee', 'addresseeNonce', 'contentDigest'],
+      free: { sequence: 'it need only be higher than the last (M7)' },
+    },
+  ],
+  'full-handshake': [
+    {
+      exchanges: {
+        'an Answer': { to: 'acceptor' },
+        'a Welcome': { to: 'initiator' },
+        'an Answer over TLS': { to: 'acceptor', hasTls: true },
+        'a Welcome over TLS': { to: 'initiator', hasTls: true },
+      },
+      checked: [...HANDSHAKE_FIELDS, 'acceptorEpoch', 'version', 'channel'],
+      free: {},
+    },
+  ],
+  handshake: [
+    {
+      exchanges: { 'an Answer': { to: 'acceptor', revision: 0 } },
+      checked: HANDSHAKE_FIELDS,
+      free: { damagedQuestion: UNSIGNED_EPOCH },
+    },
+    {
+      exchanges: { 'a Welcome': { to: 'initiator', revision: 0 } },
+      checked: HANDSHAKE_FIELDS,
+      free: {},
+    },
+  ],
+  'bound-handshake': [
+    {
+      exchanges: { 'an Answer': { to: 'acceptor', revision: 0, hasTls: true } },
+      checked: [...HANDSHAKE_FIELDS, 'channel'],
+      free: { damagedQuestion: UNSIGNED_EPOCH },
+    },
+    {
+      exchanges: { 'a Welcome': { to: 'initiator', revision: 0, hasTls: true } },
+      checked: [...HANDSHAKE_FIELDS, 'channel'],
+      free: {},
+    },
+  ],
+} satisfies Partial<Table>;
