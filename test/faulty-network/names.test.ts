@@ -1,0 +1,152 @@
+/**
+ * L6: nodes, the library, the gateway and commands, with the system's resolver and faulty name servers.
+ *
+ * @module-tag long
+ */
+import { execFileSync } from 'node:child_process';
+import { lookup } from 'node:dns/promises';
+import { readdirSync, readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
+import { resolveHost } from '../../src/network/lookup.ts';
+import { clusterFingerprint } from '../../src/network/public-files.ts';
+import { inPrivateNetwork, type PrivateNetwork } from './private-network.ts';
+import { ProxiedCluster, type ProxiedClusterOptions } from './proxied-cluster.ts';
+import { FaultyProxy } from './proxy.ts';
+
+const PATIENT = '--timeout=60s';
+const WITHIN = { timeout: 60_000 };
+
+function openNamedCluster(
+  { zone }: PrivateNetwork,
+  options: ProxiedClusterOptions = {},
+): Promise<ProxiedCluster> {
+  for (let at = 1; at <= 7; at++) zone.set(`node${at}.test`, '127.0.0.1');
+  return ProxiedCluster.open({ hostOf: (id) => `${id}.test`, ...options });
+}
+
+function countLinks(cluster: ProxiedCluster, id: string): number {
+  return cluster.log(id).split('"peer-up"').length - 1;
+}
+
+/** Also counts zombies. */
+function countLookupProcesses(): number {
+  const names = readdirSync('/proc').filter((name) => /^\d+$/u.test(name));
+  return names.filter((id) =>
+    readFileSync(`/proc/${id}/comm`, 'utf8').startsWith('tangaroa-lookup'),
+  ).length;
+}
+
+test(
+  'the names of 2 of 7 nodes hang for ever, and stop nothing',
+  inPrivateNetwork(async (network) => {
+    await using cluster = await openNamedCluster(network, { size: 7 });
+    expect((await cluster.run(['put', 'a', '1', PATIENT])).code).toBe(0);
+    const [server] = network.nameServers;
+    server.treat = (name) => (/^node[67]/u.test(name) ? 'hang' : 'answer');
+    await cluster.end('SIGKILL', 'node6', 'node7');
+    await using client = await cluster.client('writer', 60_000);
+    // Each of the five nodes and the client has one lookup for each of the two names.
+    await expect.poll(() => server.hanging, WITHIN).toBe(12);
+
+    const links = countLinks(cluster, 'node1');
+    for (const proxy of cluster.proxies) proxy.reset();
+    await client.put('a', '2');
+    expect(countLinks(cluster, 'node1')).toBeGreaterThanOrEqual(links + 4);
+    expect(await lookup('node1.test')).toMatchObject({ address: '127.0.0.1' });
+    expect(await readFile('/etc/hosts', 'utf8')).toContain('localhost');
+    expect(await cluster.run(['get', 'a', PATIENT])).toMatchObject({ code: 0, out: '2\n' });
+    expect((await cluster.run(['status', '--timeout=5s'])).err).toContain('not resolved yet');
+    expect(await cluster.end('SIGTERM', 'node5')).toEqual([{ code: 0, signal: null }]);
+    const doctor = await cluster.run(['doctor', 'c/node5', cluster.listenFlag('node5')]);
+    expect(doctor.out).toMatch(/node7\.test:\d+ does not answer: its host name was not resolved/u);
+  }),
+);
+
+test(
+  'a command leaves no process behind, and a hanging name recovers',
+  inPrivateNetwork(async (network) => {
+    await using cluster = await openNamedCluster(network, { size: 1 });
+    const [server] = network.nameServers;
+    server.treat = () => 'hang';
+    const { err } = await cluster.run(['get', 'a', '--timeout=1s']);
+    expect(err).toContain('its host name is not resolved yet');
+    expect(countLookupProcesses()).toBe(0);
+
+    await using client = await cluster.client('writer', 120_000);
+    await expect.poll(() => server.hanging, WITHIN).toBe(1);
+    server.treat = () => 'answer';
+    await client.put('a', '1');
+    expect(server.hanging).toBe(0);
+  }),
+);
+
+test(
+  'all ends connect while the first name server is down',
+  inPrivateNetwork(async (network) => {
+    await using cluster = await openNamedCluster(network, { flags: ['--service=etcd'] });
+    await cluster.leader();
+    const fingerprint = clusterFingerprint(cluster.genesis, []);
+    network.nameServers[0].treat = () => 'drop';
+    await cluster.end('SIGTERM', 'node4');
+    const doctor = await cluster.run(['doctor', 'c/node4', cluster.listenFlag('node4')]);
+    expect(doctor.out).toMatch(/node1\.test:\d+ answers/u);
+    expect(doctor.out).toContain("in sync with the peers' clocks");
+
+    const links = countLinks(cluster, 'node4');
+    await cluster.spawn('node4', undefined, [
+      `--listen=node4.test:${cluster.proxy('node4').target}`,
+    ]).ready;
+    await expect.poll(() => countLinks(cluster, 'node4'), WITHIN).toBeGreaterThanOrEqual(links + 3);
+    await using gateway = await RealGateway.start(cluster, 'writer');
+    await expect.poll(() => gateway.put('a', '1'), WITHIN).toBeUndefined();
+    // The timeout of `status` is shorter than a lookup.
+    expect((await cluster.run(['status'])).out).toContain('leader');
+    await cluster.run(['join', 'ana', '--client=ana']);
+    const from = `--from=node1.test:${cluster.proxy('node1').port}/${fingerprint}`;
+    expect(await cluster.run(['join', 'ana', from])).toMatchObject({ code: 0 });
+  }),
+);
+
+test(
+  'the hosts file, search domains and changed addresses work',
+  inPrivateNetwork(async (network) => {
+    const { zone, configureResolver, setHosts } = network;
+    setHosts('127.0.0.7 listed');
+    expect(await resolveHost('listed')).toEqual(['127.0.0.7']);
+    await expect(resolveHost('unknown')).rejects.toMatchObject({ code: 'ENOTFOUND' });
+
+    configureResolver('search test');
+    await using cluster = await openNamedCluster(network, { size: 1, hostOf: (id) => id });
+    await using client = await cluster.client('writer');
+    await client.put('a', '1');
+    const old = cluster.proxy('node1');
+    await using moved = await FaultyProxy.open(old.target, old.port, '127.0.0.2');
+    zone.set('node1.test', '127.0.0.2');
+    old.mode = 'hang';
+    old.reset();
+    await client.put('a', '2');
+    expect(moved.accepted).toBeGreaterThan(0);
+  }),
+);
+
+test(
+  'a distant node is reached although its IPv6 address has no route',
+  inPrivateNetwork(async (network) => {
+    network.setHosts('127.0.0.1 node1.test\n2001:db8::1 node1.test');
+    await using cluster = await openNamedCluster(network, { size: 1 });
+    await resolveHost('node1.test');
+    const ip = (line: string): void => void execFileSync('ip', line.split(' '));
+    // Until the rule is deleted, the node's answers to a SYN are lost.
+    ip('rule add pref 2 table local');
+    ip('rule delete pref 0');
+    ip(`rule add pref 1 sport ${cluster.proxy('node1').port} blackhole`);
+    await using client = await cluster.client('writer');
+    await sleep(2_000);
+    expect(client.missing).toMatchObject([{ code: 'connecting' }]);
+    ip('rule delete pref 1');
+    await client.put('a', '1');
+  }),
+);
