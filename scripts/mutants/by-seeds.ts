@@ -1,9 +1,11 @@
 /** Mutants that random seeds detect: bugs that only seeds have found, and one mutant for each checker. */
+import { FEATURES_AFTER_RECORDED_SEEDS } from '../sim/simulator/features.ts';
 import type { Mutant } from './mutant.ts';
 
 const ONE_TRAITOR = { nodes: 4, traitors: 1 };
 
-export const SEED_MUTANTS: readonly Mutant[] = [
+/** The seeds that detect these mutants were counted without the newer faults. */
+const RECORDED_MUTANTS: readonly Mutant[] = [
   {
     name: 'quorum-f-plus-1',
     rule: 'section 1',
@@ -331,4 +333,66 @@ export const UNDETECTED_MUTANTS: readonly Mutant[] = [
     ],
     open: 'it needs two won elections in a term, and an old quorum certificate beside a correct answer',
   },
+];
+
+const LIBRARY_READS = {
+  nodes: 4,
+  traitors: 0,
+  watches: true,
+  stormMs: 8000,
+  // These faults send most reads through the log, or make a run slow.
+  without: [
+    'etcd',
+    'changes',
+    'snapshots',
+    'partitions',
+    'flapping',
+    'crashes',
+    'loss',
+    'bit-flips',
+    'drops',
+  ],
+};
+
+/** Mutants that need a network that tampers with frames, or a client that steals nonces. */
+const TAMPERING_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'answer-to-any-query',
+    rule: 'C12',
+    why: 'anybody who sees a nonce can ask for another key under it',
+    edits: [['(queryDigest === sent.askerDigest || queryDigest === sent.queryDigest) &&', '']],
+    seeds: 10,
+    fixed: LIBRARY_READS,
+  },
+  {
+    name: 'answer-to-any-asker',
+    rule: 'C12',
+    why: 'the same query may have another answer for another client',
+    edits: [
+      ['if (!nonce.endsWith(NAMES_ASKER)) return queryDigest;', 'if (nonce) return queryDigest;'],
+    ],
+    seeds: 10,
+    fixed: LIBRARY_READS,
+  },
+  {
+    name: 'sent-write-not-applied',
+    rule: 'C6',
+    why: 'the network may deliver a request after its caller has given up',
+    edits: [["if (isReadCommand(type)) return 'not-applied';", "if (type) return 'not-applied';"]],
+    seeds: 20,
+    fixed: {
+      nodes: 4,
+      watches: true,
+      stormMs: 8000,
+      without: ['etcd', 'changes', 'snapshots', 'watches'],
+    },
+  },
+];
+
+export const SEED_MUTANTS: readonly Mutant[] = [
+  ...RECORDED_MUTANTS.map(({ fixed, ...mutant }) => {
+    const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed?.without ?? [])];
+    return { ...mutant, fixed: { ...fixed, without } };
+  }),
+  ...TAMPERING_MUTANTS,
 ];

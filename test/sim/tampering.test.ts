@@ -93,8 +93,8 @@ test('a redirected frame also reaches a party that it was not sent to', () => {
   expect(forged).toEqual(expect.arrayContaining(strays));
 });
 
-async function startCluster(faultyClients = 0): Promise<SimCluster> {
-  const plan = { ...faultlessPlan(), programs: 1, faultyClients };
+async function startCluster(): Promise<SimCluster> {
+  const plan = { ...faultlessPlan(), programs: 1 };
   const world = new SimCluster(plan, new Random(1), NODE_RUNTIME);
   for (const node of world.nodes) node.start();
   // A run without any event would end before the nodes have opened their disks.
@@ -127,26 +127,22 @@ test.each([
   },
 );
 
-test(
-  'C12: gets return their own values, although the answers of a nonce thief arrive first',
-  { tags: 'long' },
-  async () => {
-    const world = await startCluster(1);
-    const client = openClientInSimulator(programOf(world), world);
-    const values: unknown[] = [];
-    const calls = (async () => {
-      await Promise.all([client.put('key 0', 'own'), client.put('key 1', 'other')]);
-      world.network.faults = { ...NO_NETWORK_FAULTS, nonceReusePerMille: 1_000 };
-      while (values.length < 6) values.push((await client.get('key 0')).text());
-    })();
-    await world.run(20_000, () => values.length === 6);
-    await calls;
-    expect(new Set(values)).toEqual(new Set(['own']));
-    expect([...world.clients.exercised.keys()]).toEqual(
-      expect.arrayContaining(['client: stolen-nonce', 'client: stolen-nonce-and-key']),
-    );
-  },
-);
+test('C12: gets return their own values, although the answers of a nonce thief arrive first', async () => {
+  const world = await startCluster();
+  const client = openClientInSimulator(programOf(world), world);
+  const values: unknown[] = [];
+  const calls = (async () => {
+    await Promise.all([client.put('key 0', 'own'), client.put('key 1', 'other')]);
+    world.network.faults = { ...NO_NETWORK_FAULTS, nonceReusePerMille: 1_000 };
+    while (values.length < 6) values.push((await client.get('key 0')).text());
+  })();
+  await world.run(20_000, () => values.length === 6);
+  await calls;
+  expect(new Set(values)).toEqual(new Set(['own']));
+  expect([...world.clients.exercised.keys()]).toEqual(
+    expect.arrayContaining(['client: stolen-nonce', 'client: stolen-nonce-and-key']),
+  );
+});
 
 test('a leader whose clock has stopped reads no later time, and is replaced', async () => {
   const world = await startCluster();

@@ -27,7 +27,7 @@ export interface NonceThiefDeps {
   readonly world: SimClientEnvironment;
   readonly random: Random;
   /** The clients whose keys the thief has, besides those of its victims. */
-  readonly accomplices: readonly ClientId[];
+  readonly ownKeys: readonly ClientId[];
   /** Delivers a frame to a node at once, over a connection of `client`. */
   readonly toNode: (client: ClientId, node: NodeId, frame: Uint8Array) => void;
 }
@@ -72,8 +72,8 @@ export class NonceThief {
   }
 
   #steal(victim: ClientId, { statement: { nonce }, query: asked }: ReadRequest): Theft {
-    const { world, random, accomplices } = this.#deps;
-    const asker = random.pick([victim, ...accomplices]);
+    const { world, random, ownKeys } = this.#deps;
+    const asker = random.pick([victim, ...ownKeys]);
     const isOwnKey = asker !== victim;
     const query = isOwnKey && random.chance(1, 2) ? asked : this.#otherQuery(asked);
     const attack = isOwnKey ? 'client: stolen-nonce' : 'client: stolen-nonce-and-key';

@@ -65,7 +65,8 @@ export class SimClients {
     this.#thief = new NonceThief({
       world,
       random: thiefRandom,
-      accomplices: ofKind('faulty'),
+      // Not a faulty client's key, because nodes keep closing its connections, and few seeds have one.
+      ownKeys: ofKind('honest').slice(0, 1),
       toNode: (client, node, frame) => this.#toNode(client, node, frame),
     });
     this.administrator = this.#makeAdministrator();
