@@ -88,6 +88,17 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
     expect(answer.text()).toBe('1');
   });
 
+  test('do not end the calls of a new client, if the nodes accept a later attempt', async () => {
+    const cluster = new FakeCluster();
+    reject(cluster, [1, 2, 3, 4]);
+    const client = cluster.client();
+    const put = client.put('a', '1');
+    put.catch(() => undefined);
+    await cluster.clock.advance(150);
+    reject(cluster, [1, 2, 3, 4], false);
+    expect(await cluster.until(put)).toMatchObject({ verified: true });
+  });
+
   test('explain a timeout, which is retryable while a node accepts the client', async () => {
     const cluster = new FakeCluster();
     reject(cluster, [2, 3, 4]);

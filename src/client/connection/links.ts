@@ -34,6 +34,8 @@ const UNSENT: OperationState = {
  * fault of the network does not.
  */
 const REJECTED_MS = 8_000;
+/** The same for a new client. It is long enough for several handshakes, since one flipped bit causes a Reject. */
+const FIRST_REJECTED_MS = 500;
 
 const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
 const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
@@ -41,10 +43,12 @@ const REJECTED_ADVICE = 'They are running but refuse this client: fix the reason
 export class ClientLinkSet {
   readonly #deps: ClientLinkDeps;
   #all: readonly ClientLink[] = [];
-  #lastUpMs = -Infinity;
+  /** Until this time, no Reject is final. */
+  #patientUntilMs: number;
 
   constructor(deps: ClientLinkDeps) {
     this.#deps = deps;
+    this.#patientUntilMs = deps.clock.monotonicMs() + FIRST_REJECTED_MS;
     this.onNewEpoch();
   }
 
@@ -73,7 +77,7 @@ export class ClientLinkSet {
   }
 
   linkDown(): void {
-    this.#lastUpMs = this.#deps.clock.monotonicMs();
+    this.#patientUntilMs = this.#deps.clock.monotonicMs() + REJECTED_MS;
   }
 
   tick(nowMs: number): void {
@@ -118,7 +122,7 @@ export class ClientLinkSet {
     const { identity, clock } = this.#deps;
     if (identity.isRemoved) return false;
     return (
-      clock.monotonicMs() - this.#lastUpMs < REJECTED_MS ||
+      clock.monotonicMs() < this.#patientUntilMs ||
       this.all.some(({ isUp, ended }) => isUp || ended === 0)
     );
   }
