@@ -24,6 +24,7 @@ const TOOLS = {
   unshare: { debianPackage: 'util-linux', isLinuxOnly: true },
   ip: { debianPackage: 'iproute2', isLinuxOnly: true },
   curl: { debianPackage: 'curl' },
+  bash: { debianPackage: 'bash' },
 };
 
 /** @param {keyof typeof TOOLS} name @returns {string | null} its path; null if it is not in PATH */

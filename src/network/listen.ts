@@ -28,8 +28,9 @@ export async function listenOnAllAddresses(
       await once(more, 'listening');
       server.once('close', () => more.close());
     } catch (error) {
-      // Skip this address: a name often resolves to an IPv6 address that no interface has.
-      if (errorCode(error) === 'EADDRNOTAVAIL') continue;
+      // Skip this address: a name often resolves to an IPv6 address that no interface has, also on a kernel
+      // without IPv6.
+      if (['EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(errorCode(error))) continue;
       server.close();
       throw error;
     }

@@ -14,6 +14,7 @@ import {
   sampleProcess,
   setLowestPriority,
 } from '../../scripts/lib/host/proc.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 const STAT =
   '42 (a) b (c) S 1 42 42 0 -1 4194304 101 0 0 0 350 27 9 9 20 0 11 0 1149638 3133440 418';
@@ -54,18 +55,19 @@ test('a process that has ended has no figures', () => {
   expect(sampleProcess(2 ** 30)).toBeNull();
 });
 
-test.runIf(process.platform === 'linux')('the parsers can read the files of this Linux', () => {
+test('the parsers can read the files of this Linux', ({ skip }) => {
+  skipWithout(skip, 'the figures on I/O in /proc');
   expect(sampleProcess(process.pid)?.rssBytes).toBeGreaterThan(1_000_000);
   expect(sampleMachineCpu()?.busyUs).toBeGreaterThan(0);
 });
 
-test('setLowestPriority lowers the priority of a process', async () => {
+test('setLowestPriority lowers the priority of a process', async ({ skip }) => {
+  skipWithout(skip, "Linux's /proc");
   const child = spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1_000)']);
   try {
     await once(child, 'spawn');
     setLowestPriority(child.pid ?? -1);
-    if (process.platform === 'linux')
-      expect(getPriority(child.pid)).toBe(constants.priority.PRIORITY_LOW);
+    expect(getPriority(child.pid)).toBe(constants.priority.PRIORITY_LOW);
     expect(() => setLowestPriority(2 ** 30)).not.toThrow();
   } finally {
     child.kill();

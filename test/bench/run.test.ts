@@ -15,6 +15,7 @@ import { compiledModuleUrl, REPOSITORY_URL } from '../../bench/paths.ts';
 import { rowRatio } from '../../bench/reports/ratios.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { hasCapability } from '../support/capabilities.ts';
 
 const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];
@@ -196,7 +197,8 @@ test(
     for (const { figures } of result.rows) {
       expect(figures['perSecond']?.median).toBeGreaterThan(0);
       expect(figures['syncs']?.median).toBeGreaterThan(0);
-      if (process.platform === 'linux') expect(figures['rssMib']?.median).toBeGreaterThan(10);
+      if (hasCapability('the figures on I/O in /proc'))
+        expect(figures['rssMib']?.median).toBeGreaterThan(10);
     }
 
     const html = join(directory, 'page.html');

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { run } from './fake-world.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 /** Command lines, and the suggestions for their last word. */
 const SUGGESTIONS = {
@@ -21,7 +22,8 @@ const SUGGESTIONS = {
   'start --superv': '',
 };
 
-test('bash completes commands, subcommands, flags and the values of flags', async () => {
+test('bash completes commands, subcommands, flags and the values of flags', async ({ skip }) => {
+  skipWithout(skip, 'bash');
   const { out } = await run(['completion', 'bash']);
   const calls = Object.keys(SUGGESTIONS).map((line) => {
     const words = line.split(' ').map((word) => `'${word}'`);

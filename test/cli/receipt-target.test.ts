@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import {
   closeSync,
   constants,
-  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -22,6 +21,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { prepareReceiptWriter } from '../../src/cli/output/receipt-target.ts';
 import { fakeEnvironment } from './fake-world.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 let cwd = '';
 const at = (name: string): string => path.join(cwd, name);
@@ -62,7 +62,8 @@ test('a link stays, and its target is written', async () => {
 });
 
 // Like /dev/stdout if that is a pipe: a link to something without its own path.
-test.skipIf(!existsSync('/proc/self/fd'))('a pipe stays, also behind a link', async () => {
+test('a pipe stays, also behind a link', async ({ skip }) => {
+  skipWithout(skip, "Linux's /proc");
   execFileSync('mkfifo', [at('pipe')]);
   const pipe = openSync(at('pipe'), constants.O_RDWR | constants.O_NONBLOCK);
   try {

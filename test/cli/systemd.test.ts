@@ -5,9 +5,9 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { findTool } from '../../scripts/test/tools.mjs';
 import { createSystemdNotifier } from '../../src/cli/systemd.ts';
 import type { Logger } from '../../src/replica/ports.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 let directory: string;
 beforeEach(() => (directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-systemd-'))));
@@ -20,7 +20,7 @@ const told = (): string => readFileSync(path.join(directory, 'told'), 'utf8');
 
 /** An environment like that of systemd, with a `systemd-notify` that records its arguments. */
 function environment(more: Readonly<Record<string, string>> = {}) {
-  const script = `#!/bin/sh\necho "$NOTIFY_SOCKET $*" >> ${directory}/told\n`;
+  const script = `#!/bin/sh\necho "$NOTIFY_SOCKET $*" >> "${directory}/told"\n`;
   writeFileSync(path.join(directory, 'systemd-notify'), script, { mode: 0o755 });
   return { PATH: directory, NOTIFY_SOCKET: '/run/systemd/notify', ...more };
 }
@@ -76,13 +76,14 @@ test('a node continues if systemd-notify is missing, and logs this', async () =>
 
 const analyze = (...args: readonly string[]) =>
   spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-const canJudge = findTool('systemd-analyze') !== null;
 
-test.runIf(canJudge)('systemd accepts the unit of the examples, and considers it confined', () => {
+test('systemd accepts the unit of the examples, and considers it confined', ({ skip }) => {
+  skipWithout(skip, 'systemd-analyze 250 or newer');
   const unit = readFileSync(path.join(REPO_ROOT, 'examples/deploy/tangaroa.service'), 'utf8');
   const file = path.join(directory, 'tangaroa.service');
   writeFileSync(file, unit.replace('/usr/bin/node', process.execPath));
-  expect(analyze('verify', file)).toMatchObject({ status: 0, stderr: '' });
+  // Otherwise it would also report the faults of this machine's own units.
+  expect(analyze('verify', '--recursive-errors=no', file)).toMatchObject({ status: 0, stderr: '' });
   // The threshold is in tenths. An unconfined service has 96.
   const judged = analyze('security', '--offline=true', '--threshold=20', file);
   expect(judged.status, judged.stdout).toBe(0);

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isPortFree } from '../../src/network/free-ports.ts';
 import { runCliProcess } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { hasCapability, skipWithout } from '../support/capabilities.ts';
 
 const RECORDS = 300;
 const run = promisify(execFile);
@@ -60,6 +61,8 @@ function childrenOf(pid: number): number[] {
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
+    if (!hasCapability("Linux's /proc")) return true;
+    // In a container, an orphan that has ended may stay as a zombie, because nothing reaps it.
     return !/^State:\s+Z/mu.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
   } catch {
     return false;
@@ -102,7 +105,8 @@ test(
 test(
   'dev prints commands to try, reports a node that dies, and leaves no process behind after SIGINT',
   { tags: 'long' },
-  async () => {
+  async ({ skip }) => {
+    skipWithout(skip, 'the lists of child processes in /proc');
     const dev = spawnDev(['--dir', 'd', '--port', '0']);
     await dev.says('Ctrl-C stops all nodes.');
     // Pastes the printed commands into a shell, unchanged.
@@ -153,16 +157,17 @@ test(
 test('dev leaves no process behind after SIGKILL', async () => {
   const dev = spawnDev(['--dir', 'killed', '--port', '0', '--nodes', '1']);
   await dev.says('Ctrl-C stops all nodes.');
-  const nodes = childrenOf(dev.child.pid ?? 0);
-  expect(nodes).toHaveLength(1);
+  const node = Number(/^Process ids: node1 (\d+)$/mu.exec(dev.said())?.[1]);
+  expect(isAlive(node)).toBe(true);
   dev.child.kill('SIGKILL');
-  await untilGone(nodes);
+  await untilGone([node]);
 });
 
 test(
   "dev ends when npm is stopped, although npm's shell passes no signal on",
   { tags: 'long' },
-  async () => {
+  async ({ skip }) => {
+    skipWithout(skip, 'the lists of child processes in /proc');
     const script = '"$0" "$1" dev --dir npm --port 0; true';
     const shell = spawn('sh', ['-c', script, process.execPath, CLI_MAIN_PATH], {
       cwd,

@@ -26,6 +26,7 @@ import {
   termRecord,
 } from './fixtures.ts';
 import { keysOf, put } from '../../scripts/lib/fixtures/records.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 let parent: string;
 let path: string;
@@ -201,7 +202,8 @@ describe('the data directory', () => {
     await put(first.log, Uint8Array.of(1), Uint8Array.of(1));
   });
 
-  test.skipIf(process.geteuid?.() === 0)('a directory that is not writable', async () => {
+  test('a directory that is not writable', async ({ skip }) => {
+    skipWithout(skip, 'a user other than root');
     await chmod(path, 0o500);
     expect(await codeOf(openDataDirectory(path))).toBe('data-not-writable');
     await chmod(path, 0o700);

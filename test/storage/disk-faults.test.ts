@@ -3,7 +3,7 @@
  * ends its next starts by a kill or a full disk. The start after that must end like one without these faults, and lose
  * nothing that the damage has spared. `TANGAROA_DISK_SEEDS=300` runs more seeds.
  */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
@@ -16,6 +16,7 @@ import { entryKeyRange } from '../../src/storage/log-records.ts';
 import { BackupFixture } from '../backup/backup-fixture.ts';
 import { classicLevel } from './fixtures.ts';
 import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
+import { PRIVATE_MOUNTS, skipWithout, type Skip } from '../support/capabilities.ts';
 
 const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? 30);
 /** These have both faults, with a node of Tangaroa. */
@@ -23,8 +24,6 @@ const SHORT_SEEDS = [7, 8];
 const FAULTY_START = fileURLToPath(
   new URL('../fixtures/storage/faulty-start.mjs', import.meta.url),
 );
-const UNSHARE = ['--user', '--map-root-user', '--mount'];
-const canMount = spawnSync('unshare', [...UNSHARE, 'true']).status === 0;
 /** Runs a command on a small file system of its own, on which `state` is a mount point. */
 const ON_SMALL_DISK = `disk=$1; shift; mv "$disk" "$disk.saved" && mkdir "$disk" &&
   mount -t tmpfs -o size=48m none "$disk" && cp -a "$disk.saved/." "$disk" && rm -r "$disk.saved" &&
@@ -178,7 +177,7 @@ function startWithFault(disk: string, fault: string, random: Random): Promise<re
   const [command = '', ...args] =
     fault === 'kill'
       ? start
-      : ['unshare', ...UNSHARE, 'sh', '-c', ON_SMALL_DISK, 'sh', disk, ...start];
+      : ['unshare', ...PRIVATE_MOUNTS, 'sh', '-c', ON_SMALL_DISK, 'sh', disk, ...start];
   return new Promise((resolve) =>
     execFile(command, args, (error, out, err) => {
       const outcomes = out
@@ -209,7 +208,7 @@ async function startAndRead(store: string, { stage, values, term }: Original): P
   return 'runs';
 }
 
-async function runSeed(seed: number, skip: (isSkipped: boolean) => void): Promise<void> {
+async function runSeed(seed: number, skip: Skip): Promise<void> {
   const random = new Random(seed);
   const faults = random.pick([
     ['kill'],
@@ -219,7 +218,7 @@ async function runSeed(seed: number, skip: (isSkipped: boolean) => void): Promis
     ['kill', 'full'],
     ['full', 'kill'],
   ]);
-  skip(faults.includes('full') && !canMount);
+  if (faults.includes('full')) skipWithout(skip, 'the right to mount in a user namespace');
   const original = await originalOf(random.chance(1, 4) ? 'raft' : 'tangaroa');
   const { stage, entries } = original;
   const disk = stage.path(`disk-${seed}`);

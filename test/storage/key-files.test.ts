@@ -12,6 +12,7 @@ import {
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { formatKeyFile, parseKeyFile, type KeyFile } from '../../src/wire/key-file.ts';
 import { useTempDirectory } from './fixtures.ts';
+import { skipWithout } from '../support/capabilities.ts';
 
 let directory: string;
 let path: string;
@@ -117,7 +118,8 @@ describe('key files', () => {
     expect(await codeOf(readKeyFile(path, 'node'))).toBe(code);
   });
 
-  test.skipIf(process.geteuid?.() !== 0)('a file of another user is refused', async () => {
+  test('a file of another user is refused', async ({ skip }) => {
+    skipWithout(skip, 'root');
     await writeKeyFile(path, key);
     await chown(path, 65_534, 65_534);
     expect(await codeOf(readKeyFile(path, 'node'))).toBe('key-owner');
@@ -127,17 +129,21 @@ describe('key files', () => {
     );
   });
 
-  test.skipIf(process.geteuid?.() !== 0).each([
+  test.for([
     [0o440, 'none'],
     [0o640, 'none'],
     [0o444, 'key-permissions'],
     [0o460, 'key-permissions'],
-  ])('a file of root with mode %o, read by its group: %s', async (mode, code) => {
-    await writeKeyFile(path, key);
-    await chmod(path, mode);
-    vi.spyOn(process, 'geteuid').mockReturnValue(1_000);
-    expect(await codeOf(readKeyFile(path, 'node'))).toBe(code);
-  });
+  ] as const)(
+    'a file of root with mode %o, read by its group: %s',
+    async ([mode, code], { skip }) => {
+      skipWithout(skip, 'root');
+      await writeKeyFile(path, key);
+      await chmod(path, mode);
+      vi.spyOn(process, 'geteuid').mockReturnValue(1_000);
+      expect(await codeOf(readKeyFile(path, 'node'))).toBe(code);
+    },
+  );
 
   test('a missing file, a key of the wrong kind, or no regular file', async () => {
     expect(await codeOf(readKeyFile(path, 'node'))).toBe('key-missing');

@@ -3,15 +3,15 @@
  * closed it. It keeps a bounded number of frames, waits for a bounded time, and closes what it opened.
  */
 import type { Socket } from 'node:net';
-import process from 'node:process';
 import { WebSocket, type RawData } from 'ws';
 import { limits } from '../../../src/base/limits.ts';
+import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 
 /**
  * The address from which the attacker dials. It is not the honest nodes' address, because nodes count failed handshakes
  * by address (L2). Only Linux has more than one loopback address by default.
  */
-export const ATTACKERS_ADDRESS = process.platform === 'linux' ? '127.0.0.66' : '127.0.0.1';
+export const ATTACKERS_ADDRESS = HAS_LOOPBACK_NETWORK ? '127.0.0.66' : '127.0.0.1';
 
 /** How a link ended: the WebSocket close code (1006 for a lost connection), and the reason that the other end gave. */
 export interface LinkCloseStatus {

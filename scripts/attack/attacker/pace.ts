@@ -1,9 +1,9 @@
 /** Decides when an attacker acts, which node it attacks next, and from which address. */
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { ATTACKERS_ADDRESS } from './link.ts';
+import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 
 const TICK_MS = 50;
 /** After a pause of the process, the attacker makes up for at most this time. */
@@ -75,9 +75,7 @@ export async function sleepUnlessStopped(stop: AbortSignal, ms: number): Promise
 
 /** One of many source addresses that no honest node uses. On Linux, all of 127.0.0.0/8 is loopback. */
 export function floodSourceAddress(number: number): string {
-  return process.platform === 'linux'
-    ? `127.66.0.${number % SOURCE_ADDRESS_COUNT}`
-    : ATTACKERS_ADDRESS;
+  return HAS_LOOPBACK_NETWORK ? `127.66.0.${number % SOURCE_ADDRESS_COUNT}` : ATTACKERS_ADDRESS;
 }
 
 export function untilAttackEnds(stop: AbortSignal): Promise<void> {

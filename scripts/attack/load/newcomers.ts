@@ -2,11 +2,11 @@
  * An honest client that opens new connections every second during each attack. A flooded node must not keep new clients
  * out (L2).
  */
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TangaroaClient } from '../../../src/client/client.ts';
 import { nodeClientDeps, createNodeTransport } from '../../../src/network/client-transport.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
+import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 
 const EVERY_MS = 1_000;
 /** Long enough for a few refused attempts during a flood of unauthenticated connections. */
@@ -47,7 +47,7 @@ export class NewClientProbe {
    * loopback.
    */
   #address(): string | undefined {
-    return process.platform === 'linux' ? `127.77.${this.#attempts++ & 255}.1` : undefined;
+    return HAS_LOOPBACK_NETWORK ? `127.77.${this.#attempts++ & 255}.1` : undefined;
   }
 
   async #connect(): Promise<void> {

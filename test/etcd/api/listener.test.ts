@@ -2,6 +2,8 @@ import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { openEtcdListener, type EtcdListener } from '../../../src/etcd/api/net/listener.ts';
 import type { Endpoint } from '../../../src/etcd/api/ports.ts';
+import { skipWithout } from '../../support/capabilities.ts';
+import { disableIpv6 } from '../../support/no-ipv6.ts';
 
 let found: readonly string[] = [];
 
@@ -30,7 +32,8 @@ function reaches(host: string, port: number): Promise<boolean> {
 
 const portOf = (address = ''): number => Number(address.split(':').at(-1));
 
-test('the server listens at all local addresses of a host name', async () => {
+test('the server listens at all local addresses of a host name', async ({ skip }) => {
+  skipWithout(skip, 'loopback addresses besides 127.0.0.1');
   found = ['127.0.0.1', '127.0.0.2', '127.0.0.1', '::1'];
   const listener = await open({ host: 'localhost', port: 0 });
   const port = portOf(listener.addresses[0]);
@@ -41,6 +44,14 @@ test('the server listens at all local addresses of a host name', async () => {
   ]);
   await listener.close();
   expect(await reaches('127.0.0.1', port)).toBe(false);
+});
+
+test('a kernel without IPv6 does not keep the server from listening on localhost', async () => {
+  disableIpv6();
+  found = ['::1', '127.0.0.1'];
+  const listener = await open({ host: 'localhost', port: 0 });
+  expect(await reaches('127.0.0.1', portOf(listener.addresses[0]))).toBe(true);
+  await listener.close();
 });
 
 test('W14: a local host name that also has a foreign address opens no port', async () => {
@@ -63,7 +74,8 @@ test('W20: a client that is asked to leave and connects again is refused, and no
   expect(await Promise.all(again)).toEqual([false, false]);
 });
 
-test('several addresses are opened together, or none', async () => {
+test('several addresses are opened together, or none', async ({ skip }) => {
+  skipWithout(skip, 'loopback addresses besides 127.0.0.1');
   const both = await open({ host: '127.0.0.1', port: 0 }, { host: '127.0.0.2', port: 0 });
   const [first, second] = both.addresses.map(portOf);
   expect(await reaches('127.0.0.1', first ?? 0)).toBe(true);

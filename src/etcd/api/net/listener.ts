@@ -206,7 +206,8 @@ async function bind(
         await once(server, 'listening');
       } catch (error) {
         missing = error;
-        if ((error as NodeJS.ErrnoException).code === 'EADDRNOTAVAIL') continue;
+        const { code } = error as NodeJS.ErrnoException;
+        if (code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT') continue;
         throw error;
       }
       ({ port } = server.address() as AddressInfo);
