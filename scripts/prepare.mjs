@@ -9,6 +9,7 @@
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 import { isClone, requireClone, root, run, runTool } from './lib/run.mjs';
+import { includesVersion } from './lib/version-range.mjs';
 
 /** @typedef {{ packages: Record<string, { version?: string, optional?: boolean }> }} Lock */
 
@@ -20,11 +21,16 @@ function readJson(path) {
 /** @returns {string | null} what is wrong */
 function checkNode() {
   const { engines } = /** @type {{ engines: { node: string } }} */ (readJson('package.json'));
-  const wanted = engines.node.replace('>=', '');
-  const [major = 0, minor = 0] = wanted.split('.').map(Number);
-  const [haveMajor = 0, haveMinor = 0] = process.versions.node.split('.').map(Number);
-  if (haveMajor > major || (haveMajor === major && haveMinor >= minor)) return null;
-  return `Node ${wanted} or newer is needed, this is ${process.versions.node}`;
+  const { node } = process.versions;
+  if (includesVersion(engines.node, node)) return null;
+  const [oldest = ''] = /[\d.]+/u.exec(engines.node) ?? [];
+  if (!includesVersion(`>=${oldest}`, node))
+    return `Node ${oldest} or newer is needed, this is ${node}`;
+  // Only development tools exclude the versions in between, so the program itself can still run.
+  process.stderr.write(
+    `tangaroa: warning: the tests and tools may fail with Node ${node}; use Node ${engines.node}\n`,
+  );
+  return null;
 }
 
 /**
