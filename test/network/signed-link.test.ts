@@ -44,7 +44,7 @@ function endOf(
     epochs = epochsAfter(),
   } = {},
 ): SignedLink {
-  const session = { revision: 1, ownNonce, remoteNonce };
+  const session = { revision: 1, ownNonce, remoteNonce, boundKey: null };
   return new SignedLink({ self, peer, session }, { ...handshakeDeps(key, epochs), context });
 }
 
