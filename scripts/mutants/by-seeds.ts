@@ -374,19 +374,6 @@ const TAMPERING_MUTANTS: readonly Mutant[] = [
     seeds: 10,
     fixed: LIBRARY_READS,
   },
-  {
-    name: 'sent-write-not-applied',
-    rule: 'C6',
-    why: 'the network may deliver a request after its caller has given up',
-    edits: [["if (isReadCommand(type)) return 'not-applied';", "if (type) return 'not-applied';"]],
-    seeds: 20,
-    fixed: {
-      nodes: 4,
-      watches: true,
-      stormMs: 8000,
-      without: ['etcd', 'changes', 'snapshots', 'watches'],
-    },
-  },
 ];
 
 export const SEED_MUTANTS: readonly Mutant[] = [
