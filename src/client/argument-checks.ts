@@ -10,6 +10,7 @@ import {
   GENESIS_ARGUMENT_CHECK,
   NODE_OPTIONS_CHECK,
   RESTORE_OPTIONS_SHAPE,
+  REVISION_TEXT_CHECK,
   TEST_CLUSTER_OPTIONS_SHAPE,
   TRANSACTION_SHAPE,
 } from './argument-shapes.ts';
@@ -181,6 +182,9 @@ const CALL_ARGUMENTS: Readonly<Record<string, FieldShapes>> = {
   describeMissing: { missing: [MISSING_NODE] },
   revisionIndex: { revision: is.bigint },
   revisionOrder: { revision: is.bigint },
+  formatRevision: { revision: is.bigint },
+  parseRevision: { text: REVISION_TEXT_CHECK },
+  keyText: { item: is.objectWith({ key: is.rawBytes }) },
   EvidenceChecker: { ...PROOF, 'epochs?': is.callable },
   'EvidenceChecker.line': { text: is.text },
   'EvidenceChecker.body': {

@@ -26,6 +26,7 @@ export type {
 } from './receipt-proof.ts';
 export * from './api.ts';
 export { revisionIndex, revisionOrder } from './answers.ts';
+export { formatRevision, keyText, parseRevision } from './readable.ts';
 export type { ChangeOptions, ChangeStep } from './admin/reconfigurer.ts';
 export type { Sealer } from './sealing/sealer.ts';
 export type { Joining } from './admin/joining.ts';
@@ -33,6 +34,7 @@ export type { ChangeTexts, SignedChange } from './admin/signed-change.ts';
 export type { Edit, EditOptions, NewMember } from './admin/edit.ts';
 export type { Configuration as ClusterConfiguration } from '../consensus/model/configuration.ts';
 export type { NodeReport, NodeStatus } from './status.ts';
+export type { ReportedFields } from '../wire/reported-fields.ts';
 export type { Check, MakeTrust, Trust, TrustDeps, TrustOptions } from './trust.ts';
 export { browserDeps, webSocketTransport } from './browser.ts';
 export type {

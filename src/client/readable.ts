@@ -1,12 +1,12 @@
 /**
- * The methods of answers: `text`, `json` and `toJSON`. They are not enumerable, because programs compare, copy and
- * print the fields of an answer.
+ * Converts the values, keys and revisions of answers to text and JSON. The methods `text`, `json` and `toJSON` are not
+ * enumerable, because programs compare, copy and print the fields of an answer.
  */
 import { fromUtf8, toHex } from '../base/bytes.ts';
 import { parseSealed } from '../base/sealed-value.ts';
 import type { Value } from '../key-value/value.ts';
-import type { Readable, Revision } from './api.ts';
-import { quoteKey, TangaroaError } from './errors.ts';
+import type { Item, Readable, Revision } from './api.ts';
+import { checkArguments, quoteKey, TangaroaError } from './errors.ts';
 import { describeMissingSealingKey } from './sealing/seal-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -27,9 +27,34 @@ export function valueAsJsonField(value: Value): Json {
     : bytesAsJsonField('value', value);
 }
 
+// The next three functions ignore surplus arguments, so that a program can pass them to `map`.
+
 /** Formats a revision: `17.2` is the third write of log entry 17. A key that does not exist has the revision `0.0`. */
 export function formatRevision(revision: Revision): string {
+  checkArguments('formatRevision', [revision]);
   return `${revision >> 32n}.${revision & 0xffff_ffffn}`;
+}
+
+/**
+ * The inverse of `formatRevision`.
+ * @throws TangaroaError `invalid-argument`
+ */
+export function parseRevision(text: string): Revision {
+  checkArguments('parseRevision', [text]);
+  const [index = '', order = ''] = text.split('.');
+  return (BigInt(index) << 32n) | BigInt(order);
+}
+
+/**
+ * The key of an item as text.
+ * @throws TangaroaError `wrong-type` if the key is not UTF-8
+ */
+export function keyText(item: Pick<Item, 'key'>): string {
+  checkArguments('keyText', [item]);
+  const text = fromUtf8(item.key);
+  if (text !== null) return text;
+  const message = `the key ${quoteKey(item.key)} is not text in UTF-8: read its bytes from the field key`;
+  throw new TangaroaError('wrong-type', message, { outcome: 'not-applied', retryable: false });
 }
 
 /** A 64-bit number becomes a JSON string, so that programs do not round it. */

@@ -4,6 +4,7 @@ import { toJsonFields, type JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { ClusterView, ClusterMembership } from '../monitoring/health/cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
+import { toReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';
 import { incompatibleVersionError } from './error-messages.ts';
 import type { StatusOptions } from './api.ts';
@@ -18,8 +19,8 @@ export interface NodeStatus {
   readonly node: NodeId;
   /** The log index that the node had applied when it answered. */
   readonly appliedIndex: bigint;
-  /** The node's report as JSON: role, term, indexes, links … */
-  readonly report: JsonFields;
+  /** The node's role, term, indexes, links … The types are checked, but a faulty node may report false values. */
+  readonly report: ReportedFields;
 }
 
 /** One result of `statusAll`: a report, or the error of a node that does not answer. */
@@ -35,9 +36,9 @@ export async function fetchStatus(
 ): Promise<NodeStatus> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
   const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, readOptions);
-  const report = parseStatusJson(result);
-  if (report === null) throw incompatibleVersionError('not-applied');
-  return withToJsonMethod({ node, appliedIndex: BigInt(index), report });
+  const json = parseStatusJson(result);
+  if (json === null) throw incompatibleVersionError('not-applied');
+  return withToJsonMethod({ node, appliedIndex: BigInt(index), report: toReportedFields(json) });
 }
 
 /** Returns the results in the order of `nodes`. */

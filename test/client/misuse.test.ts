@@ -114,6 +114,9 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
   verifyReceipt: ['{}', genesis, deps, epochs, { key, minIndex: 5n }],
   revisionIndex: [5n],
   revisionOrder: [5n],
+  formatRevision: [5n],
+  parseRevision: ['17.2'],
+  keyText: [{ key: new Uint8Array(1) }],
   browserDeps: [{ ...globals, ...timers }, { scheme: 'ws' }],
   webSocketTransport: [webSocket, { scheme: 'ws' }],
   parseGenesis: ['{}', digest],
@@ -168,6 +171,9 @@ const CLASSES: Readonly<Record<string, Call>> = {
 
 /** State machines throw `Rejected`, with any content. With valid arguments, `startTestCluster` would start clusters. */
 const ELSEWHERE = ['Rejected', 'startTestCluster'];
+
+/** Programs pass these to `map`, which adds arguments. */
+const FOR_MAP = ['formatRevision', 'parseRevision', 'keyText'];
 
 /** The exports and the methods of exported classes and objects. */
 const CALLS: Readonly<Record<string, Call>> = {
@@ -240,7 +246,8 @@ test.each(Object.keys(RIGHT))('%s', async (name) => {
   const right = await failureOf(() => call(...args));
   expect((right as library.TangaroaError | null)?.code).not.toBe('invalid-argument');
   const tooMany = await failureOf(() => call(...args, undefined, undefined, undefined, 5));
-  expect(tooMany).toMatchObject({ code: 'invalid-argument' });
+  if (FOR_MAP.includes(name)) expect(tooMany).toBeNull();
+  else expect(tooMany).toMatchObject({ code: 'invalid-argument' });
   const strange: string[] = [];
   for (const at of args.keys())
     for (const junk of spoiled(args[at], name)) {

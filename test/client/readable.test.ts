@@ -1,6 +1,8 @@
 /** Tests how programs convert and print answers and errors. */
 import { deepStrictEqual } from 'node:assert/strict';
-import { describe, expect, test } from 'vitest';
+import fc from 'fast-check';
+import { describe, expect, expectTypeOf, test } from 'vitest';
+import { formatRevision, keyText, parseRevision } from '../../src/client/index.ts';
 import { withToJsonMethod, withTextAndJsonMethods } from '../../src/client/readable.ts';
 import { clusterWithSession } from './fake-cluster.ts';
 
@@ -23,6 +25,16 @@ describe('text() and json()', () => {
     expect((await cluster.until(got)).results).toMatchObject([{ type: 'get', value: 7n }]);
   });
 
+  test('json() takes the type that the program expects', async () => {
+    const { cluster, client } = await clusterWithSession();
+    await cluster.until(client.put('user', '{"name":"Ana"}'));
+    const answer = await cluster.until(client.get('user'));
+    const user = answer.json<{ name: string }>();
+    expectTypeOf(user).toEqualTypeOf<{ name: string } | null>();
+    expectTypeOf(answer.json()).toBeUnknown();
+    expect(user?.name).toBe('Ana');
+  });
+
   test('read the answer of a state machine', () => {
     expect(withTextAndJsonMethods({ result: new TextEncoder().encode('[1]') }).json()).toEqual([1]);
   });
@@ -39,6 +51,41 @@ describe('text() and json()', () => {
     );
     expect(() => withTextAndJsonMethods({ value: 2n ** 53n + 1n }).json()).toThrow(/hold exactly/u);
     expect(withTextAndJsonMethods({ value: 2n ** 53n + 1n }).text()).toBe('9007199254740993');
+  });
+});
+
+test('keyText returns a key exactly, and refuses one that is no text', async () => {
+  const { cluster, client } = await clusterWithSession();
+  const key = '\ufeffkōrero/1';
+  await cluster.until(client.put(key, 'v'));
+  const { items } = await cluster.until(client.scanPage({ prefix: '\ufeff' }));
+  expect(items.map((item) => keyText(item))).toEqual([key]);
+  expect(items.map(keyText)).toEqual([key]);
+  expect(() => keyText({ key: bytes })).toThrow(expect.objectContaining({ code: 'wrong-type' }));
+});
+
+describe('a revision as text', () => {
+  test('converts back to the same revision', () => {
+    expect([formatRevision((17n << 32n) + 2n), parseRevision('0.0')]).toEqual(['17.2', 0n]);
+    fc.assert(
+      fc.property(fc.bigInt(0n, 2n ** 80n), (revision) => {
+        expect(parseRevision(formatRevision(revision))).toBe(revision);
+      }),
+    );
+  });
+
+  test.each(['', '17', '17.', '-1.0', '1.2.3', ' 1.2', '1.4294967296'])('is not "%s"', (text) => {
+    expect(() => parseRevision(text)).toThrow(/must be a log index, a dot and a position/u);
+  });
+
+  test('guards a transaction, and the error for String(revision) names the remedy', async () => {
+    const { cluster, client } = await clusterWithSession();
+    const { revision } = await cluster.until(client.put('k', 'v'));
+    const guardedBy = (text: string) => client.transaction({ if: [{ key: 'k', revision: text }] });
+    expect((await cluster.until(guardedBy(formatRevision(revision)))).succeeded).toBe(true);
+    const remedy = `not "${revision}" (convert a revision with formatRevision, not with String)`;
+    await expect(guardedBy(String(revision))).rejects.toThrow(remedy);
+    expect(() => parseRevision(String(revision))).toThrow(remedy);
   });
 });
 

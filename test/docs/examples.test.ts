@@ -124,8 +124,13 @@ test('the programs compile under `strict` with the types of a browser', async ()
 
 test.each(programs.filter((block) => !isForPage(block)))('$place runs', async (block) => {
   const file = `example${programs.indexOf(block)}.js`;
-  const { stderr } = await run(process.execPath, [file], { cwd: cluster.cwd, timeout: 30_000 });
+  const { stdout, stderr } = await run(process.execPath, [file], {
+    cwd: cluster.cwd,
+    timeout: 30_000,
+  });
   expect(stderr).toBe('');
+  const shown = /\/\/ prints (.*)/u.exec(block.text)?.[1]?.replaceAll(', then ', '\n');
+  if (shown !== undefined) expect(withoutNumbers(stdout)).toBe(withoutNumbers(shown));
 });
 
 test.each(shells.filter(isForClient))('$place runs, and prints what it shows', async (block) => {

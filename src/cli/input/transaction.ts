@@ -1,19 +1,17 @@
 /** Reads transactions in the format that the help of `tangaroa txn` shows. */
 import type { Compare, Operation, Relation, Revision, Transaction } from '../../client/api.ts';
+import { REVISION_TEXT_CHECK } from '../../client/argument-shapes.ts';
+import { parseRevision } from '../../client/readable.ts';
 import { limits } from '../../base/limits.ts';
 import { JsonFieldError, parseJsonObject, readJsonFields, type JsonFieldReader } from './fields.ts';
 
 const RELATIONS: readonly Relation[] = ['equal', 'not-equal', 'less', 'greater'];
 const OPERATIONS: readonly Operation['type'][] = ['put', 'get', 'delete', 'increment'];
-const REVISION = /^(\d{1,15})\.(\d{1,10})$/u;
 
-/** Parses a revision such as `17.2`, as `formatRevision` prints it. A key that does not exist has the revision `0.0`. */
-function parseRevision(text: string): Revision {
-  const match = REVISION.exec(text);
-  const order = BigInt(match?.[2] ?? 0);
-  if (match === null || order > 0xffff_ffffn)
+function revisionOf(text: string): Revision {
+  if (REVISION_TEXT_CHECK(text) !== null)
     throw new JsonFieldError('field "revision" is not a revision such as "17.2"');
-  return (BigInt(match[1] ?? 0) << 32n) | order;
+  return parseRevision(text);
 }
 
 function compareOf(fields: JsonFieldReader): Compare {
@@ -27,7 +25,7 @@ function compareOf(fields: JsonFieldReader): Compare {
   if (exists !== null) return { type: 'exists', key, exists };
   const relation = fields.choice('relation', RELATIONS) ?? 'equal';
   if (value !== null) return { type: 'value', key, relation, value };
-  return { type: 'revision', key, relation, revision: parseRevision(revision ?? '') };
+  return { type: 'revision', key, relation, revision: revisionOf(revision ?? '') };
 }
 
 function operationOf(fields: JsonFieldReader): Operation {
