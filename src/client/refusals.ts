@@ -8,7 +8,11 @@ import { permittedPrefixes, type KeyInterval, type KeyRangeAccess } from '../bas
 import { findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { shellQuote, sanitize } from '../base/text.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
-import { decodeCommand, type KeyValueCommand } from '../key-value/command.ts';
+import {
+  decodeCommand,
+  type KeyValueCommand,
+  type TransactionCommand,
+} from '../key-value/command.ts';
 import { findForbiddenRange, valuesWrittenBy } from '../key-value/permission.ts';
 import type { TangaroaError } from './errors.ts';
 import { clientError } from './error-messages.ts';
@@ -18,7 +22,7 @@ import type { Sealer } from './sealing/sealer.ts';
 /** Q2: the command would exceed the space limit of a key prefix. */
 export function noSpaceError(command: Uint8Array): TangaroaError {
   const decoded = decodeCommand(command);
-  const what = decoded.ok && 'key' in decoded.value ? keyText(decoded.value.key) : 'this';
+  const what = decoded.ok && 'key' in decoded.value ? describeKey(decoded.value.key) : 'this';
   return clientError(
     'no-space',
     (run) =>
@@ -57,8 +61,8 @@ export function requireSealedValues(
   throw clientError(
     'not-sealed',
     value === null
-      ? `not-sealed: ${keyText(key)} would be a counter, which cannot be sealed, and ${why}`
-      : `not-sealed: ${keyText(key)} would be unsealed, and ${why}. This process has no sealing key for it: ${MISSING_SEALING_KEY_ADVICE}`,
+      ? `not-sealed: ${describeKey(key)} would be a counter, which cannot be sealed, and ${why}`
+      : `not-sealed: ${describeKey(key)} would be unsealed, and ${why}. This process has no sealing key for it: ${MISSING_SEALING_KEY_ADVICE}`,
   );
 }
 
@@ -68,6 +72,8 @@ export function forbiddenError(
   { name, role }: Pick<ClientRecord, 'name' | 'role'>,
 ): TangaroaError {
   const decoded = decodeCommand(command);
+  if (role === 'reader' && decoded.ok && decoded.value.type === 'transaction')
+    return readerTransactionError(decoded.value, name);
   const missing = decoded.ok ? findForbiddenRange(decoded.value, role) : null;
   if (missing === null) {
     // The nodes apply the newest role, which this client may not know yet.
@@ -82,17 +88,27 @@ export function forbiddenError(
   return clientError('forbidden', `${text}${advice(missing, role)}`);
 }
 
+/** P2: the role `reader` may run no transaction, whatever keys it names. */
+function readerTransactionError(command: TransactionCommand, name: string): TangaroaError {
+  const write = [...command.then, ...command.else].find(({ type }) => type !== 'get');
+  const text =
+    write === undefined
+      ? 'may run no transaction, not even one that only reads: its role is reader. Use get or scan, or a role with a prefix, such as reader:acme/'
+      : `may not write ${describeKey(write.key)}, and may run no transaction: its role is reader`;
+  return clientError('forbidden', `forbidden: ${name} ${text}`);
+}
+
 function isSingleKey({ start, end }: KeyInterval): boolean {
   return end !== null && end.length === start.length + 1 && end.at(-1) === 0;
 }
 
 function textOf({ start, end }: KeyInterval): string {
-  if (isSingleKey({ start, end })) return keyText(start);
+  if (isSingleKey({ start, end })) return describeKey(start);
   if (start.length === 0 && end === null) return 'all keys';
-  return `the keys from ${keyText(start)}${end === null ? ' on' : ` to ${keyText(end)}`}`;
+  return `the keys from ${describeKey(start)}${end === null ? ' on' : ` to ${describeKey(end)}`}`;
 }
 
-function keyText(key: Uint8Array): string {
+function describeKey(key: Uint8Array): string {
   const text = fromUtf8(key);
   return text === null ? `0x${toHex(key)}` : sanitize(text);
 }
