@@ -8,12 +8,12 @@ const COMMAND = fileURLToPath(
 );
 
 /**
- * Runs `npx tangaroa init FOLDER …`, unless the folder exists.
+ * Runs `npx tangaroa init FOLDER …`, unless the folder holds a cluster.
  *
  * @param {string} folder
  * @param {readonly string[]} flags
  */
 export function makeCluster(folder, flags) {
-  if (existsSync(folder)) return;
+  if (existsSync(`${folder}/genesis.json`)) return;
   execFileSync(process.execPath, [COMMAND, 'init', folder, ...flags], { stdio: 'pipe' });
 }

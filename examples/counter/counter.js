@@ -1,4 +1,9 @@
+/**
+ * A replicated counter, which each run increments: `node examples/counter/counter.js [FOLDER] [PORT]`. The first run
+ * makes the cluster's files in the folder.
+ */
 import { openClient, readCluster, startNode } from 'tangaroa';
+import { makeCluster } from '../make-cluster.js';
 
 const text = new TextDecoder();
 
@@ -12,8 +17,10 @@ const counter = {
   },
 };
 
+const [folder = 'data/counter', port = '7601'] = process.argv.slice(2);
+makeCluster(folder, ['--port', port]);
+
 // Usually each node is a process on a machine of its own. Here one process runs all four.
-const folder = process.argv[2] ?? 'data/counter';
 const nodes = await Promise.all(
   ['node1', 'node2', 'node3', 'node4'].map((id) =>
     startNode({ store: `${folder}/${id}`, machine: counter }),

@@ -6,10 +6,9 @@ import { Folder } from './folder.ts';
 
 const FILE = path.join(REPO_ROOT, 'examples/counter/counter.js');
 
-test('the replicated counter continues after a restart', async () => {
+test('the replicated counter makes its cluster, and continues after a restart', async () => {
   using folder = new Folder();
   const [port] = await findFreePorts('127.0.0.1', 1);
-  await folder.tangaroa('init', 'data/counter', '--port', `${port}`);
-  expect(await folder.run(FILE)).toBe('visit 1\n');
+  expect(await folder.run(FILE, 'data/counter', `${port}`)).toBe('visit 1\n');
   expect(await folder.run(FILE)).toBe('visit 2\n');
 });
