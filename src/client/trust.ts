@@ -12,7 +12,7 @@ import type { ReadStatement, RequestStatement } from '../consensus/model/stateme
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner } from '../crypto/sign.ts';
-import type { SignatureCheckerDeps } from '../crypto/signatures.ts';
+import type { LinkKeyLookup, SignatureCheckerDeps } from '../crypto/signatures.ts';
 import type { VerificationResult } from '../crypto/verdict.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import type { Genesis } from '../wire/genesis.ts';
@@ -21,9 +21,11 @@ import { faultModelOf, type ProtocolName } from '../wire/protocol.ts';
 /**
  * The result of checking a node's message. `uncheckable` means that the message belongs to another epoch, whose keys
  * this client does not have.
+ * @internal
  */
 export type Check = 'valid' | 'uncheckable' | { readonly invalid: string };
 
+/** @internal */
 export interface Trust {
   readonly sign: (statement: RequestStatement | ReadStatement) => Signature;
   /**
@@ -39,11 +41,14 @@ export interface Trust {
   readonly verifies: boolean;
 }
 
+/** @internal */
 export interface TrustOptions {
   readonly genesis: Genesis;
   readonly client: ClientRecord;
   /** The client's Ed25519 secret key: 32 bytes (RFC 8032). */
   readonly secretKey: Uint8Array;
+  /** The keys of nodes and clients in all known epochs. Only trust models of programs use them. */
+  readonly linkKeys?: LinkKeyLookup | undefined;
 }
 
 export interface TrustDeps {
@@ -51,6 +56,7 @@ export interface TrustDeps {
   readonly ed25519: Ed25519;
 }
 
+/** @internal */
 export type MakeTrust = (options: TrustOptions, deps: TrustDeps) => Trust;
 
 function trustOf(protocol: ProtocolName): MakeTrust {
