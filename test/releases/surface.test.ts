@@ -1,6 +1,6 @@
 /**
  * Tests that all features of earlier releases are still there: exports, commands with their flags, exit codes, admin
- * routes, npm scripts, attacks and reports.
+ * routes, metrics, npm scripts, attacks and reports.
  *
  * Each release adds its new ones to `surface.json`, and nothing is ever removed there.
  */
@@ -14,12 +14,14 @@ import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { AdminPortFixture } from '../monitoring/port/admin-port-fixture.ts';
+import { scrape } from '../docs/scraped.ts';
+import { AdminPortFixture, FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
 
 /** Lists are texts with spaces between their items. */
 interface Surface {
   readonly scripts: string;
   readonly routes: string;
+  readonly metrics: string;
   readonly exitCodes: Readonly<Record<string, number>>;
   readonly exports: Readonly<Record<'.' | './client', string>>;
   readonly attacks: string;
@@ -76,6 +78,11 @@ test('routes of the admin port', async () => {
     const { status } = await fetch(stage.url + route, { method: 'HEAD' });
     expect(`${route} ${status}`).toBe(`${route} 200`);
   }
+});
+
+test('metrics', async () => {
+  const names = (await scrape(new FakeMonitoredNode())).match(/(?<=^# TYPE )\w+/gmu) ?? [];
+  expect(missing(released.metrics, names)).toEqual([]);
 });
 
 test('npm scripts, attacks and reports', () => {
