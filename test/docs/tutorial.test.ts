@@ -1,16 +1,22 @@
-/** Tests that the units of systemd and the upgrade assume the layout that the tutorial makes. */
-import { readFileSync } from 'node:fs';
+/**
+ * Tests that the tutorial and the upgrade install the chosen commit, and that the units of systemd and the upgrade assume
+ * the layout that the tutorial makes.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { Folder } from '../examples/folder.ts';
+import { BLOCKS } from './blocks.ts';
 
 const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 const tutorial = read('docs/tutorial.md');
 const captured = (text: string, pattern: RegExp): string =>
   pattern.exec(text)?.[1] ?? expect.unreachable(`nothing matches ${pattern}`);
 
-const link = captured(tutorial, /^ln --symbolic \/opt\/\S+-[\d.]+ (\S+)$/mu);
-const program = captured(tutorial, /^ln --symbolic (\S+) \S+\/bin\/tangaroa$/mu);
+const link = captured(tutorial, /^ +ln --symbolic "\S+-\$COMMIT" (\S+)/mu);
+const program = captured(tutorial, /^ +ln --symbolic (\S+) \S+\/bin\/tangaroa$/mu);
 
 test('the unit runs the installed program, with the directory, user and flags of the tutorial', () => {
   const unit = read(captured(tutorial, new RegExp(`^cp ${link}/(\\S+)`, 'mu')));
@@ -29,6 +35,56 @@ test('the unit runs the installed program, with the directory, user and flags of
 test('an upgrade moves the link to the program, and probes the admin port', () => {
   const upgrade = read('docs/upgrading.md');
   expect(path.relative(link, program)).toBe('dist/cli/main.js');
-  expect(captured(upgrade, /^ln .* (\S+)$/mu)).toBe(link);
+  expect(captured(upgrade, /^ +ln .* (\S+) &&$/mu)).toBe(link);
   expect(upgrade).toContain(`:${captured(tutorial, /TANGAROA_ADMIN=(\d+)/u)}/readyz`);
 });
+
+/** Runs a page's commands for installing, below `root`. Only `git` and `ln` are real. Returns the calls of the others. */
+function install(page: string, root: string, commit: string): string {
+  const block = BLOCKS.find(
+    ({ place, text }) => place.startsWith(page) && text.includes('git clone'),
+  );
+  const script = (block?.text ?? '').replaceAll(/\/opt\/|\/usr\/local\/bin\//gu, `${root}$&`);
+  const fakes = ['apt-get', 'npm', 'systemctl', 'curl'].map(
+    (name) => `${name}() { echo ${name} "$@"; }`,
+  );
+  const env = { ...process.env, REPOSITORY: path.join(root, 'origin'), COMMIT: commit };
+  return spawnSync('bash', ['-c', [...fakes, script].join('\n')], { env, encoding: 'utf8' }).stdout;
+}
+
+test.skipIf(process.platform !== 'linux')(
+  'both install the chosen commit, without tags (needs GNU ln)',
+  () => {
+    using folder = new Folder();
+    for (const name of ['origin', 'opt', 'usr/local/bin'])
+      mkdirSync(folder.of(name), { recursive: true });
+    const settings = [
+      'user.name=test',
+      'user.email=test@example.org',
+      'commit.gpgSign=false',
+    ].flatMap((each) => ['-c', each]);
+    const git = (...args: string[]): string =>
+      execFileSync('git', [...settings, ...args], {
+        cwd: folder.of('origin'),
+        encoding: 'utf8',
+      }).trim();
+    git('init', '--quiet');
+    const [first = '', second = ''] = ['first', 'second', 'newest'].map((release) => {
+      folder.write('origin/release', release);
+      git('add', 'release');
+      git('commit', '--message', release);
+      return git('rev-parse', 'HEAD');
+    });
+    const installed = (): string => readFileSync(folder.of(`${link}/release`), 'utf8');
+
+    const calls = install('docs/tutorial.md', folder.path, first);
+    expect(calls).toContain(`npm ci --prefix ${readlinkSync(folder.of(link))}`);
+    expect(installed()).toBe('first');
+    for (const wrong of ['', 'f'.repeat(40)]) {
+      expect(install('docs/upgrading.md', folder.path, wrong)).toBe('');
+      expect(installed()).toBe('first');
+    }
+    expect(install('docs/upgrading.md', folder.path, second)).toContain('systemctl restart');
+    expect(installed()).toBe('second');
+  },
+);
