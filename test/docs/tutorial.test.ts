@@ -8,6 +8,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Folder } from '../examples/folder.ts';
+import { skipWithout } from '../support/capabilities.ts';
 import { BLOCKS } from './blocks.ts';
 
 const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
@@ -52,39 +53,37 @@ function install(page: string, root: string, commit: string): string {
   return spawnSync('bash', ['-c', [...fakes, script].join('\n')], { env, encoding: 'utf8' }).stdout;
 }
 
-test.skipIf(process.platform !== 'linux')(
-  'both install the chosen commit, without tags (needs GNU ln)',
-  () => {
-    using folder = new Folder();
-    for (const name of ['origin', 'opt', 'usr/local/bin'])
-      mkdirSync(folder.of(name), { recursive: true });
-    const settings = [
-      'user.name=test',
-      'user.email=test@example.org',
-      'commit.gpgSign=false',
-    ].flatMap((each) => ['-c', each]);
-    const git = (...args: string[]): string =>
-      execFileSync('git', [...settings, ...args], {
-        cwd: folder.of('origin'),
-        encoding: 'utf8',
-      }).trim();
-    git('init', '--quiet');
-    const [first = '', second = ''] = ['first', 'second', 'newest'].map((release) => {
-      folder.write('origin/release', release);
-      git('add', 'release');
-      git('commit', '--message', release);
-      return git('rev-parse', 'HEAD');
-    });
-    const installed = (): string => readFileSync(folder.of(`${link}/release`), 'utf8');
+test('the tutorial and the upgrade install the chosen commit, without tags', ({ skip }) => {
+  for (const needed of ['bash', 'GNU ln', 'a Git clone'] as const) skipWithout(skip, needed);
+  using folder = new Folder();
+  for (const name of ['origin', 'opt', 'usr/local/bin'])
+    mkdirSync(folder.of(name), { recursive: true });
+  const settings = [
+    'user.name=test',
+    'user.email=test@example.org',
+    'commit.gpgSign=false',
+  ].flatMap((each) => ['-c', each]);
+  const git = (...args: string[]): string =>
+    execFileSync('git', [...settings, ...args], {
+      cwd: folder.of('origin'),
+      encoding: 'utf8',
+    }).trim();
+  git('init', '--quiet');
+  const [first = '', second = ''] = ['first', 'second', 'newest'].map((release) => {
+    folder.write('origin/release', release);
+    git('add', 'release');
+    git('commit', '--message', release);
+    return git('rev-parse', 'HEAD');
+  });
+  const installed = (): string => readFileSync(folder.of(`${link}/release`), 'utf8');
 
-    const calls = install('docs/tutorial.md', folder.path, first);
-    expect(calls).toContain(`npm ci --prefix ${readlinkSync(folder.of(link))}`);
+  const calls = install('docs/tutorial.md', folder.path, first);
+  expect(calls).toContain(`npm ci --prefix ${readlinkSync(folder.of(link))}`);
+  expect(installed()).toBe('first');
+  for (const wrong of ['', 'f'.repeat(40)]) {
+    expect(install('docs/upgrading.md', folder.path, wrong)).toBe('');
     expect(installed()).toBe('first');
-    for (const wrong of ['', 'f'.repeat(40)]) {
-      expect(install('docs/upgrading.md', folder.path, wrong)).toBe('');
-      expect(installed()).toBe('first');
-    }
-    expect(install('docs/upgrading.md', folder.path, second)).toContain('systemctl restart');
-    expect(installed()).toBe('second');
-  },
-);
+  }
+  expect(install('docs/upgrading.md', folder.path, second)).toContain('systemctl restart');
+  expect(installed()).toBe('second');
+});
