@@ -15,17 +15,18 @@ import type { LocalReadOptions, NodeQuerySender, MultiNodeQuery } from './reads/
 /** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
 
-export interface NodeStatus {
+/** The client returns `NodeStatus<ReportedFields>`. With the default, a program can build one with any fields. */
+export interface NodeStatus<Fields = JsonFields> {
   readonly node: NodeId;
   /** The log index that the node had applied when it answered. */
   readonly appliedIndex: bigint;
-  /** The node's role, term, indexes, links … The types are checked, but a faulty node may report false values. */
-  readonly report: ReportedFields;
+  /** The node's role, term, indexes, links … A faulty node may report false values. */
+  readonly report: Fields;
 }
 
 /** One result of `statusAll`: a report, or the error of a node that does not answer. */
-export type NodeReport =
-  | { readonly node: NodeId; readonly ok: true; readonly status: NodeStatus }
+export type NodeReport<Fields = JsonFields> =
+  | { readonly node: NodeId; readonly ok: true; readonly status: NodeStatus<Fields> }
   | { readonly node: NodeId; readonly ok: false; readonly error: TangaroaError };
 
 export async function fetchStatus(
@@ -33,7 +34,7 @@ export async function fetchStatus(
   node: NodeId,
   options: CallOptions | undefined,
   readOptions: LocalReadOptions = {},
-): Promise<NodeStatus> {
+): Promise<NodeStatus<ReportedFields>> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
   const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, readOptions);
   const json = parseStatusJson(result);
@@ -47,10 +48,10 @@ export function fetchAllStatuses(
   nodes: readonly NodeId[],
   { waitForAll = true, ...options }: StatusOptions = {},
   isOwn = false,
-): Promise<readonly NodeReport[]> {
+): Promise<readonly NodeReport<ReportedFields>[]> {
   const round: MultiNodeQuery | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
   return Promise.all(
-    nodes.map(async (node): Promise<NodeReport> => {
+    nodes.map(async (node): Promise<NodeReport<ReportedFields>> => {
       try {
         return {
           node,
