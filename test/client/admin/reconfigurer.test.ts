@@ -93,6 +93,16 @@ describe('a change', () => {
     expect(stage.present.epoch).toBe(2);
   });
 
+  test('of encryption does not spend its timeout on a node that hangs', async () => {
+    const stage = new Stage();
+    stage.cluster.enter({ encrypted: true });
+    stage.cluster.node(4).neverWelcomes = true;
+    const { clock } = stage.cluster;
+    const beganMs = clock.monotonicMs();
+    await stage.until(stage.client.change({ type: 'set', encrypted: false }).next());
+    expect(clock.monotonicMs() - beganMs).toBeLessThan(5_000);
+  });
+
   test('that is in force is never reported as not applied', async () => {
     const stage = new Stage();
     const steps = stage.client.change(ANNA);
