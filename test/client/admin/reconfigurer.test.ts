@@ -94,13 +94,12 @@ describe('a change', () => {
   });
 
   test('of encryption does not spend its timeout on a node that hangs', async () => {
-    const stage = new Stage();
-    stage.cluster.enter({ encrypted: true });
-    stage.cluster.node(4).neverWelcomes = true;
-    const { clock } = stage.cluster;
-    const beganMs = clock.monotonicMs();
-    await stage.until(stage.client.change({ type: 'set', encrypted: false }).next());
-    expect(clock.monotonicMs() - beganMs).toBeLessThan(5_000);
+    const { cluster, client } = new Stage();
+    cluster.enter({ encrypted: true });
+    cluster.node(4).neverWelcomes = true;
+    const beganMs = cluster.clock.monotonicMs();
+    await cluster.until(client.change({ type: 'set', encrypted: false }).next());
+    expect(cluster.clock.monotonicMs() - beganMs).toBeLessThan(5_000);
   });
 
   test('that is in force is never reported as not applied', async () => {
