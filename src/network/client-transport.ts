@@ -189,15 +189,9 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialSt
     isBeforeTls = tlsFaultOf(error) === 'closed-before-tls';
   });
   ws.once('close', (code, text) => over(fault || text.toString() || `connection closed (${code})`));
-  return {
+  const connection: Connection = {
     send: (frame) => {
       if (ws.readyState === ws.OPEN) ws.send(frame, { binary: true });
-    },
-    get isWaiting() {
-      return step() !== 'handshaking';
-    },
-    get isResolving() {
-      return step() === 'resolving';
     },
     get bufferedBytes() {
       return ws.bufferedAmount;
@@ -213,4 +207,9 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialSt
     },
     close: () => ws.close(1000),
   };
+  // These are not enumerable. A custom transport may copy the connection, and the copy would then wait for ever.
+  return Object.defineProperties(connection, {
+    isWaiting: { get: () => step() !== 'handshaking' },
+    isResolving: { get: () => step() === 'resolving' },
+  });
 }
