@@ -18,7 +18,7 @@ const VOTE = { epoch, term, baseRank: rank(2, 4), base: at(4) };
 
 /** A voter in term 3 that has accepted entry 6 and prepared entry 5 durably, and is writing entries 7 and 6. */
 function voter(change: object = {}) {
-  const sign = vi.fn((statement: unknown) => statement);
+  const sign = vi.fn<(statement: unknown) => unknown>((statement) => statement);
   const writes = (durable: number) => [
     { ticket: 1, position: at(durable) },
     { ticket: 2, position: at(durable + 1) },
