@@ -102,14 +102,28 @@ function encryptedTable(rows: readonly MeasuredRow[]): string {
   return markdownTable(table);
 }
 
-/** The README's first figures: the lowest and the highest throughput of all loads, beside plain Raft. */
-function headline(rows: readonly MeasuredRow[]): string {
+/** The README's first figures: a latency, two rates, and the range of the throughput beside plain Raft. */
+function headline(rows: readonly MeasuredRow[], cores: number): string {
   const ratios = subjectMatches(rows, { base: PLAIN_RAFT, other: PRODUCT }).flatMap(
     (match) => rowRatio(match, 'perSecond')?.value ?? [],
   );
   if (ratios.length === 0) throw new Error('the result does not compare Tangaroa with plain Raft');
   const { min, max } = medianAndRange(ratios);
-  return `Compared with plain Raft, Tangaroa's throughput is ${formatFactor(min)} to ${formatFactor(max)}, depending on [the load](#speed).`;
+  const figure = (inFlight: number, clients: number, key: string) =>
+    formatFigure(
+      rows.find(
+        (row) =>
+          row.subject.id === PRODUCT &&
+          row.workload.operation === 'put' &&
+          row.workload.clients === clients &&
+          closedLoopInFlight(row) === inFlight,
+      )?.figures[key],
+    );
+  return [
+    `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
+    `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
+    `Compared with plain Raft, Tangaroa's throughput is ${formatFactor(min)} to ${formatFactor(max)}, depending on [the load](#speed).`,
+  ].join('\n');
 }
 
 /** The blocks of each page, by their names. */
@@ -119,7 +133,7 @@ export function publishedBlocks(result: BenchResult): Record<string, Record<stri
   const titles = ['× plain Raft', '× etcd', '× CometBFT'];
   return {
     'README.md': {
-      headline: headline(rows),
+      headline: headline(rows, result.machine.cores),
       throughput: ratioMatrix(
         rows,
         PUBLISHED_PAIRS.map((pair, at) => [titles[at] ?? '', pair, 'perSecond']),

@@ -1,8 +1,9 @@
 /** Tests that links between the pages, and names of pages in the source, are valid. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { inlineLinks, read } from './pages.ts';
 
 const FOLDERS = ['docs', 'src', 'test', 'scripts', 'bench', 'examples', 'keys'];
 const files = FOLDERS.flatMap((folder) =>
@@ -10,7 +11,6 @@ const files = FOLDERS.flatMap((folder) =>
     .filter((file) => /\.(?:md|mjs|ts|service)$/u.test(file))
     .map((file) => path.join(folder, file)),
 ).concat('README.md');
-const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 
 /** The anchors of a page's rules, and those of its headings as GitHub makes them. */
 function anchorsOf(page: string): readonly string[] {
@@ -40,6 +40,11 @@ test.each(pages)('links of %s', (page) => {
   expect(relativeLinksOf(page).filter((link) => !leadsSomewhere(page, link))).toEqual([]);
 });
 
+test('reference links are checked like others', () => {
+  const page = '[one][a], [b][] and [three][c]\n\n[a]: a.md\n[b]: b.md#x';
+  expect(inlineLinks(page).trim()).toBe('[one](a.md), [b](b.md#x) and [three](undefined)');
+});
+
 const manifest = JSON.parse(read('package.json')) as { readonly files: readonly string[] };
 /** npm always packs the first three. Pages must not link into `dist`, which a fresh clone lacks. */
 const SHIPPED = ['README.md', 'LICENSE', 'package.json', ...manifest.files].filter(
@@ -51,7 +56,7 @@ test.each(pages.filter(isShipped))('links of %s work in the installed package', 
   const targets = relativeLinksOf(page)
     .filter((link) => !link.startsWith('#'))
     .map((link) => path.join(path.dirname(page), link.replace(/#.*/u, '')));
-  // The README's table of mechanisms is for readers of the source, which only a clone has.
+  // The README's list of mechanisms is for readers of the source, which only a clone has.
   const isSource = (file: string) =>
     page === 'README.md' && /^(?:src|scripts)\/.*\.ts$/u.test(file);
   expect(targets.filter((target) => !isShipped(target) && !isSource(target))).toEqual([]);

@@ -1,11 +1,8 @@
-/** Tests that each row of the README's table of mechanisms leads to its rule, its source and an attack of the lab. */
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
+/** Tests that each item of the README's list of mechanisms leads to its rule, its source and an attack of the lab. */
 import { expect, test } from 'vitest';
 import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
-import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { read } from './pages.ts';
 
-const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 const [, section = ''] = /^## How it works\n(.*?)^## /msu.exec(read('README.md')) ?? [];
 
 test.for([
@@ -17,7 +14,7 @@ test.for([
   'WebSocket',
 ])('the README leads to %s', (mechanism) => {
   const term = new RegExp(mechanism, 'iu');
-  const row = section.split('\n').find((line) => term.test(line)) ?? '';
+  const row = section.split('\n- ').find((item) => term.test(item)) ?? '';
   const [rule, source, attack] = [...row.matchAll(/\[`?([^\]`]+)`?\]\(([^)#]+)#?([^)]*)\)/gu)].map(
     ([, text = '', file = '', anchor = '']) => ({ text, anchor, content: read(file) }),
   );

@@ -1,12 +1,12 @@
 /** Tests that each rule has an anchor, a title and a place in the index, and that all cited rules exist. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { NODE_OPCODES } from '../../src/base/node-codes.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { read } from './pages.ts';
 import { RULE_DEFINITIONS, RULE_PAGES, RULES } from './rules.ts';
 
-const read = (file: string): string => readFileSync(path.join(REPO_ROOT, file), 'utf8');
 const filesIn = (folder: string, pattern: RegExp): readonly string[] =>
   readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => pattern.test(file))
