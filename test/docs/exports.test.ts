@@ -1,5 +1,5 @@
 /** Tests that docs/exports.md names every export of both entry points, types too, and nothing else. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseSync } from 'rolldown/utils';
 import { expect, test } from 'vitest';
@@ -34,6 +34,21 @@ test('the page lists the exports of each entry point', () => {
   const none = { missing: [], stale: [] };
   expect(differences(both, forBrowsers)).toEqual(none);
   expect(differences(both + onlyNode, forNode)).toEqual(none);
+});
+
+test('each signature on the page is that of the built declarations', () => {
+  const dist = path.join(REPO_ROOT, 'dist');
+  const declared = ['client', 'library', 'network', 'storage']
+    .flatMap((folder) =>
+      readdirSync(path.join(dist, folder), { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('.d.ts'))
+        .map((file) => readFileSync(path.join(dist, folder, file), 'utf8')),
+    )
+    .join('')
+    .replaceAll('Api.', '');
+  const signatures = page.replaceAll('\n  ', ' ').match(/^function .*$/gmu) ?? [];
+  expect(signatures.length).toBeGreaterThan(20);
+  expect(signatures.filter((signature) => !declared.includes(signature))).toEqual([]);
 });
 
 test('the package has no other entry point', () => {
