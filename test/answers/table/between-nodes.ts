@@ -1,7 +1,7 @@
 /** What a node compares in the messages of its peers. They travel without LinkFrames here, whose rows are in `links.ts`. */
 import { CANDIDATE, CLIENT, FOLLOWER, LEADER, OTHER_FOLLOWER, STANDBY } from '../cluster.ts';
 import * as story from '../stories.ts';
-import { hasContent, ofKind, PROVES_ITSELF, VOUCHED, type Table } from './row.ts';
+import { hasContent, ofKind, SELF_AUTHENTICATING, VOUCHED, type Table } from './row.ts';
 
 const TO_ALL = 'the message is meant for every node';
 const IN_LINK_FRAME = 'the LinkFrame around it names the addressee, and needs the listed key (M7)';
@@ -102,14 +102,14 @@ export const BETWEEN_NODES = {
     {
       exchanges: { 'a follower gets the entry': { story: story.putPastFollower, to: FOLLOWER } },
       checked: ['bodyDigest'],
-      free: { replacedKey: PROVES_ITSELF },
+      free: { replacedKey: SELF_AUTHENTICATING },
     },
   ],
   forward: [
     {
       exchanges: { 'a follower forwards a request': { story: story.putPastLeader, to: LEADER } },
       checked: ['bodyDigest'],
-      free: { otherAsker: PROVES_ITSELF, replacedKey: PROVES_ITSELF },
+      free: { otherAsker: SELF_AUTHENTICATING, replacedKey: SELF_AUTHENTICATING },
     },
   ],
   'forward-change': [
@@ -118,7 +118,7 @@ export const BETWEEN_NODES = {
         'a follower forwards a change': { story: story.changePastLeader, to: LEADER, isLong: true },
       },
       checked: ['bodyDigest'],
-      free: { otherAsker: PROVES_ITSELF, replacedKey: PROVES_ITSELF },
+      free: { otherAsker: SELF_AUTHENTICATING, replacedKey: SELF_AUTHENTICATING },
     },
   ],
   proof: [
@@ -127,7 +127,7 @@ export const BETWEEN_NODES = {
         'a voter has missed an election': { story: story.missedElection, to: FOLLOWER },
       },
       checked: ['bodyDigest'],
-      free: { otherAsker: PROVES_ITSELF, replacedKey: PROVES_ITSELF },
+      free: { otherAsker: SELF_AUTHENTICATING, replacedKey: SELF_AUTHENTICATING },
     },
   ],
   evidence: [
@@ -140,7 +140,11 @@ export const BETWEEN_NODES = {
         },
       },
       checked: ['bodyDigest'],
-      free: { otherAsker: PROVES_ITSELF, replacedKey: PROVES_ITSELF, otherAddressee: TO_ALL },
+      free: {
+        otherAsker: SELF_AUTHENTICATING,
+        replacedKey: SELF_AUTHENTICATING,
+        otherAddressee: TO_ALL,
+      },
     },
   ],
   succession: [
@@ -153,13 +157,13 @@ export const BETWEEN_NODES = {
         },
       },
       checked: ['bodyDigest'],
-      free: { otherAsker: PROVES_ITSELF, replacedKey: PROVES_ITSELF },
+      free: { otherAsker: SELF_AUTHENTICATING, replacedKey: SELF_AUTHENTICATING },
     },
     {
       exchanges: { 'a client learns of an epoch': { story: story.changeByOther, to: CLIENT } },
       checked: ['bodyDigest'],
       free: {
-        replacedKey: PROVES_ITSELF,
+        replacedKey: SELF_AUTHENTICATING,
         damagedMessage: 'the client verifies the proof, and not the signature around it',
       },
     },
