@@ -6,19 +6,22 @@
  * its own name servers, so it could block all lookups of this process. A child process has its own threads, and can be
  * killed.
  */
-import type { ChildProcess, spawn as spawnProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import dns, { type LookupAllOptions } from 'node:dns';
-import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
 import path from 'node:path';
 import process from 'node:process';
 import { limits } from '../base/limits.ts';
+import { errorCode } from '../platform/error-code.ts';
 
 /**
  * Each child is killed after this time, which ends the lookups that hang. Those that began in the second half of its
  * life start again in the next child.
  */
 const CHILD_LIFETIME_MS = 60_000;
+
+/** A child reports its start within this time. Node.js hangs at its start if a limit on threads is nearly reached. */
+const CHILD_START_MS = 5_000;
 
 /** Node.js lets lookups use half of the threads. That is more than the names of f voters can block. */
 const CHILD_THREADS: number = limits.votersMax;
@@ -29,10 +32,13 @@ process.title = 'tangaroa-lookup';
 process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.on('message', ({ key, host, options }) =>
   require('node:dns').lookup(host, options, (error, found) =>
-    process.send({ key, code: error?.code, found }, () => {})));`;
+    process.send({ key, code: error?.code, found }, () => {})));
+process.send({}, () => {});`;
 
 /** The signals with which users and supervisors end processes. Any other end shows that a child cannot work here. */
 const KILL_SIGNALS: readonly (string | null)[] = ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGKILL'];
+
+const IPV6_LINK_LOCAL = /^fe[89ab][\da-f]:/iu;
 
 interface LookupAnswer {
   readonly key: string;
@@ -60,6 +66,8 @@ export class NameResolver {
   /** The running lookups. Callers share them, so that a name occupies only one thread. */
   readonly #lookups = new Map<string, Lookup>();
   #child: { readonly process: ChildProcess; readonly expiry: NodeJS.Timeout } | null = null;
+  /** When a child last failed. Without a pause after that, each dial would start one that crashes. */
+  #failedMs = -Infinity;
 
   /** `spawn` returns null where no child can run. Names are then resolved in this process. */
   constructor(spawn: () => ChildProcess | null = spawnLookupProcess) {
@@ -118,7 +126,11 @@ export class NameResolver {
   }
 
   #resolveHere({ query: { key, host, options } }: Lookup): void {
-    dns.lookup(host, options, (error, found) => this.#finish({ key, code: error?.code, found }));
+    try {
+      dns.lookup(host, options, (error, found) => this.#finish({ key, code: error?.code, found }));
+    } catch (error) {
+      this.#finish({ key, code: errorCode(error) });
+    }
   }
 
   #finish(answer: LookupAnswer): void {
@@ -128,15 +140,18 @@ export class NameResolver {
   }
 
   #startChild(): ChildProcess | null {
-    const child = this.#spawn();
+    const child = performance.now() - this.#failedMs < CHILD_LIFETIME_MS ? null : this.#spawn();
     if (child === null) return null;
     const onEnd = (_: unknown, signal: string | null = null): void => {
       if (this.#child?.process !== child) return;
+      const wasKilled = KILL_SIGNALS.includes(signal);
+      if (!wasKilled) this.#failedMs = performance.now();
       for (const lookup of this.#stopChild())
-        if (KILL_SIGNALS.includes(signal)) this.#fail(lookup);
+        if (wasKilled) this.#fail(lookup);
         else this.#resolveHere(lookup);
     };
     child.on('error', onEnd).on('exit', onEnd);
+    whenSilent(child, () => onEnd(null));
     child.on('message', (answer: LookupAnswer) => this.#finish(answer));
     child.unref();
     child.channel?.unref();
@@ -172,23 +187,34 @@ export class NameResolver {
   }
 }
 
+/** Calls back unless the child reports its start in time. If this process has stalled, it first reads what has arrived. */
+function whenSilent(child: ChildProcess, callback: () => void): void {
+  let check: NodeJS.Immediate | undefined;
+  const limit = setTimeout(() => (check = setImmediate(callback)), CHILD_START_MS).unref();
+  child.once('message', () => {
+    clearTimeout(limit);
+    clearImmediate(check);
+  });
+}
+
 /**
- * No name server is asked for localhost (RFC 6761). And a program that has replaced `dns.lookup` expects its own
- * function to be called.
+ * No name server is asked for localhost (RFC 6761). A program that has replaced `dns.lookup` expects its own function to
+ * be called. And proxychains invents addresses that hold only in the process that asked for them.
  */
 function needsChild(host: string): boolean {
-  return host !== 'localhost' && String(dns.lookup).includes('cares.getaddrinfo');
+  if (host === 'localhost' || 'PROXYCHAINS_CONF_FILE' in process.env) return false;
+  return String(dns.lookup).includes('cares.getaddrinfo');
 }
 
 export function spawnLookupProcess(): ChildProcess | null {
   const { execPath } = process;
   // In Electron or a single executable application, this path would start the application again.
   if (!/^node(?:js)?[\d.-]*(?:\.exe)?$/iu.test(path.basename(execPath))) return null;
-  // Loaded on demand, because most commands dial IP addresses.
-  const { spawn } = createRequire(execPath)('node:child_process') as { spawn: typeof spawnProcess };
   // The resolver's variables, such as RES_OPTIONS, are passed on. Those of Node.js could load an agent or a debugger.
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'));
   try {
+    // Loaded on demand, because most commands dial IP addresses.
+    const { spawn } = process.getBuiltinModule('node:child_process');
     const child = spawn(execPath, ['--eval', CHILD_PROGRAM], {
       cwd: path.dirname(execPath),
       env: { ...Object.fromEntries(inherited), UV_THREADPOOL_SIZE: String(CHILD_THREADS) },
@@ -211,9 +237,10 @@ export function resolveHost(host: string, options?: LookupOptions): Promise<read
   return resolver.resolve(host, options);
 }
 
-/** The address on which Node.js would listen if it were given `host`. */
+/** The address on which current releases of Node.js would listen. A link-local one is useless without its zone. */
 export async function resolveListenHost(host: string): Promise<string> {
-  return (await resolveHost(host))[0] ?? host;
+  const addresses = await resolveHost(host);
+  return addresses.find((address) => !IPV6_LINK_LOCAL.test(address)) ?? addresses[0] ?? host;
 }
 
 /** All addresses on which to listen for `host`, IPv4 first. */

@@ -1,8 +1,9 @@
 /** `test/faulty-network` has the tests with name servers. */
 import { spawn, type ChildProcess } from 'node:child_process';
+import dns from 'node:dns';
 import process from 'node:process';
 import { afterEach, expect, test, vi } from 'vitest';
-import { NameResolver, spawnLookupProcess } from '../../src/network/lookup.ts';
+import { NameResolver, resolveListenHost, spawnLookupProcess } from '../../src/network/lookup.ts';
 
 /** Node.js takes this for a name, and the system resolves it without asking a server. */
 const NAME = '127.1';
@@ -29,7 +30,7 @@ function spawnProgram(program: string): ChildProcess | null {
 function hangingResolver(): NameResolver {
   return new NameResolver(() =>
     children.length === 0
-      ? spawnProgram("process.on('message', () => {})")
+      ? spawnProgram("process.on('message', () => {}).send({})")
       : track(spawnLookupProcess()),
   );
 }
@@ -76,4 +77,67 @@ test.each([
   ['fails', () => spawnProgram('process.exit(1)')],
 ])('L6: if the child %s, this process resolves the name', async (_, start) => {
   expect(await new NameResolver(start).resolve(NAME)).toEqual(['127.0.0.1']);
+});
+
+test('L6: after a child has failed, none is started for a minute', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  const resolver = new NameResolver(() => spawnProgram('process.exit(1)'));
+  for (let dial = 0; dial < 3; dial++) await resolver.resolve(NAME);
+  expect(children).toHaveLength(1);
+  vi.advanceTimersByTime(60_000);
+  await resolver.resolve(NAME);
+  expect(children).toHaveLength(2);
+});
+
+test('L6: if the child hangs at its start, this process resolves the name', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const found = new NameResolver(() => spawnProgram('setInterval(() => {}, 1000)')).resolve(NAME);
+  vi.advanceTimersByTime(5_000);
+  expect(await found).toEqual(['127.0.0.1']);
+  expect(children).toMatchObject([{ killed: true }]);
+});
+
+test('L6: a child that has started is kept, although it has answered nothing', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const resolver = new NameResolver(() => {
+    const child = track(spawnLookupProcess());
+    if (child !== null) child.send = () => true;
+    return child;
+  });
+  const canceled = new AbortController();
+  const found = resolver.resolve(NAME, { signal: canceled.signal });
+  await new Promise((started) => children[0]?.once('message', started));
+  await vi.advanceTimersByTimeAsync(30_000);
+  await new Promise(setImmediate);
+  expect(children).toMatchObject([{ killed: false }]);
+  canceled.abort();
+  await expect(found).rejects.toThrow('aborted');
+});
+
+test('L6: under proxychains, whose addresses hold only in this process, no child resolves names', async () => {
+  vi.stubEnv('PROXYCHAINS_CONF_FILE', '/etc/proxychains4.conf');
+  const resolver = new NameResolver(() => track(spawnLookupProcess()));
+  expect(await resolver.resolve(NAME)).toEqual(['127.0.0.1']);
+  expect(children).toHaveLength(0);
+});
+
+test('L6: if `dns.lookup` throws, only that lookup fails', async () => {
+  vi.spyOn(dns, 'lookup').mockImplementationOnce(() => {
+    throw Object.assign(new Error('denied'), { code: 'ERR_ACCESS_DENIED' });
+  });
+  const resolver = new NameResolver();
+  await expect(resolver.resolve(NAME)).rejects.toMatchObject({ code: 'ERR_ACCESS_DENIED' });
+  expect(await resolver.resolve(NAME)).toEqual(['127.0.0.1']);
+});
+
+test.each([
+  [['fe80::1', 'febf::1', '192.0.2.1', '2001:db8::1'], '192.0.2.1'],
+  [['2001:db8::1', '192.0.2.1'], '2001:db8::1'],
+  [['fe80::1'], 'fe80::1'],
+])('L6: if its name has the addresses %j, a node listens on %s', async (addresses, expected) => {
+  const found = addresses.map((address) => ({ address }));
+  const lookup = (_: string, __: unknown, answer: (error: null, all: unknown) => void): void =>
+    answer(null, found);
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as unknown as typeof dns.lookup);
+  expect(await resolveListenHost('node1.test')).toBe(expected);
 });
