@@ -35,9 +35,13 @@ interface Sodium {
 }
 
 /** libsodium, or null if its optional package is not installed or has no build for this platform. */
-export function loadSodium(): NativeEd25519 | null {
+export function loadSodium(
+  load: () => unknown = () => createRequire(import.meta.url)('sodium-native'),
+): NativeEd25519 | null {
   try {
-    return sodiumEd25519(createRequire(import.meta.url)('sodium-native') as Sodium);
+    const sodium = load() as Sodium;
+    // Webpack throws only at the first failed load of a module, and then returns its empty exports.
+    return 'crypto_sign_detached' in sodium ? sodiumEd25519(sodium) : null;
   } catch {
     // This is not an error: node:crypto is the fallback, and `NativeEd25519.name` reports which library is used.
     return null;
