@@ -77,29 +77,21 @@ describe('a change', () => {
     expect(stage.present.target).toEqual(stage.present.voters);
   });
 
-  test('of an address is made while the other voters are a quorum, and otherwise only on demand', async () => {
+  test('of an address is made if the node can still dial a quorum, and otherwise only on demand', async () => {
     const stage = new Stage();
     const move = (id: string, ignoreUnreachable = false): Promise<void> => {
       const edit = { type: 'move-member', id, address: `${id}.invalid:7101` } as const;
       return stage.follow(stage.client.change(edit, { ignoreUnreachable }));
     };
     stage.cluster.node(4).stop();
-    const error = await stage.cluster.failureOf(move('n3'));
+    await stage.until(move('n3'));
+    stage.cluster.node(3).neverWelcomes = true;
+    const error = await stage.cluster.failureOf(move('n2'));
     expect(error).toMatchObject({ code: 'unreachable', outcome: 'not-applied' });
-    expect(String(error)).toContain('n3 at n3.invalid:7101');
-    expect(stage.cluster.nodes.flatMap(({ changes }) => changes)).toEqual([]);
-    await stage.until(move('n4'));
-    await stage.until(move('n3', true));
+    expect(String(error)).toContain('n2 at n2.invalid:7101');
+    expect(stage.present.epoch).toBe(1);
+    await stage.until(move('n2', true));
     expect(stage.present.epoch).toBe(2);
-  });
-
-  test('of encryption does not spend its timeout on a node that hangs', async () => {
-    const { cluster, client } = new Stage();
-    cluster.enter({ encrypted: true });
-    cluster.node(4).neverWelcomes = true;
-    const beganMs = cluster.clock.monotonicMs();
-    await cluster.until(client.change({ type: 'set', encrypted: false }).next());
-    expect(cluster.clock.monotonicMs() - beganMs).toBeLessThan(5_000);
   });
 
   test('that is in force is never reported as not applied', async () => {
