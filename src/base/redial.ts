@@ -14,6 +14,8 @@ export const REDIAL_BACKOFF = {
  * dial uses the quota of its address, which lasts for about 2.5 dials a second (L2), or a thousand such clients.
  */
 export const REMOVED_BACKOFF = { minMs: 60_000, maxMs: 900_000 } as const;
+/** L6: the pauses between the further dials that a removed client makes for its calls, each to one node. */
+export const REMOVED_CALL_BACKOFF = { minMs: 4_000, maxMs: 60_000 } as const;
 
 /**
  * L6: the pause of a client that a node has been rejecting for `rejectedForMs`. The network can forge Rejects, so their

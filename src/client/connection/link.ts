@@ -95,6 +95,10 @@ export class ClientLink {
     return this.#state.type === 'up';
   }
 
+  get isPausing(): boolean {
+    return this.#state.type === 'idle';
+  }
+
   /** L5: the revision of this link, or of the last one while it is down. It is 0 if the node runs 0.6.0 or earlier. */
   get revision(): number {
     return this.#session?.revision ?? 0;
@@ -156,7 +160,7 @@ export class ClientLink {
     const { isRemoved } = this.#deps.identity;
     if (!isRemoved) this.#removedPauses = 0;
     if (this.#state.type === 'idle' && this.#ended > 0) {
-      if (!isRemoved) this.#state = { type: 'idle', retryAtMs: 0 };
+      if (!isRemoved) this.endPause();
       else if (this.#removedPauses === 0) this.#pause();
     }
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
@@ -207,6 +211,11 @@ export class ClientLink {
     this.#failures++;
     state.connection.close();
     if (state.type === 'up') this.#deps.events.down(this);
+  }
+
+  /** Makes the next tick dial. */
+  endPause(): void {
+    if (this.isPausing) this.#state = { type: 'idle', retryAtMs: 0 };
   }
 
   /** L6: chooses the time of the next dial. */

@@ -1,4 +1,6 @@
 /** The links to all members of the configuration, and the errors that explain why some are unavailable. */
+import { backoffMs } from '../../base/backoff.ts';
+import { REMOVED_CALL_BACKOFF } from '../../base/redial.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import type { HandshakeRejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -36,6 +38,16 @@ const UNSENT: OperationState = {
 const REJECTED_MS = 8_000;
 /** The same for a new client. It is long enough for several handshakes, since one flipped bit causes a Reject. */
 const FIRST_REJECTED_MS = 500;
+/** How long the calls of a removed client wait for the dial that they have caused. */
+const CALL_DIAL_WAIT_MS = 2_000;
+
+/** L6: a dial that a removed client has made for a call. */
+interface CallDial {
+  readonly link: ClientLink;
+  readonly atMs: number;
+  /** How many such dials preceded it since the removal. */
+  readonly earlier: number;
+}
 
 const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
 const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
@@ -45,6 +57,7 @@ export class ClientLinkSet {
   #all: readonly ClientLink[] = [];
   /** Until this time, no Reject is final. */
   #patientUntilMs: number;
+  #callDial: CallDial | null = null;
 
   constructor(deps: ClientLinkDeps) {
     this.#deps = deps;
@@ -66,6 +79,7 @@ export class ClientLinkSet {
       if (all.includes(link)) link.onNewEpoch();
       else link.close();
     this.#all = all;
+    if (!this.#deps.identity.isRemoved) this.#callDial = null;
   }
 
   get(node: NodeId | null): ClientLink | null {
@@ -78,6 +92,17 @@ export class ClientLinkSet {
 
   linkDown(): void {
     this.#patientUntilMs = this.#deps.clock.monotonicMs() + REJECTED_MS;
+  }
+
+  /** L6: called while a removed client has a call. One node can prove that the client is listed again. */
+  dialForCall(nowMs: number): void {
+    const last = this.#callDial;
+    if (last !== null && nowMs < last.atMs + backoffMs(REMOVED_CALL_BACKOFF, last.earlier)) return;
+    const pausing = this.all.filter(({ isPausing }) => isPausing);
+    if (pausing.length === 0) return;
+    const link = this.#deps.random.pick(pausing);
+    link.endPause();
+    this.#callDial = { link, atMs: nowMs, earlier: last === null ? 0 : last.earlier + 1 };
   }
 
   tick(nowMs: number): void {
@@ -120,7 +145,9 @@ export class ClientLinkSet {
    */
   #mayBeServed(): boolean {
     const { identity, clock } = this.#deps;
-    if (identity.isRemoved) return false;
+    const dial = this.#callDial;
+    if (identity.isRemoved)
+      return dial?.link.isPausing === false && clock.monotonicMs() < dial.atMs + CALL_DIAL_WAIT_MS;
     return (
       clock.monotonicMs() < this.#patientUntilMs ||
       this.all.some(({ isUp, ended }) => isUp || ended === 0)

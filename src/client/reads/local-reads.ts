@@ -81,6 +81,11 @@ export class NodeQuerySender {
     return this.#pending.size;
   }
 
+  /** Whether a caller waits. The client's internal queries do not count. */
+  get isBusy(): boolean {
+    return [...this.#pending].some(({ isOwn }) => !isOwn);
+  }
+
   /**
    * Asks `node`, or any connected node if it is null, and retries until the deadline. `isOwn` marks an internal query
    * of the client, which bypasses the limits on waiting and in-flight queries.

@@ -338,6 +338,8 @@ export class RequestPipeline {
 
   #flush(): void {
     if (this.#waiting.size === 0) return;
+    // C1: a key that is listed again has a new id, so no node would ever accept a request that is signed now.
+    if (this.#deps.identity.isRemoved && this.#deps.links.serving().length === 0) return;
     if (this.#session.isOutdated) {
       // The switch to a new session waits until all outstanding requests have ended.
       if (this.#oldest !== undefined) return;

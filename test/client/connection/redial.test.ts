@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import type { Epoch } from '../../../src/consensus/model/ids.ts';
 import { createRejectFrame } from '../../../src/crypto/handshake.ts';
+import { deriveClientId } from '../../../src/wire/configuration.ts';
 import { clusterWithSession, FakeCluster } from '../fake-cluster.ts';
 
 function countDials({ nodes }: FakeCluster): number {
@@ -24,6 +26,64 @@ test('L6: a removed client dials rarely, says why its calls fail, and connects o
   await clock.advance(1_000);
   expect(client.missing).toEqual([]);
   expect((await clock.until(client.get('a'))).text()).toBe('1');
+});
+
+/** A client that has known of its removal for ten minutes, and a function that lists it again. */
+async function removedClient(): Promise<
+  Awaited<ReturnType<typeof clusterWithSession>> & { readonly listAgain: () => void }
+> {
+  const { cluster, client, clock } = await clusterWithSession();
+  const { clients } = cluster.genesis.configuration;
+  cluster.enter({ clients: clients.filter(({ name }) => name !== 'alice') });
+  for (const node of cluster.nodes) node.breakLinks();
+  await clock.advance(600_000);
+  // C1: the key gets a new id.
+  const listed = 2 as Epoch;
+  const again = clients.map((each) =>
+    each.name === 'alice'
+      ? { ...each, listed, id: deriveClientId(each.publicKey, listed, cluster.context.digest) }
+      : each,
+  );
+  return { cluster, client, clock, listAgain: () => cluster.enter({ clients: again }) };
+}
+
+test.each(['linearizable', 'local'] as const)(
+  'L6: the first %s get of a client that is listed again succeeds',
+  async (consistency) => {
+    const { client, clock, listAgain } = await removedClient();
+    listAgain();
+    const answer = await clock.until(client.get('a', { consistency, timeoutMs: 1_000 }));
+    expect(answer.text()).toBe('1');
+  },
+);
+
+test('C1: a removed client signs no request under its former id', async () => {
+  const { cluster, client, clock, listAgain } = await removedClient();
+  expect(await clock.failureOf(client.put('a', '2'), 500)).toMatchObject({
+    code: 'unknown-client',
+    outcome: 'not-applied',
+  });
+  listAgain();
+  await clock.advance(4_000);
+  await clock.until(client.put('a', '3'));
+  const ids = cluster.nodes.flatMap(({ requests }) =>
+    requests.map((each) => each.statement.client),
+  );
+  expect(new Set(ids)).toEqual(new Set([client.known.clients[0]?.id]));
+});
+
+test('L6: a removed client that calls all the time dials one node a minute', async () => {
+  const { cluster, client, clock, listAgain } = await removedClient();
+  const call = (): Promise<unknown> => client.get('a', { consistency: 'local' });
+  const before = countDials(cluster);
+  for (let calls = 0; calls < 100; calls++) {
+    expect(await clock.failureOf(call(), 500)).toMatchObject({ code: 'unknown-client' });
+    await clock.advance(3_000);
+  }
+  expect(countDials(cluster) - before).toBeLessThan(20);
+  listAgain();
+  await clock.advance(60_000);
+  await clock.until(call());
 });
 
 test.each([
