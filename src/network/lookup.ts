@@ -20,8 +20,8 @@ import { errorCode } from '../platform/error-code.ts';
  */
 const CHILD_LIFETIME_MS = 60_000;
 
-/** A child reports its start within this time. Node.js hangs at its start if a limit on threads is nearly reached. */
-const CHILD_START_MS = 5_000;
+/** A child that has answered nothing after this time may hang at its start. */
+const CHILD_START_MS = 1_000;
 
 /** Node.js lets lookups use half of the threads. That is more than the names of f voters can block. */
 const CHILD_THREADS: number = limits.votersMax;
@@ -32,8 +32,7 @@ process.title = 'tangaroa-lookup';
 process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.on('message', ({ key, host, options }) =>
   require('node:dns').lookup(host, options, (error, found) =>
-    process.send({ key, code: error?.code, found }, () => {})));
-process.send({}, () => {});`;
+    process.send({ key, code: error?.code, found }, () => {})));`;
 
 /** The signals with which users and supervisors end processes. Any other end shows that a child cannot work here. */
 const KILL_SIGNALS: readonly (string | null)[] = ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGKILL'];
@@ -151,13 +150,26 @@ export class NameResolver {
         else this.#resolveHere(lookup);
     };
     child.on('error', onEnd).on('exit', onEnd);
-    whenSilent(child, () => onEnd(null));
+    const check = setTimeout(() => {
+      if (this.#child?.process === child && this.#isOutOfThreads()) onEnd(null);
+    }, CHILD_START_MS).unref();
+    child.once('message', () => clearTimeout(check));
     child.on('message', (answer: LookupAnswer) => this.#finish(answer));
     child.unref();
     child.channel?.unref();
     this.#child = { process: child, expiry: setTimeout(() => this.#expire(), CHILD_LIFETIME_MS) };
     process.on('beforeExit', this.#beforeExit);
     return child;
+  }
+
+  /**
+   * Node.js hangs at its start if it reaches a limit on threads. No other process can start then, which tells this case
+   * from a busy machine or a slow name server.
+   */
+  #isOutOfThreads(): boolean {
+    const probe = this.#spawn();
+    probe?.kill('SIGKILL');
+    return probe === null;
   }
 
   #expire(): void {
@@ -185,16 +197,6 @@ export class NameResolver {
     this.#child = null;
     return [...this.#lookups.values()];
   }
-}
-
-/** Calls back unless the child reports its start in time. If this process has stalled, it first reads what has arrived. */
-function whenSilent(child: ChildProcess, callback: () => void): void {
-  let check: NodeJS.Immediate | undefined;
-  const limit = setTimeout(() => (check = setImmediate(callback)), CHILD_START_MS).unref();
-  child.once('message', () => {
-    clearTimeout(limit);
-    clearImmediate(check);
-  });
 }
 
 /**

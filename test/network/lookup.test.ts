@@ -30,12 +30,13 @@ function spawnProgram(program: string): ChildProcess | null {
 function hangingResolver(): NameResolver {
   return new NameResolver(() =>
     children.length === 0
-      ? spawnProgram("process.on('message', () => {}).send({})")
+      ? spawnProgram("process.on('message', () => {})")
       : track(spawnLookupProcess()),
   );
 }
 
 test('L6: one child resolves all names, without the options of this process, and addresses need none', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   vi.stubEnv('NODE_OPTIONS', '--require=/nonexistent');
   const resolver = new NameResolver(() => track(spawnLookupProcess()));
   expect(await resolver.resolve('::1')).toEqual(['::1']);
@@ -43,6 +44,7 @@ test('L6: one child resolves all names, without the options of this process, and
   expect(children).toHaveLength(0);
   const found = await Promise.all([NAME, NAME, '127.2'].map((name) => resolver.resolve(name)));
   expect(found.flat()).toEqual(['127.0.0.1', '127.0.0.1', '127.0.0.2']);
+  vi.advanceTimersByTime(30_000);
   expect(children).toMatchObject([{ exitCode: null }]);
 });
 
@@ -55,7 +57,8 @@ test('L6: a lookup that hangs ends with its child, and a recent one starts again
   vi.advanceTimersByTime(1_000);
   await expect(old).rejects.toMatchObject({ code: 'EAI_AGAIN' });
   expect(await recent).toEqual(['127.0.0.2']);
-  expect(children.map(({ killed }) => killed)).toEqual([true, false]);
+  // The second child only showed that the first one did not lack threads.
+  expect(children.map(({ killed }) => killed)).toEqual([true, true, false]);
 });
 
 test('L6: a caller can stop waiting, and a child that is killed is replaced', async () => {
@@ -80,7 +83,7 @@ test.each([
 });
 
 test('L6: after a child has failed, none is started for a minute', async () => {
-  vi.useFakeTimers({ toFake: ['performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   const resolver = new NameResolver(() => spawnProgram('process.exit(1)'));
   for (let dial = 0; dial < 3; dial++) await resolver.resolve(NAME);
   expect(children).toHaveLength(1);
@@ -89,29 +92,15 @@ test('L6: after a child has failed, none is started for a minute', async () => {
   expect(children).toHaveLength(2);
 });
 
-test('L6: if the child hangs at its start, this process resolves the name', async () => {
+test('L6: if the child is silent and no other can start, this process resolves the name', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const found = new NameResolver(() => spawnProgram('setInterval(() => {}, 1000)')).resolve(NAME);
-  vi.advanceTimersByTime(5_000);
+  const resolver = new NameResolver(() =>
+    children.length === 0 ? spawnProgram('setInterval(() => {}, 1000)') : null,
+  );
+  const found = resolver.resolve(NAME);
+  vi.advanceTimersByTime(1_000);
   expect(await found).toEqual(['127.0.0.1']);
   expect(children).toMatchObject([{ killed: true }]);
-});
-
-test('L6: a child that has started is kept, although it has answered nothing', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const resolver = new NameResolver(() => {
-    const child = track(spawnLookupProcess());
-    if (child !== null) child.send = () => true;
-    return child;
-  });
-  const canceled = new AbortController();
-  const found = resolver.resolve(NAME, { signal: canceled.signal });
-  await new Promise((started) => children[0]?.once('message', started));
-  await vi.advanceTimersByTimeAsync(30_000);
-  await new Promise(setImmediate);
-  expect(children).toMatchObject([{ killed: false }]);
-  canceled.abort();
-  await expect(found).rejects.toThrow('aborted');
 });
 
 test('L6: under proxychains, whose addresses hold only in this process, no child resolves names', async () => {
