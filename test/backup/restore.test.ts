@@ -64,7 +64,9 @@ test(
     const { revision } = await heir.put('after', 'all');
     expect(Number(revisionIndex(revision))).toBeGreaterThan(Number(index) + 1);
     const after = Number(revisionIndex(revision));
-    while (restored.some((node) => node.progress.applied < after))
+    // Another entry can follow the put, and digests are comparable only at one index.
+    const applied = () => restored.map((node) => node.status().applied.index);
+    while (Math.min(...applied()) < Math.max(after, ...applied()))
       await new Promise((resolve) => setTimeout(resolve, 10));
     expect(new Set(restored.map((node) => node.status().stateDigest)).size).toBe(1);
   },
