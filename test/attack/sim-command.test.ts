@@ -21,15 +21,16 @@ function sim(...args: readonly string[]) {
 test('all seeds run, and the summary and the JSON say in how many the cluster fell', async () => {
   const json = path.join(directory, 'seeds.json');
   const twins = ['--attacks', 'examples/attacks/twins.js', '--rogues', '2'];
-  const { status, output } = await sim(...twins, '--seeds', '5', '--json', json);
+  // The twins break agreement in about a third of the seeds, and each change of the simulator draws these again.
+  const { status, output } = await sim(...twins, '--seeds', '15', '--json', json);
   const report = JSON.parse(readFileSync(json, 'utf8')) as Record<
     'seeds' | 'held' | 'fell',
     number
   > & { failures: unknown[] };
-  expect([status, report.seeds, report.held + report.fell]).toEqual([1, 5, 5]);
+  expect([status, report.seeds, report.held + report.fell]).toEqual([1, 15, 15]);
   expect(report.failures).toHaveLength(report.fell);
   expect(report.failures).toContainEqual(expect.objectContaining({ checker: 'agreement' }));
-  expect(output).toContain(`A guarantee was broken in ${report.fell} of 5 seeds`);
+  expect(output).toContain(`A guarantee was broken in ${report.fell} of 15 seeds`);
 });
 
 test.for([

@@ -88,8 +88,11 @@ test.for([
   },
   {
     name: 'writes that the leader keeps from its followers',
-    hooks:
-      'onSend(m) { for (const e of m.entries ?? []) if (e.header.index % 50 === 0) e.content.requests?.splice(1); }',
+    // It begins with the first entry that has several requests, because a slow machine makes few entries.
+    hooks: `onSend(m) {
+      for (const { header: { index }, content: { requests = [] } } of m.entries ?? [])
+        if (requests.length > 1 && (index - (seen.first ??= index)) % 50 === 0) requests.splice(1);
+    }`,
     flags: RAFT,
     reason: /an acknowledged write is not in its log entry/u,
   },
