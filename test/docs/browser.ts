@@ -90,6 +90,8 @@ export class Browser implements AsyncDisposable {
     const own = [`--user-data-dir=${profile}`, '--remote-debugging-port=0'];
     const running = spawn(program, [...BROWSER_FLAGS, ...own, url], {
       stdio: ['ignore', 'ignore', 'pipe'],
+      // Chromium puts a socket into this folder, and aborts if that path has more than 107 bytes.
+      env: { ...process.env, TMPDIR: '/tmp' },
     });
     let said = '';
     for await (const part of running.stderr) {
