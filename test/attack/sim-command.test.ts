@@ -21,7 +21,7 @@ function sim(...args: readonly string[]) {
 test('all seeds run, and the summary and the JSON say in how many the cluster fell', async () => {
   const json = path.join(directory, 'seeds.json');
   const twins = ['--attacks', 'examples/attacks/twins.js', '--rogues', '2'];
-  // The twins break agreement in about a third of the seeds, and each change of the simulator draws these again.
+  // The twins break agreement in about a third of the seeds, and a change of the simulator changes which ones.
   const { status, output } = await sim(...twins, '--seeds', '15', '--json', json);
   const report = JSON.parse(readFileSync(json, 'utf8')) as Record<
     'seeds' | 'held' | 'fell',

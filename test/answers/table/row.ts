@@ -35,7 +35,7 @@ export const ofKind =
 /** Excludes heartbeats, and the empty answer to a reply mode. */
 export const hasContent = ({ body }: Message): boolean => body.length > 8;
 
-export const SELF_AUTHENTICATING = 'the content is self-authenticating, whoever passes it on';
+export const SELF_AUTHENTICATING = 'the content is self-authenticating, so any sender may relay it';
 export const VOUCHED = 'it is what the signers report, and one of f+1 is honest';
 
 export function gatewayExchanges(to: string): Row['exchanges'] {
