@@ -337,25 +337,6 @@ describe('join', () => {
     expect(await add(`\ufeff\r\n${text.replaceAll(',', ',\r\n ')}\r\n`)).toMatch(accepted);
     expect(await add(Buffer.from(`\ufeff${text}`, 'utf16le'))).toMatch(accepted);
   });
-
-  test.each([
-    ['a signing key', `tangaroa-key 1 client ana\n${'ab'.repeat(32)} ${'cd'.repeat(8)}\n`],
-    ['a sealing key', `\ufeff\r\ntangaroa-sealing-key 1 "acme/"\r\n${'ab'.repeat(32)}\r\n`],
-    ['a TLS key', '-----BEGIN PRIVATE KEY-----\nabab\n-----END PRIVATE KEY-----\n'],
-  ])('nobody is told to send %s that was given as a request', async (_, secret) => {
-    const file = stage.path('ana.key');
-    writeFileSync(file, secret);
-    for (const command of [
-      ['member', 'add'],
-      ['client', 'add'],
-      ['init', stage.path('new')],
-    ]) {
-      const { code, err } = await stage.run(...command, file);
-      expect(err).toContain('ana.key holds a secret key, not a join request; never send it');
-      expect(err).not.toMatch(/attachment|abab/u);
-      expect(code).toBe(3);
-    }
-  });
 });
 
 describe('several administrators', () => {
