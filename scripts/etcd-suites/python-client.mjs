@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { run } from '../lib/run.mjs';
-import { runOrThrow, withCluster } from './suite.mjs';
+import { runOrThrow, suiteOptions, withCluster } from './suite.mjs';
 
 const CLIENT = 'etcd3==0.12.0';
 /** The newest versions that work with the tests. */
@@ -14,11 +14,18 @@ const ETCD_VERSION = 'v3.6.1';
 /** These tests always use 127.0.0.1:2379. If another etcd runs there, they would set alarms and passwords on it. */
 const LEFT_OUT = ['TestAlarms', 'TestClient::test_user_pwd_auth'];
 
+/** These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf. */
+const UNSUPPORTED = ['test_hash', 'test_snapshot', 'test_member_list'];
+/** W19: these tests pause two nodes right after a write, which the other two may then be unable to apply. */
+const UNSUPPORTED_BY_GATEWAY = ['test_get_key_serializable', 'test_get_prefix_serializable'];
+
 /** @type {import('./suite.mjs').Suite} */
 export const pythonClientSuite = {
   name: 'python-client',
-  // These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf.
-  expected: /test_(?:hash|snapshot|member_list)$/u,
+  get expected() {
+    const tests = [...UNSUPPORTED, ...(suiteOptions.usesGateway ? UNSUPPORTED_BY_GATEWAY : [])];
+    return new RegExp(`::(?:${tests.join('|')})$`, 'u');
+  },
   async run(folder) {
     const tools = join(folder, 'bin');
     mkdirSync(tools);
