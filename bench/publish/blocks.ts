@@ -66,11 +66,11 @@ function conditions(result: BenchResult): string {
   return `Measured on ${date.slice(0, 10)} at commit ${commit}, on an otherwise idle machine: ${cpu}, ${cores} cores, ${memoryGib} GiB, ${programs}. Figures are ${describeRounds(rows, pace)}.`;
 }
 
-/** The counts of a single put in each step of the ablation. */
+/** The counts of a single put in each step of the ablation. Whole numbers would turn heartbeats into false steps. */
 function countsTable(rows: readonly MeasuredRow[]): string {
   const count = (title: string, key: string) => ({
     title,
-    of: ({ figures }: MeasuredRow) => figures[key]?.median.toFixed(0) ?? '–',
+    of: ({ figures }: MeasuredRow) => figures[key]?.median.toFixed(1) ?? '–',
   });
   const columns = [
     count('frames', 'framesOut'),
