@@ -14,18 +14,11 @@ const ETCD_VERSION = 'v3.6.1';
 /** These tests always use 127.0.0.1:2379. If another etcd runs there, they would set alarms and passwords on it. */
 const LEFT_OUT = ['TestAlarms', 'TestClient::test_user_pwd_auth'];
 
-/** These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf. */
-const UNSUPPORTED = ['test_hash', 'test_snapshot', 'test_member_list'];
-/** W19: these tests pause two nodes right after a write, which the other two may then be unable to apply. */
-const UNSUPPORTED_BY_GATEWAY = ['test_get_key_serializable', 'test_get_prefix_serializable'];
-
 /** @type {import('./suite.mjs').Suite} */
 export const pythonClientSuite = {
   name: 'python-client',
-  get expected() {
-    const tests = [...UNSUPPORTED, ...(suiteOptions.usesGateway ? UNSUPPORTED_BY_GATEWAY : [])];
-    return new RegExp(`::(?:${tests.join('|')})$`, 'u');
-  },
+  // These tests need the Snapshot and Hash calls, which the service lacks, or expect three members called pifpaf.
+  expected: /test_(?:hash|snapshot|member_list)$/u,
   async run(folder) {
     const tools = join(folder, 'bin');
     mkdirSync(tools);
@@ -68,13 +61,15 @@ export const pythonClientSuite = {
 
 /**
  * The tests pause two members, which they find with `pgrep`. This stand-in for it returns two that neither lead nor
- * serve the tests.
+ * serve the tests. With a gateway it first waits 200 ms, because the other two must have applied the last write (W19).
  *
  * @param {string} file
  * @param {import('./suite.mjs').Cluster} cluster
  */
 function writePgrep(file, { pid, leader }) {
   const paused = ['node2', 'node3', 'node4'].filter((name) => name !== leader).slice(0, 2);
-  writeFileSync(file, `#!/bin/sh\nexec /usr/bin/pgrep -P ${pid} -f '/(${paused.join('|')}) '\n`);
+  const wait = suiteOptions.usesGateway ? 'sleep 0.2\n' : '';
+  const find = `exec /usr/bin/pgrep -P ${pid} -f '/(${paused.join('|')}) '\n`;
+  writeFileSync(file, `#!/bin/sh\n${wait}${find}`);
   chmodSync(file, 0o755);
 }
