@@ -34,7 +34,7 @@ import {
 import { executeOperation, maxResultBytes, executeTransaction } from './transaction.ts';
 import type { KeyValueFormatVersion, KeyValueItem } from './value.ts';
 
-/** Records and results are encoded into shared buffers of this size, to save allocations. */
+/** The records and results of commands are encoded into shared buffers of this size, to save allocations. */
 const ARENA_BYTES = 65_536;
 /** The buffer is replaced when it has less free space than this, which is enough for most commands. */
 const COMMAND_BYTES = 2_048;
@@ -123,7 +123,10 @@ class KeyValueMachine implements RawMachine {
     const query = decodeCommand(bytes);
     if (!query.ok || !isRead(query.value)) return encodeError('invalid-query');
     const refusal = begin(query.value, context);
-    return refusal === null ? this.#encoded(read(query.value, context)) : encodeError(refusal);
+    if (refusal !== null) return encodeError(refusal);
+    // Only `apply` replaces the arena, so an answer in it would stay until the next write.
+    const answer = read(query.value, context);
+    return answer instanceof Promise ? answer.then(encodeResult) : encodeResult(answer);
   }
 
   scanOf(command: Uint8Array): KeyRange | null {
@@ -133,7 +136,7 @@ class KeyValueMachine implements RawMachine {
   }
 
   #encoded(answer: Answer): Uint8Array | Promise<Uint8Array> {
-    if (answer instanceof Promise) return answer.then((result) => encodeResult(result));
+    if (answer instanceof Promise) return answer.then(encodeResult);
     const start = this.#arena.length;
     resultCodec.write(this.#arena, answer);
     return this.#arena.since(start);

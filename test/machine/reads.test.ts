@@ -31,6 +31,16 @@ describe('C5: a local read', () => {
     expect(new Set(items.map(({ revision }) => revision.index))).toEqual(new Set([1]));
   });
 
+  test('shares no buffer with earlier answers, so gets without writes retain nothing', async () => {
+    const machine = await open(memoryDatabase());
+    await applyNext(machine, request({ first: 1n, commands: [put('a', 'v'.repeat(10_000))] }));
+    for (let count = 0; count < 100; count++) {
+      const { result } = await machine.query(encodeQuery(get('a')), { id: ALICE, role: 'reader' });
+      expect(result.length).toBeGreaterThan(10_000);
+      expect(result.buffer.byteLength).toBe(result.length);
+    }
+  });
+
   test('by an unknown client is forbidden, an invalid query is refused, and neither throws', async () => {
     const machine = await open(memoryDatabase());
     expect(await queryMachine(machine, get('a'), { role: 'stranger' })).toMatchObject({
