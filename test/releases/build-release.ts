@@ -9,6 +9,7 @@ import type * as Library from '../../src/library/index.ts';
 const COMMITS = {
   '0.5.0': 'f3f67818aaae6975504f1188f601d857a8a636ea',
   '0.6.0': '627cba8dc48523d7089a74bd97c314d7280c33bb',
+  '0.7.0': '5b40fdcab17039b2c7741ede4be27f8663f44d90',
 };
 
 export interface Release {

@@ -120,6 +120,7 @@ async function underLoad(workloads: readonly Workload[], step: () => Promise<voi
 }
 
 test.for([
+  ['0.7.0', 'matches a replay of the log'],
   ['0.6.0', 'matches a replay of the log'],
   // A9: the upgrade alone begins the metering, so this release then refuses the log.
   ['0.5.0', 'format 5'],
