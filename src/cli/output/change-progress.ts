@@ -6,7 +6,7 @@ import type { ChangeStep } from '../../client/admin/reconfigurer.ts';
 import type { Joining } from '../../client/admin/joining.ts';
 import type { CliContext, CliFlags } from '../command.ts';
 import type { ConfigurationList } from '../cluster/members.ts';
-import { describeConfigChanges, keyPrefixWarnings } from './configuration.ts';
+import { describeConfigChanges, changeWarnings } from './configuration.ts';
 import { ProgressLine } from './progress.ts';
 import { joinLines, printResult } from './text.ts';
 
@@ -57,7 +57,7 @@ export class ChangeProgressPrinter extends ProgressLine {
     const text = isUnreported ? `epoch ${epoch}: ${changes.join('; ')}\n` : '';
     await printResult(this.#cli, fields, text);
     if (type === 'epoch' && before && after)
-      await this.#cli.err.write(joinLines(keyPrefixWarnings(before, after)));
+      await this.#cli.err.write(joinLines(changeWarnings(before, after)));
   }
 
   async #progress(nodes: readonly Joining[]): Promise<void> {

@@ -3,17 +3,17 @@ import { expect, test } from 'vitest';
 import { ADMIN_KEY, FakeCluster } from '../fake-cluster.ts';
 import { ReconfigurableFakeCluster } from '../reconfigurable-cluster.ts';
 
-test.each([
-  [1, 'unreachable'],
-  [2, 'timeout'],
-])('a move is sent only if another node remains: %i nodes', async (size, code) => {
-  // This cluster applies no changes, so one that is sent times out.
-  const cluster = new FakeCluster(size);
-  const client = cluster.client({ secretKey: ADMIN_KEY, timeoutMs: 1_000 });
-  const steps = client.change({ type: 'move-member', id: 'n1', address: 'n1.invalid:7101' });
-  expect(await cluster.failureOf(steps.next())).toMatchObject({ code });
-  expect(cluster.node(1).changes.length > 0).toBe(size > 1);
-});
+test.each([1, 2])(
+  'the move of one of %i nodes is sent before it answers at its new address',
+  async (size) => {
+    // This cluster applies no changes, so one that is sent times out.
+    const cluster = new FakeCluster(size);
+    const client = cluster.client({ secretKey: ADMIN_KEY, timeoutMs: 1_000 });
+    const steps = client.change({ type: 'move-member', id: 'n1', address: 'n1.invalid:7101' });
+    expect(await cluster.failureOf(steps.next())).toMatchObject({ code: 'timeout' });
+    expect(cluster.node(1).changes).not.toHaveLength(0);
+  },
+);
 
 test('the links are tried no longer than the timeout of the change', async () => {
   const cluster = new FakeCluster();
