@@ -143,7 +143,13 @@ export class HandshakeAcceptor {
     const proofs = toEpochProofFrames(epochs.proofsAfter(epoch));
     const removed = epochs.whyRemoved(role, id);
     if (removed !== null) return rejected('unknown-id', removed, proofs);
-    const session = linkSessionOf(this.#challenge.nonce, hello.nonce, key, this.#channel);
+    const session = linkSessionOf(
+      this.#challenge.nonce,
+      hello.nonce,
+      key,
+      this.#channel,
+      this.#deps,
+    );
     return { type: 'accepted', frames: [...proofs, this.#welcome(hello)], role, id, key, session };
   }
 

@@ -59,15 +59,16 @@ function linkRevisionOf(ownNonce: string, remoteNonce: string): number {
   return Math.min(revisionOf(ownNonce), revisionOf(remoteNonce));
 }
 
-/** `key` has signed the handshake, and with it `channel`. */
+/** The other end's `key` has signed the handshake, and with it `channel`. This end has signed with `sign`. */
 export function linkSessionOf(
   ownNonce: string,
   remoteNonce: string,
   key: PublicKey,
   channel: string | null,
+  { sign }: Pick<HandshakeDeps, 'sign'>,
 ): LinkSession {
   const revision = linkRevisionOf(ownNonce, remoteNonce);
-  return { revision, ownNonce, remoteNonce, boundKey: channel === null ? null : key };
+  return { revision, ownNonce, remoteNonce, boundKey: channel === null ? null : key, sign };
 }
 
 /** The bytes that each side signs. They include `side`, to prevent reflection attacks. */

@@ -132,7 +132,13 @@ export class HandshakeInitiator {
       return failed('signature', `the peer claims to be ${id}, but does not have that node's key`);
     const missing = this.#reader.checkReached(epoch);
     if (missing !== null) return failed('epoch', missing);
-    const session = linkSessionOf(this.hello.nonce, challenge.nonce, key, this.#channel);
+    const session = linkSessionOf(
+      this.hello.nonce,
+      challenge.nonce,
+      key,
+      this.#channel,
+      this.#deps,
+    );
     if (!this.#acceptorSignsFirst) return { type: 'connected', key, session };
     this.#acceptorSignsFirst = false;
     const proofs = toEpochProofFrames(this.#deps.epochs.proofsAfter(epoch));

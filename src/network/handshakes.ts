@@ -23,7 +23,12 @@ export interface HandshakeFactoryOptions {
   readonly epochs: EpochHistory;
 }
 
-export interface HandshakeFactoryDeps extends Pick<HandshakeDeps, 'sign'> {
+export interface HandshakeFactoryDeps {
+  /**
+   * Returns a function that signs with the node's newest listed key. A link keeps the function from the start of its
+   * handshake, because the other end may not know a key that is listed later (M7).
+   */
+  readonly linkSigner: () => HandshakeDeps['sign'];
   readonly ed25519: Ed25519;
   /** Unpredictable bytes for nonces. */
   readonly randomBytes: (count: number) => Uint8Array;
@@ -40,26 +45,25 @@ export interface HandshakeFactory {
 
 export function createHandshakeFactory(
   { self, clusterId, epochs }: HandshakeFactoryOptions,
-  { sign, ed25519, randomBytes }: HandshakeFactoryDeps,
+  { linkSigner, ed25519, randomBytes }: HandshakeFactoryDeps,
 ): HandshakeFactory {
   const digest = nativeDigest;
-  const ours: HandshakeDeps = {
-    sign,
-    ...epochs.forHandshakes({ clusterId, digest }, { ed25519 }),
-  };
+  const known = epochs.forHandshakes({ clusterId, digest }, { ed25519 });
+  const ours = (): HandshakeDeps => ({ ...known, sign: linkSigner() });
   const nonce = (): string => toHex(randomBytes(LINK_NONCE_BYTES));
   const context = { clusterId, digest, naming: chainHasher(digest) };
   return {
-    accept: (channel) => new HandshakeAcceptor({ clusterId, self, nonce: nonce(), channel }, ours),
+    accept: (channel) =>
+      new HandshakeAcceptor({ clusterId, self, nonce: nonce(), channel }, ours()),
     initiate: (acceptor, channel) =>
       new HandshakeInitiator(
         { clusterId, role: 'peer', id: self, acceptor, nonce: nonce(), channel },
-        ours,
+        ours(),
       ),
     signedLink: (peer, { session }) => {
       assert(session !== null, 'the handshake is complete');
       if (session.revision === 0) return null;
-      return new SignedLink({ self, peer, session }, { ...ours, context });
+      return new SignedLink({ self, peer, session }, { ...known, sign: session.sign, context });
     },
     context,
   };

@@ -11,7 +11,14 @@ import type { RejectFrame } from '../consensus/model/handshake.ts';
 import type { ClientId, NodeId, PublicKey } from '../consensus/model/ids.ts';
 import { toPrintableAscii, createRejectFrame } from '../crypto/handshake.ts';
 import type { ReplicaHost } from '../replica/host.ts';
-import type { ClientConnection, Clock, ConnectionId, Links, Logger } from '../replica/ports.ts';
+import type {
+  ClientConnection,
+  Clock,
+  ConnectionId,
+  Links,
+  Logger,
+  PeerCloseCause,
+} from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
 import type { Address } from './address.ts';
 import type { PeerAnnouncement } from './announcements.ts';
@@ -256,9 +263,13 @@ export class NodeLinks implements Links {
     return this.#clients.ofEarlierReleases(client);
   }
 
-  closePeer(peer: NodeId, reason: string): void {
-    const connection = this.#peers.all.get(peer)?.connection;
-    if (!connection) return;
+  closePeer(peer: NodeId, reason: string, cause: PeerCloseCause = 'invalid'): void {
+    const { connection = null, key = null } = this.#peers.all.get(peer) ?? {};
+    if (connection === null) return;
+    if (cause === 'reconnect') return connection.close(CLOSE_CODES.leaving, reason);
+    // Another link's handshake may just have proven that the peer's key was replaced, which the peer need not know yet.
+    if (key !== null && !this.#options.epochs.isLatestKey(peer, key))
+      return connection.close(CLOSE_CODES.policy, describeReplacedKey(peer));
     this.#deps.log('warn', 'peer-closed', reason, { peer });
     connection.close(CLOSE_CODES.policy, toPrintableAscii(reason));
   }

@@ -18,7 +18,7 @@ import {
 export interface SignedLinkOptions {
   readonly self: NodeId;
   readonly peer: NodeId;
-  readonly session: LinkSession;
+  readonly session: Pick<LinkSession, 'ownNonce' | 'remoteNonce'>;
 }
 
 export interface SignedLinkDeps extends Pick<HandshakeDeps, 'sign' | 'verify'> {
@@ -77,7 +77,7 @@ export class SignedLink {
       statement.addresseeNonce === session.ownNonce;
     if (!isForThisLink || statement.sequence <= this.#accepted) return { type: 'replayed' };
     const message = signingBytes(context.clusterId, signer, statement);
-    // The peer may sign with a key of an epoch that this node lacks. The next handshake then brings that epoch (L1).
+    // A peer signs with the key of its handshake, but one of release 0.7.0 switches to its next key.
     if (!epochs.latestKeysOf(peer).some((key) => verify(signature, message, key)))
       return invalid(`a frame is not signed with a key that the configuration lists for ${peer}`);
     this.#accepted = statement.sequence;

@@ -132,7 +132,10 @@ async function createLinks(
       randomBytes: secureRandomBytes,
       random: Math.random,
       lateTls: () => openNodeTlsIfIssued(...tlsArguments),
-      sign: (message) => deps.ed25519.sign(message, linkKeyOf(self, keys, epochs)),
+      linkSigner: () => {
+        const secretKey = linkKeyOf(self, keys, epochs);
+        return (message) => deps.ed25519.sign(message, secretKey);
+      },
     },
   );
 }

@@ -5,7 +5,7 @@
  */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { until } from '../network/harness.ts';
 import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
@@ -29,6 +29,7 @@ beforeAll(async () => {
     ...NEW.map((id, at) => [id, `127.0.0.1:${ports[at]}`] as const),
   ]);
 });
+afterEach(() => expect(cluster.accusations()).toEqual([]));
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Runs a command that must succeed, and returns its output. The host may be busy. */
@@ -84,6 +85,24 @@ test('after a key rotation, the old key is erased, and the node starts with the 
   await cluster.start('node2');
   await run('put', 'after', 'rotation');
   await cluster.start('node3');
+});
+
+test('M7: nodes with a snapshot, which send a Checkpoint in each new epoch, rotate their keys in turn', async () => {
+  await run('backup', file('backup'));
+  for (const id of OLD) await run('member', 'rotate-key', id);
+  expect(cluster.accusations()).toEqual([]);
+});
+
+test("a cluster's only node moves to an address at which it does not answer yet, with a warning", async () => {
+  await using single = await RealCluster.make(1);
+  await single.start();
+  const address = `127.0.0.1:${(await findFreePorts('127.0.0.1', 1))[0]}`;
+  const { code, err } = await single.run(['member', 'move', 'node1', address]);
+  expect([code, err]).toEqual([0, expect.stringContaining('warning: node1 is the only voter')]);
+  await single.end('SIGTERM');
+  await single.start();
+  expect(single.log('node1')).toContain(`node node1 listens on ${address}`);
+  expect((await single.run(['put', 'moved', 'yes'])).code).toBe(0);
 });
 
 test('a running node with a new address listens there from its next start on', async () => {

@@ -50,6 +50,8 @@ export interface NetworkTestNode extends DialableNode {
   chargedUs: number;
   /** For how long the host pauses reading from all links. */
   holdsMs: number;
+  /** Signs with the key for new links. */
+  sign: (message: Uint8Array) => Uint8Array;
   /** Called at once with the sender of each frame from a peer. */
   onPeerFrame: (from: NodeId) => void;
 }
@@ -76,7 +78,7 @@ export class NetworkFixture implements AsyncDisposable {
       {
         log: write,
         clock,
-        sign: keyOf(name).sign,
+        linkSigner: () => node.sign,
         ed25519,
         randomBytes: secureRandomBytes,
         random: () => 0,
@@ -97,6 +99,7 @@ export class NetworkFixture implements AsyncDisposable {
       charges: 0,
       chargedUs: 0,
       holdsMs: 0,
+      sign: keyOf(name).sign,
       onPeerFrame: () => undefined,
     };
     this.#nodes.push(node);

@@ -13,6 +13,7 @@ import {
   CONFIGURATION,
   epochsAfter,
   handshakeDeps,
+  keyOf,
   LOOPBACK,
   memberOf,
   sha256,
@@ -142,6 +143,24 @@ describe('M7: the links of a node', () => {
     sender.links.sendToPeer(beta, WANT_PART);
     await until(() => receiver.peerFrames.length > 0);
     expect(receiver.peerFrames).toEqual([{ from: alpha, bytes: WANT_PART }]);
+  });
+
+  it('M7: sign with the key of the handshake, because the peer may not know the next one yet', async () => {
+    const receiver = await stage.node(beta);
+    const sender = await stage.node(alpha);
+    await until(() => isUp(sender, beta) && isUp(receiver, alpha));
+    sender.sign = keyOf('next').sign;
+    sender.links.sendToPeer(beta, WANT_PART);
+    await until(() => receiver.peerFrames.length > 0 || !isUp(receiver, alpha));
+    expect(receiver.peerFrames).toEqual([{ from: alpha, bytes: WANT_PART }]);
+  });
+
+  it('K6: accuse nobody when they close to get a new handshake', async () => {
+    const node = await stage.node(beta);
+    const { end } = await connect(node, 1);
+    node.links.closePeer(alpha, 'reconnecting', 'reconnect');
+    expect((await end.closed).reason).toBe('reconnecting');
+    expect(node.log.filter((line) => line.includes('peer-closed'))).toEqual([]);
   });
 
   it('M7: send no pongs and only signed announcements to a peer of this release', async () => {

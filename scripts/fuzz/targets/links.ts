@@ -124,7 +124,7 @@ class Listening {
     {
       log: quiet,
       clock: this.#clock,
-      sign: keyOf(SELF).sign,
+      linkSigner: () => keyOf(SELF).sign,
       ed25519,
       randomBytes: () => NONCE,
       random: () => 0,

@@ -3,7 +3,7 @@
  */
 import { execFile, fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,6 +24,9 @@ import { parseGenesis, type Genesis } from '../../../src/wire/genesis.ts';
 import { CLI_MAIN_PATH } from '../repository.ts';
 
 export const DEFAULT_NODE_NAMES: readonly string[] = nodeNames(4);
+
+const ACCUSATION =
+  /"(?:peer-closed|evidence|rogue|conflict)"|^(?=.*"(?:client-closed|dial-failed|handshake-rejected)").*(?:signature|malformed|invalid)/u;
 
 function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `node${at + 1}`);
@@ -130,6 +133,14 @@ export class RealCluster implements AsyncDisposable {
   log(id: string): string {
     const file = path.join(this.cwd, `${id}.log`);
     return existsSync(file) ? readFileSync(file, 'utf8') : '';
+  }
+
+  /** The lines in all nodes' logs that blame another party for breaking the protocol. Honest parties cause none. */
+  accusations(): readonly string[] {
+    return readdirSync(this.cwd)
+      .filter((name) => name.endsWith('.log'))
+      .flatMap((name) => readFileSync(path.join(this.cwd, name), 'utf8').split('\n'))
+      .filter((line) => ACCUSATION.test(line));
   }
 
   /** `flags` are passed to `start`. */

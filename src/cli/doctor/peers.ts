@@ -56,7 +56,7 @@ export async function checkPeers(
   const { accept, context, initiate } = createHandshakeFactory(
     { self, clusterId: genesis.clusterId, epochs: known.copy() },
     {
-      sign: (message) => ed25519.sign(message, keys.present.secretKey),
+      linkSigner: () => (message) => ed25519.sign(message, keys.present.secretKey),
       ed25519,
       randomBytes: secureRandomBytes,
     },

@@ -46,6 +46,8 @@ export interface LinkSession {
   readonly remoteNonce: string;
   /** L7: the other end's key, if it has signed the link's TLS channel. Null on plain links, and with browsers. */
   readonly boundKey: PublicKey | null;
+  /** M7: signs with the key that this end has proven in the handshake. */
+  readonly sign: (message: Uint8Array) => Signature;
 }
 
 /** Length of the value that identifies a TLS channel (RFC 9266). */
