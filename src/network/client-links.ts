@@ -14,6 +14,7 @@ import {
   type ConnectionHandlers,
   type KeepaliveOptions,
 } from './connection.ts';
+import { FRAGMENT_BYTES, type SendQueue } from './send-queue.ts';
 
 export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'read'> {
   readonly frame: (bytes: Uint8Array, from: ConnectionId) => void;
@@ -26,6 +27,8 @@ const KEEPALIVE: KeepaliveOptions = { pingIntervalMs: 10_000, silenceMs: 30_000 
 const STALE_MS: number = 2 * KEEPALIVE.pingIntervalMs;
 /** The buffers of all connections are measured each time that this many bytes were sent or received. */
 const MEASURE_BYTES = 16_777_216;
+/** A connection whose answers have waited this long counts as slow. */
+const SLOW_MS = 1_000;
 const LIMIT_LOG_INTERVAL_MS = 60_000;
 
 const KEY_FULL: RejectFrame = createRejectFrame(
@@ -61,6 +64,22 @@ export class ClientLinks {
 
   boundKeyOf({ client, connection }: ClientConnection): PublicKey | null {
     return this.#clients.get(client)?.get(connection)?.session?.boundKey ?? null;
+  }
+
+  #answersOf({ client, connection }: ClientConnection): SendQueue | undefined {
+    return this.#clients.get(client)?.get(connection)?.answers;
+  }
+
+  isAnswerInTransit(to: ClientConnection, answerId: string): boolean {
+    return this.#answersOf(to)?.isInTransit(answerId) ?? false;
+  }
+
+  isBacklogged(to: ClientConnection): boolean {
+    return (this.#answersOf(to)?.bytes ?? 0) > FRAGMENT_BYTES;
+  }
+
+  whenDrained(to: ClientConnection, callback: () => void): void {
+    this.#answersOf(to)?.whenEmpty(callback);
   }
 
   ofEarlierReleases(client: ClientId): ConnectionId[] {
@@ -136,9 +155,14 @@ export class ClientLinks {
   }
 
   /** Sends a frame over these connections of the client, by default all, and returns how many queued it. */
-  send(client: ClientId, frame: Uint8Array, to?: readonly ConnectionId[]): number {
+  send(
+    client: ClientId,
+    frame: Uint8Array,
+    to?: readonly ConnectionId[],
+    answerId?: string,
+  ): number {
     const { length } = this.#select(client, to).filter((connection) =>
-      connection.send(frame, limits.clientQueueBytesMax),
+      connection.sendAnswer(frame, limits.clientQueueBytesMax, answerId),
     );
     this.#noteBuffered(length * frame.length);
     return length;
@@ -147,6 +171,8 @@ export class ClientLinks {
   retainOnly(clients: ReadonlySet<ClientId>): void {
     for (const client of [...this.#clients.keys()])
       if (!clients.has(client)) this.close(client, 'this client was removed');
+    for (const client of this.#limitLoggedMs.keys())
+      if (!clients.has(client)) this.#limitLoggedMs.delete(client);
   }
 
   /** Closes one connection of the client, by default all. */
@@ -169,23 +195,61 @@ export class ClientLinks {
     if (this.#unmeasuredBytes >= MEASURE_BYTES) this.#limitBuffers();
   }
 
-  /**
-   * If incomplete frames hold too many bytes, ends the slowest connections. If send queues do, ends the fullest ones of
-   * the clients that hold most. Idle connections take nothing from either bound.
-   */
+  /** Idle connections take nothing from either bound. */
   #limitBuffers(): void {
     this.#unmeasuredBytes = 0;
-    const partial = this.all().map((connection) => ({
-      connection,
-      bytes: connection.partialBytes,
-      rank: secondsHeld(connection),
-    }));
-    shed(partial, limits.partialBytesMax, 'too much buffered data in incomplete frames');
-    const queued = [...this.#byClient().values()].flatMap((connections) => {
-      const rank = connections.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
-      return connections.map((connection) => ({ connection, bytes: connection.queuedBytes, rank }));
+    this.#limitPartialFrames();
+    this.#limitAnswers();
+  }
+
+  /** If incomplete frames hold too many bytes, ends the slowest connections. */
+  #limitPartialFrames(): void {
+    const all = this.all();
+    let excess = sumOf(all, ({ partialBytes }) => partialBytes) - limits.partialBytesMax;
+    if (excess <= 0) return;
+    const holders = all.filter(({ partialBytes }) => partialBytes > 0);
+    holders.sort((a, b) => secondsHeld(b) - secondsHeld(a) || b.partialBytes - a.partialBytes);
+    for (const connection of holders) {
+      if (excess <= 0) return;
+      excess -= connection.partialBytes;
+      connection.terminate('too much buffered data in incomplete frames');
+    }
+  }
+
+  /**
+   * If send queues hold too many bytes, drops the answers that have not begun, which clients request again (C4). If that
+   * is not enough, it ends connections. Both begin with the client that holds most.
+   */
+  #limitAnswers(): void {
+    let excess = sumOf(this.all(), queuedBytesOf) - limits.answersBytesMax;
+    if (excess <= 0) return;
+    for (const connection of this.#bySendBacklog()) {
+      if (excess <= 0) return;
+      excess -= connection.queuedBytes;
+      connection.answers.dropWaiting();
+      excess += connection.queuedBytes;
+    }
+    for (const connection of this.#bySendBacklog()) {
+      if (excess <= 0) return;
+      excess -= connection.queuedBytes;
+      connection.terminate('too many unread answers');
+    }
+  }
+
+  /**
+   * The connections with queued bytes, those of the client that holds most first. Within a client, a fast connection
+   * comes last, and so does one that has nearly finished. So some slow ones always finish.
+   */
+  #bySendBacklog(): Connection[] {
+    const ranked = [...this.#byClient().values()].flatMap((connections) => {
+      const ofClient = sumOf(connections, queuedBytesOf);
+      return connections.filter(queuedBytesOf).map((connection) => {
+        const { unsentBytes, delayMs } = connection.answers;
+        return { connection, ofClient, own: unsentBytes * Math.min(delayMs, SLOW_MS) };
+      });
     });
-    shed(queued, limits.queuesBytesMax, 'too many unread answers');
+    ranked.sort((a, b) => b.ofClient - a.ofClient || b.own - a.own);
+    return ranked.map(({ connection }) => connection);
   }
 
   all(): Connection[] {
@@ -217,24 +281,12 @@ function findReplaceable(
   return stale ?? (largest.length > ownSize + 1 ? largest.at(-1) : undefined);
 }
 
-interface BufferUse {
-  readonly connection: Connection;
-  readonly bytes: number;
-  readonly rank: number;
+function sumOf(connections: readonly Connection[], bytesOf: (each: Connection) => number): number {
+  return connections.reduce((sum, each) => sum + bytesOf(each), 0);
 }
 
-/** Ends connections, by descending rank and then size, until the others hold at most `bytesMax`. */
-function shed(uses: readonly BufferUse[], bytesMax: number, reason: string): void {
-  let excess = uses.reduce((sum, { bytes }) => sum + bytes, -bytesMax);
-  if (excess <= 0) return;
-  const holders = uses.filter(({ bytes }) => bytes > 0);
-  for (const { connection, bytes } of holders.sort(
-    (a, b) => b.rank - a.rank || b.bytes - a.bytes,
-  )) {
-    if (excess <= 0) return;
-    excess -= bytes;
-    connection.terminate(reason);
-  }
+function queuedBytesOf({ queuedBytes }: Connection): number {
+  return queuedBytes;
 }
 
 /**

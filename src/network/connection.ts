@@ -10,7 +10,8 @@ import { equalBytes } from '../base/bytes.ts';
 import { errorText } from '../base/text.ts';
 import type { LinkSession } from '../consensus/model/handshake.ts';
 import { sourceAddressOf } from './address.ts';
-import { rawDataToBytes } from './web-socket.ts';
+import { SendQueue } from './send-queue.ts';
+import { rawDataToBytes, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
 /** Pings are answered only while at most this many bytes are queued, so that pongs cannot fill the memory. */
 const PONG_QUEUE_BYTES_MAX = 65_536;
@@ -74,12 +75,16 @@ export class Connection {
   lastHeardMs: number;
   /** The data bytes that arrived between the last two checks, whether or not they completed a frame. */
   progressBytes = 0;
+  /** The frames for a client. Those for a peer go straight to the socket, with `send`. */
+  readonly answers: SendQueue;
   readonly #ws: WebSocket;
   readonly #socket: Socket;
   readonly #nowMs: () => number;
   readonly #roundTrips = new RoundTripTimer();
   /** Null until this end begins to close the connection. */
   #closeReason: string | null = null;
+  /** Set while `close` waits for `answers` to be written. */
+  #closeTimer: NodeJS.Timeout | undefined;
   #corked = false;
   #pause: NodeJS.Timeout | undefined;
   #pingedMs: number | null = null;
@@ -103,6 +108,18 @@ export class Connection {
     this.lastHeardMs = nowMs();
     this.#flushedMs = this.lastHeardMs;
     this.#sentMs = this.lastHeardMs;
+    this.answers = new SendQueue(
+      {
+        isFull: () => socket.writableNeedDrain || ws.readyState !== ws.OPEN,
+        write: (fragment, fin) => {
+          this.#cork();
+          ws.send(fragment, { binary: true, fin });
+        },
+        ping: (payload) => ws.ping(payload),
+      },
+      nowMs,
+    );
+    socket.on('drain', () => this.answers.flush());
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -113,12 +130,15 @@ export class Connection {
     ws.on('pong', (data) => {
       this.#onControlFrame(data);
       this.#roundTrips.pong(data, nowMs());
+      this.answers.onPong(data);
       this.handlers.pong?.(data);
     });
     ws.on('error', (error) => (this.#closeReason ??= errorText(error)));
     this.ended = new Promise((resolve) => {
       ws.once('close', (code, reason) => {
         clearTimeout(this.#pause);
+        clearTimeout(this.#closeTimer);
+        this.answers.clear();
         this.handlers.closed(
           this.#closeReason ?? (reason.toString() || `connection closed (${code})`),
         );
@@ -129,12 +149,12 @@ export class Connection {
 
   /** Whether a frame that is sent now would wait behind much other data. */
   get isCongested(): boolean {
-    return this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX;
+    return this.queuedBytes > PONG_QUEUE_BYTES_MAX;
   }
 
   /** The bytes that wait to be sent. */
   get queuedBytes(): number {
-    return this.#ws.bufferedAmount;
+    return this.#ws.bufferedAmount + this.answers.bytes;
   }
 
   /** About how many bytes of an incomplete frame have arrived. */
@@ -151,19 +171,30 @@ export class Connection {
   }
 
   get #isOpen(): boolean {
-    return this.#ws.readyState === this.#ws.OPEN;
+    return this.#ws.readyState === this.#ws.OPEN && this.#closeTimer === undefined;
   }
 
   /** Queues a frame. Returns false if the connection is closing, or if more than `queueBytesMax` would be queued. */
   send(frame: Uint8Array, queueBytesMax: number): boolean {
-    if (!this.#isOpen) return false;
-    if (this.#ws.bufferedAmount + frame.length > queueBytesMax) {
-      this.dropped++;
-      return false;
-    }
+    if (!this.#admits(frame, queueBytesMax)) return false;
     this.#cork();
     this.#ws.send(frame, { binary: true });
     return true;
+  }
+
+  /** Like `send`, through `answers`. It also returns false if the answer with this id is still on its way (C4). */
+  sendAnswer(frame: Uint8Array, queueBytesMax: number, answerId?: string): boolean {
+    if (answerId !== undefined && this.answers.isInTransit(answerId)) return false;
+    if (!this.#admits(frame, queueBytesMax)) return false;
+    this.answers.push(frame, answerId);
+    return true;
+  }
+
+  #admits(frame: Uint8Array, queueBytesMax: number): boolean {
+    if (!this.#isOpen) return false;
+    const fits = this.queuedBytes + frame.length <= queueBytesMax;
+    if (!fits) this.dropped++;
+    return fits;
   }
 
   /** S5: how long the other end takes to answer `measureRoundTrip`. */
@@ -185,12 +216,22 @@ export class Connection {
   close(code: number, reason: string): void {
     if (!this.#isOpen) return;
     this.#closeReason ??= reason;
+    if (this.answers.bytes === 0) return this.#sendClose(code, reason);
+    this.#closeTimer = setTimeout(() => this.terminate(reason), WEB_SOCKET_OPTIONS.closeTimeout);
+    this.answers.whenEmpty(() => this.#sendClose(code, reason));
+    clearTimeout(this.#pause);
+    this.#ws.pause();
+  }
+
+  #sendClose(code: number, reason: string): void {
+    if (this.#closeTimer !== undefined) this.#ws.resume();
     this.#ws.close(code, reason.slice(0, CLOSE_REASON_CHARACTERS));
     if (code === CLOSE_CODES.policy) this.#discardInput();
   }
 
   terminate(reason: string): void {
     this.#closeReason ??= reason;
+    this.answers.clear();
     this.#ws.terminate();
   }
 
@@ -229,7 +270,7 @@ export class Connection {
   #ping(now: number): void {
     // No ping is sent while the send queue is long, because it would only measure the queue. `check` detects a stalled
     // queue separately.
-    if (!this.#isOpen || this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX) return;
+    if (!this.#isOpen || this.isCongested) return;
     this.#pingedMs = now;
     this.#ws.ping();
   }
@@ -239,7 +280,7 @@ export class Connection {
     if (!this.#isOpen) return;
     this.#noteActivity();
     this.#readAtFrame = this.#dataRead;
-    if (isBinary) this.handlers.frame(rawDataToBytes(data));
+    if (isBinary) this.handlers.frame(withoutSlack(rawDataToBytes(data)));
     else this.handlers.malformed('sent a text frame, but only binary frames are allowed');
   }
 
@@ -297,8 +338,16 @@ export class Connection {
 }
 
 /**
+ * Copies a frame that is a small part of what the socket has read. Queues count a frame by its length, but a view keeps
+ * its whole buffer alive.
+ */
+function withoutSlack(frame: Uint8Array): Uint8Array {
+  return 2 * frame.length < frame.buffer.byteLength ? frame.slice() : frame;
+}
+
+/**
  * Nodes tell the kinds of pongs apart by their length. A pong that measures the round trip has eight bytes, and the
- * other kinds have one, two or six.
+ * other kinds have one, two, four or six.
  */
 const NONCE_BYTES = 8;
 /**

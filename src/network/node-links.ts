@@ -243,8 +243,25 @@ export class NodeLinks implements Links {
     return this.#peers.all.get(peer)?.traffic?.send(frame) ?? false;
   }
 
-  sendToClient(client: ClientId, frame: Uint8Array, to?: readonly ConnectionId[]): number {
-    return this.#clients.send(client, frame, to);
+  sendToClient(
+    client: ClientId,
+    frame: Uint8Array,
+    to?: readonly ConnectionId[],
+    answerId?: string,
+  ): number {
+    return this.#clients.send(client, frame, to, answerId);
+  }
+
+  isAnswerInTransit(to: ClientConnection, answerId: string): boolean {
+    return this.#clients.isAnswerInTransit(to, answerId);
+  }
+
+  isBacklogged(to: ClientConnection): boolean {
+    return this.#clients.isBacklogged(to);
+  }
+
+  whenDrained(to: ClientConnection, callback: () => void): void {
+    this.#clients.whenDrained(to, callback);
   }
 
   isClientConnected(client: ClientId, among?: readonly ConnectionId[]): boolean {

@@ -8,7 +8,7 @@ import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:f
 import { once } from 'node:events';
 import { request } from 'node:https';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
@@ -33,7 +33,7 @@ beforeAll(async () => {
   cluster = await RealCluster.make(4, ['--service', 'etcd', '--client', clients]);
   await cluster.start();
 }, 120_000);
-afterEach(() => expect(cluster.accusations()).toEqual([]));
+afterEach(() => assert.deepEqual(cluster.accusations(), []));
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 test('L1: a running gateway, and a node and a client that are offline, follow the change to encrypted links', async () => {

@@ -5,7 +5,7 @@
  */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { until } from '../network/harness.ts';
 import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
@@ -29,7 +29,7 @@ beforeAll(async () => {
     ...NEW.map((id, at) => [id, `127.0.0.1:${ports[at]}`] as const),
   ]);
 });
-afterEach(() => expect(cluster.accusations()).toEqual([]));
+afterEach(() => assert.deepEqual(cluster.accusations(), []));
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Runs a command that must succeed, and returns its output. The host may be busy. */

@@ -6,7 +6,7 @@
  */
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { BLOCKS } from './blocks.ts';
@@ -28,7 +28,7 @@ beforeAll(async () => {
     [...pages, '10.0.1.4:7101'].map((at, i) => [at, [...listed, ...fresh][i] ?? '']),
   );
 });
-afterEach(() => expect(cluster.accusations()).toEqual([]));
+afterEach(() => assert.deepEqual(cluster.accusations(), []));
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** The node that was named last, which is the only one on its machine. */

@@ -4,24 +4,37 @@ import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { ConnectionId } from '../../src/replica/ports.ts';
 import { ClientLinks } from '../../src/network/client-links.ts';
 import type { Connection, ConnectionHandlers } from '../../src/network/connection.ts';
+import { SendQueue } from '../../src/network/send-queue.ts';
 
 /** A connection, as seen by the list of connections. */
 class Fake {
   handlers!: ConnectionHandlers;
   origin = '192.0.2.1';
   lastHeardMs = 0;
-  queuedBytes = 0;
+  nowMs = 0;
+  /** The socket takes this many more fragments. */
+  capacity = 0;
+  readonly answers = new SendQueue(
+    { isFull: () => this.capacity === 0, write: () => this.capacity--, ping: () => undefined },
+    () => this.nowMs,
+  );
   partialBytes = 0;
   progressBytes = 0;
   ended: string | null = null;
   remote = '127.0.0.1:1';
-  send = ({ length }: Uint8Array, bytesMax: number): boolean => {
-    if (this.queuedBytes + length > bytesMax) return false;
-    this.queuedBytes += length;
+  get queuedBytes(): number {
+    return this.answers.bytes;
+  }
+  sendAnswer = (frame: Uint8Array, bytesMax: number): boolean => {
+    if (this.queuedBytes + frame.length > bytesMax) return false;
+    this.answers.push(frame);
     return true;
   };
   check = (): void => undefined;
-  terminate = (reason: string): void => void (this.ended = reason);
+  terminate = (reason: string): void => {
+    this.ended = reason;
+    this.answers.clear();
+  };
 }
 
 const idOf = (name: string): ClientId => name as ClientId;
@@ -128,15 +141,40 @@ describe('L2: send queues', () => {
     fill(links, 'page');
     const busy = addTo(links, 'busy');
     while (links.send(idOf('busy'), answer) > 0);
-    expect(busy.queuedBytes).toBe(limits.clientQueueBytesMax);
+    expect(busy.queuedBytes).toBeGreaterThan(limits.clientQueueBytesMax - answer.length);
   });
 
   it('are bounded between two checks, at the cost of the client that holds most', () => {
     const links = new ClientLinks({ log: () => undefined });
     const deaf = fill(links, 'deaf');
-    const slow = Object.assign(addTo(links, 'slow'), { queuedBytes: limits.clientQueueBytesMax });
+    const slow = addTo(links, 'slow');
+    while (links.send(idOf('slow'), answer) > 0);
     for (const at of deaf.keys()) links.send(idOf('deaf'), answer, [(at + 1) as ConnectionId]);
-    expect((deaf.length - countEnded(deaf)) * answer.length).toBeLessThan(limits.queuesBytesMax);
+    expect((deaf.length - countEnded(deaf)) * answer.length).toBeLessThan(
+      1.2 * limits.answersBytesMax,
+    );
     expect(slow.ended).toBeNull();
+  });
+
+  it('lose the answers that have not begun, before any connection is closed', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const slow = fill(links, 'page', 100);
+    for (let copies = 0; copies < 7; copies++) links.send(idOf('page'), answer);
+    links.check();
+    const queued = slow.map(({ queuedBytes }) => queuedBytes);
+    expect(queued.reduce((a, b) => a + b)).toBeLessThanOrEqual(limits.answersBytesMax);
+    expect(Math.min(...queued)).toBeGreaterThan(answer.length);
+    expect(countEnded(slow)).toBe(0);
+  });
+
+  it('of a fast connection, and of one that has nearly finished, outlast those of stalled ones', () => {
+    const links = new ClientLinks({ log: () => undefined });
+    const [fast, advanced, ...stalled] = fill(links, 'page', 140) as [Fake, Fake, ...Fake[]];
+    advanced.capacity = 12;
+    for (const { answers } of [fast, advanced, ...stalled]) answers.push(answer);
+    for (const fake of stalled) fake.nowMs = 2_000;
+    advanced.nowMs = 60_000;
+    links.check();
+    expect([countEnded([fast, advanced]), countEnded(stalled)]).toEqual([0, 13]);
   });
 });

@@ -218,7 +218,7 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     tries:
       'asks for answers of a megabyte on as many connections as it may have, and never reads them',
     holds:
-      'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, queuesBytesMax)',
+      'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, answersBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
       await writeHugeValue(client);

@@ -24,7 +24,7 @@ import type { QueueSizes } from '../../wire/report.ts';
 import { WORK_COST_US } from '../work.ts';
 
 export interface ClientHandlerDeps
-  extends ReadDispatcherDeps, Pick<ReplicaComponentDeps, 'verifier' | 'links'> {
+  extends ReadDispatcherDeps, Pick<ReplicaComponentDeps, 'verifier'> {
   /** C2: whether the cluster accepts requests in per-process sessions. */
   readonly supportsSessions: () => boolean;
   /**

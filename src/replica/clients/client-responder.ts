@@ -1,7 +1,7 @@
 /** Signs answers to clients (C3), and sends each to the connections that wait for it (C13). */
 import type { Core } from '../../consensus/core.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
-import type { ClientId, Hash, LogIndex } from '../../consensus/model/ids.ts';
+import type { ClientId, Epoch, Hash, LogIndex } from '../../consensus/model/ids.ts';
 import type { EntryHeader } from '../../consensus/model/header.ts';
 import type {
   NodeToClientMessage,
@@ -51,10 +51,17 @@ export function readKeyOf({ from, statement }: ReceivedRead): string {
   return `${from.connection} ${statement.nonce}`;
 }
 
+/** C4: identifies the answer to a query and its copies. A client cannot use an answer of another epoch (C5). */
+export function answerIdOf({ statement }: ReceivedRead, epoch: Epoch): string {
+  return `${epoch} ${statement.nonce} ${statement.queryDigest}`;
+}
+
 /** C13: the recipients of an answer. Without `connections`, they are all connections of the client. */
 interface Recipients {
   readonly client: ClientId;
   readonly connections?: readonly ConnectionId[] | undefined;
+  /** C4: set if the client may ask for this answer again while it is on its way. */
+  readonly answerId?: string;
 }
 
 /** C10: the result of one request, to be sent under a signature that covers several results. */
@@ -91,7 +98,10 @@ export class ClientResponder {
       resultsDigest: context.digest(encodeResults(results)),
     });
     counters.replies++;
-    this.#send(to, { kind: 'client-reply', signed, results });
+    this.#send(
+      { ...to, answerId: `${epoch} ${digest}` },
+      { kind: 'client-reply', signed, results },
+    );
   }
 
   /**
@@ -147,13 +157,11 @@ export class ClientResponder {
    * Signs and sends the reply to a read. Pass `digest` if the result's digest is already known, to avoid hashing it
    * again.
    */
-  readReply(
-    { statement, from, prepared }: ReceivedRead,
-    applied: LogIndex,
-    result: Uint8Array,
-    digest?: Hash,
-  ): void {
-    this.#readReply(senderOf(from), statement, applied, result, digest, prepared);
+  readReply(read: ReceivedRead, applied: LogIndex, result: Uint8Array, digest?: Hash): void {
+    const { statement, from, prepared } = read;
+    const answerId = answerIdOf(read, this.#deps.epoch);
+    const to = { client: from.client, connections: [from.connection], answerId };
+    this.#readReply(to, statement, applied, result, digest, prepared);
   }
 
   /** C7, R2: reports the outcome of a request in `session`, as a reply to a query under that session's nonce. */
@@ -222,10 +230,10 @@ export class ClientResponder {
     return this.#isOpen && this.#deps.links.isClientConnected(client, connections);
   }
 
-  #send({ client, connections }: Recipients, message: NodeToClientMessage): void {
+  #send({ client, connections, answerId }: Recipients, message: NodeToClientMessage): void {
     const { links, counters, onSent, context } = this.#deps;
     const frame = encodeNodeToClientMessage(message, context.digest);
-    const copies = links.sendToClient(client, frame, connections);
+    const copies = links.sendToClient(client, frame, connections, answerId);
     counters.framesOut += copies;
     // The client is charged for signing and encoding, even if no connection could queue the answer.
     onSent(client, frame.length * Math.max(1, copies));

@@ -8,7 +8,8 @@ import type { RequestingClient } from '../../machine/raw.ts';
 import type { MinIndexQuery } from '../../wire/min-index-query.ts';
 import { messageIdForRefusal } from '../../wire/client.ts';
 import { decodeQueuedReadQuery, type ReadQuery } from '../../wire/read-query.ts';
-import type { ClientResponder, ReceivedRead } from './client-responder.ts';
+import { answerIdOf, type ClientResponder, type ReceivedRead } from './client-responder.ts';
+import { DeferredReads } from './deferred-reads.ts';
 import { MinIndexReadQueue } from './min-index-reads.ts';
 import type { ClientFairScheduler } from './client-scheduler.ts';
 import { countRejectedCommands } from '../node-metrics.ts';
@@ -23,7 +24,7 @@ import { WORK_COST_US } from '../work.ts';
 
 export interface ReadDispatcherDeps
   extends
-    Pick<ReplicaComponentDeps, 'context' | 'epoch' | 'roleOf' | 'replyModes'>,
+    Pick<ReplicaComponentDeps, 'context' | 'epoch' | 'roleOf' | 'replyModes' | 'links'>,
     Pick<ReplicaComponentDeps, 'machine' | 'answerSnapshot' | 'answerNextKey'>,
     Pick<ReplicaComponentDeps, 'log' | 'counters' | 'refusals' | 'nowMs'> {
   readonly responder: ClientResponder;
@@ -53,7 +54,7 @@ export function describeStaleEpoch(epoch: Epoch): string {
 
 export class ReadDispatcher {
   readonly #deps: ReadDispatcherDeps;
-  readonly #reads: ReadQueue;
+  readonly #reads: DeferredReads;
   readonly #isStopping: () => boolean;
   readonly #awaited: MinIndexReadQueue;
   readonly #linearizable: ReadIndexQueue;
@@ -63,7 +64,7 @@ export class ReadDispatcher {
 
   constructor(deps: ReadDispatcherDeps, reads: ReadQueue, isStopping: () => boolean) {
     this.#deps = deps;
-    this.#reads = reads;
+    this.#reads = new DeferredReads({ links: deps.links, reads });
     this.#isStopping = isStopping;
     const { machine, context, responder, replyModes, roleOf, nowMs } = deps;
     const answer = (read: ReceivedRead): void => {
@@ -110,14 +111,16 @@ export class ReadDispatcher {
     this.#watched.tick();
   }
 
-  /** Drops a connection's long-polling queries (C8) and watch subscriptions (C9). */
+  /** Drops a connection's deferred reads, long-polling queries (C8) and watch subscriptions (C9). */
   drop(ended: ClientConnection): void {
+    this.#reads.drop(ended);
     this.#awaited.drop(ended);
     this.#watched.drop(ended);
   }
 
-  /** Drops the long-polling queries and watch subscriptions of all clients, and fails reads that need a read index. */
+  /** Does the same for all connections, and fails reads that need a read index. */
   clear(): void {
+    this.#reads.clear();
     this.#awaited.clear();
     this.#linearizable.close();
     this.#watched.clear();
@@ -211,7 +214,8 @@ export class ReadDispatcher {
       responder.readReply(read, applied as LogIndex, result);
     };
     const refuse = (): void => this.#refuse(read, 'overloaded', MANY_READS);
-    this.#reads.add(client, read.query.length, { run, refuse });
+    const answerId = answerIdOf(read, this.#deps.epoch);
+    this.#reads.add({ from: read.from, answerId, queryBytes: read.query.length, run, refuse });
   }
 
   #reply(read: ReceivedRead, result: Uint8Array, digest?: Hash): void {
