@@ -1,6 +1,6 @@
 /**
- * Replacements for `Math.max(...values)` and `list.push(...items)`. Each argument of a call takes stack space, so those
- * throw a RangeError from about 120,000 items on.
+ * Helpers for long lists, among them replacements for `Math.max(...values)` and `list.push(...items)`. Each argument
+ * of a call takes stack space, so those throw a RangeError from about 120,000 items on.
  */
 
 /** The greatest of `values` and `floor`. */
@@ -19,4 +19,15 @@ export function minOf(values: Iterable<number>): number {
 
 export function pushAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
   for (const item of items) list.push(item);
+}
+
+/** Binary search: how many items satisfy `isBefore`. These must precede all others in the list. */
+export function partitionPoint<T>(list: readonly T[], isBefore: (item: T) => boolean): number {
+  let low = 0;
+  for (let high = list.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(list[middle] as T)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -1,7 +1,10 @@
 /** Tracks the calls in progress, to limit their number (W17) and to end them when the server stops (W20). */
 import { limits } from '../../base/limits.ts';
 import { etcdError, type EtcdError } from './errors.ts';
+import type { RpcMethod } from './messages/schema.ts';
 
+/** W23: this many more calls may renew leases when others have reached the limit. */
+const RENEWAL_CALLS_RESERVE = 256;
 /** When the server stops, a new stream has this long to send its first request. */
 const STREAM_GRACE_MS = 100;
 
@@ -19,8 +22,9 @@ export class ActiveCalls {
   #onIdle: () => void = () => undefined;
 
   /** @throws EtcdError if there are too many calls */
-  enter(call: ActiveCall): void {
-    if (this.#calls.size >= limits.apiCallsMax) throw etcdError('busy');
+  enter(call: ActiveCall, method: Pick<RpcMethod, 'call'>): void {
+    const reserve = method.call === 'leaseKeepAlive' ? RENEWAL_CALLS_RESERVE : 0;
+    if (this.#calls.size >= limits.apiCallsMax + reserve) throw etcdError('busy');
     this.#calls.add(call);
     if (this.#isStopping) setTimeout(() => call.stop(), STREAM_GRACE_MS);
   }

@@ -13,12 +13,17 @@ export interface EtcdCaller {
   readonly role: string;
   /** The server address to which the caller connected. */
   readonly reached: Endpoint;
+  /** W24: identifies the caller's connection. Connections take turns where calls wait. */
+  readonly connection?: object | undefined;
   /**
    * W18: how many commands the cluster has executed, or may have executed, for this call. `CommandProposer.execute`
    * increments it.
    */
   writes?: number;
 }
+
+/** What the server's queues know of a caller. */
+export type WaitingEtcdCaller = Pick<EtcdCaller, 'isOver' | 'connection' | 'writes'>;
 
 /** A bidirectional stream of messages. The server ends it by resolving the handler's promise. */
 export interface CallStream<Request, Response> extends Pick<EtcdCaller, 'role'> {

@@ -29,6 +29,7 @@ export class HistoryCompactor {
   readonly #deps: HistoryCompactorDeps;
   readonly #closing = new AbortController();
   #sweeping: Promise<void> | null = null;
+  #nextSweep: Promise<void> | null = null;
   /** Samples of the newest revision during the last hour, oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
 
@@ -77,9 +78,12 @@ export class HistoryCompactor {
     if (isDue || swept < compacted) await this.#sweep();
   }
 
-  /** A running sweep may have begun before the newest compaction, so this waits for it and then starts another. */
+  /** A running sweep may have begun before the newest compaction, so all who ask meanwhile share the next one. */
   #sweep(): Promise<void> {
-    if (this.#sweeping !== null) return this.#sweeping.then(() => this.#sweep());
+    if (this.#sweeping !== null)
+      return (this.#nextSweep ??= this.#sweeping
+        .finally(() => (this.#nextSweep = null))
+        .then(() => this.#sweep()));
     this.#sweeping = this.#sweepAll().finally(() => {
       this.#sweeping = null;
     });

@@ -76,6 +76,9 @@ export function etcdError(name: EtcdRejectionCode | keyof typeof ERRORS): EtcdEr
   return new EtcdError(code, `etcdserver: ${text}`);
 }
 
+/** Ends the work of a call whose caller has left. It is one object, because overload makes thousands of calls fail. */
+export const CALL_CANCELLED: EtcdError = new EtcdError('CANCELLED', 'etcdserver: request canceled');
+
 export function isEtcdError(error: unknown, name: keyof typeof ERRORS): error is EtcdError {
   return error instanceof EtcdError && error.message === etcdError(name).message;
 }

@@ -84,7 +84,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   const access = new AccessControl({
     ownRole,
     roleOf: tls?.roleOf ?? null,
-    mayUseLease: (usage, lease) => mayUseLeaseId(lease, usage, state),
+    mayUseLease: (usage, lease, caller) => mayUseLeaseId(lease, usage, state, caller),
   });
   const guard = new RequireLeaderGuard(committed);
   const calls = new ActiveCalls();

@@ -187,7 +187,7 @@ export class MemoryPool {
   }
 
   #admit(): void {
-    for (;;) {
+    while (this.hasCapacity) {
       const at = this.#waiting.findLastIndex(({ below }) => this.#used < below);
       const [newest] = at === -1 ? [] : this.#waiting.splice(at, 1);
       if (newest === undefined) break;
@@ -216,7 +216,7 @@ export class MemoryPool {
       reservation.end(new EtcdError('UNAVAILABLE', TOO_SLOW));
     }
     const late = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
-    if (late.length > 0) this.#waiting = this.#waiting.filter((one) => !late.includes(one));
+    if (late.length > 0) this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
     for (const { reject } of late) reject(etcdError('busy'));
     this.#admit();
   }

@@ -63,8 +63,10 @@ export interface EtcdBackend {
 export interface ClusterClient {
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer>;
   read(query: Uint8Array, options?: CallOptions): Promise<Answer>;
-  /** Q4: the configuration's prefixes that accept only sealed values. */
-  readonly known?: { readonly sealed: readonly string[] };
+  /** How many bytes of commands and results the client keeps outstanding now; default: the most that it ever does. */
+  readonly windowBytes?: number;
+  /** The newest configuration that the client knows, with the prefixes that accept only sealed values (Q4). */
+  readonly known?: { readonly sealed: readonly string[]; readonly epoch?: number };
 }
 
 /** An address on which this server listens, or to which a caller has connected. */

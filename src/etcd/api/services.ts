@@ -11,6 +11,7 @@ import { LeaseExpirer } from './lease/expirer.ts';
 import { MemoryPools } from './pool.ts';
 import type { ClusterClient, ClusterMember, EtcdLogger, EtcdBackend, Endpoint } from './ports.ts';
 import { LockElectionService } from './recipes/calls.ts';
+import { LockQueueCache } from './recipes/queue-cache.ts';
 import { CommandProposer } from './state/proposer.ts';
 import { CommitIndexReader } from './state/commit-index.ts';
 import { EtcdStateReader } from './state/state-reader.ts';
@@ -56,7 +57,9 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
   const hub = new WatchHub({ state, headers, time, log });
   const countdown = new LeaseExpirer({ state, cluster, time, log, own, ownRole });
   const compaction = new HistoryCompactor({ state, cluster, time, log, ownRole });
-  const recipes = new LockElectionService({ state, cluster, headers, hub });
+  const epoch = (): number => options.client.known?.epoch ?? 0;
+  const cache = new LockQueueCache({ state, hub, time, epoch });
+  const recipes = new LockElectionService({ state, cluster, headers, cache });
   return {
     services: {
       KV: new KeyValueService({ state, cluster, headers, compaction }),
@@ -74,7 +77,7 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
       void compaction.run();
     },
     close: () => {
-      for (const part of [compaction, countdown, hub, state, pools]) part.close();
+      for (const part of [compaction, countdown, cache, hub, state, pools]) part.close();
     },
   };
 }

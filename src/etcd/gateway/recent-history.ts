@@ -9,6 +9,7 @@ type History = EtcdAnswerOfType<'history'>;
 
 /** The size of the history that is kept for watches that are a little behind. */
 const BYTES_MAX = 4_194_304;
+const BYTES_AFTER_EVICTION = 0.875 * BYTES_MAX;
 const WRITE_BYTES = 256;
 
 function bytesOf({ key, value }: KeyWrite): number {
@@ -44,16 +45,19 @@ export class RecentHistoryCache {
       this.#writes.push(own);
       this.#bytes += bytesOf(own);
     }
-    while (this.#bytes > BYTES_MAX) this.#evictOldestRevision();
+    if (this.#bytes > BYTES_MAX) this.#evict();
   }
 
-  #evictOldestRevision(): void {
-    const [oldest] = this.#writes;
-    if (oldest === undefined) return;
-    this.#from = endOfRevision(oldest.revision);
-    const kept = this.#writes.findIndex((write) => !isEarlierWrite(write, this.#from));
-    const forgotten = this.#writes.splice(0, kept === -1 ? this.#writes.length : kept);
-    for (const write of forgotten) this.#bytes -= bytesOf(write);
+  /** Evicts whole revisions, and more than necessary, because each eviction moves all other writes. */
+  #evict(): void {
+    let count = 0;
+    for (const write of this.#writes) {
+      if (this.#bytes <= BYTES_AFTER_EVICTION && !isEarlierWrite(write, this.#from)) break;
+      this.#from = endOfRevision(write.revision);
+      this.#bytes -= bytesOf(write);
+      count++;
+    }
+    this.#writes.splice(0, count);
   }
 
   /** Returns the writes from `from` on; null if some of them were evicted. */

@@ -116,7 +116,7 @@ test('W5: a lease with many keys is revoked, even if other servers revoke it at 
     const then = Array.from({ length: 100 }, (_, at) => put(`${from + at}`, '', 1n));
     await cluster.execute(txn(then));
   }
-  const servers = Array.from({ length: 2 }, () => countdown.end(1n, null));
+  const servers = Array.from({ length: 2 }, () => countdown.revoke(1n));
   expect(new Set(await Promise.all(servers))).toEqual(new Set([expect.any(Number)]));
   expect(await left()).toEqual([]);
 });

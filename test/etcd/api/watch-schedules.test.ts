@@ -13,7 +13,7 @@ import { joinMessageParts } from '../../../src/etcd/api/chunked-message.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
-import { WatchOutbox, type WatchOutboxDeps } from '../../../src/etcd/api/watch/outbox.ts';
+import { WatchOutbox, type WatchCallStream } from '../../../src/etcd/api/watch/outbox.ts';
 import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
@@ -36,13 +36,13 @@ class Listener {
   readonly heard: number[] = [];
   readonly outbox: WatchOutbox;
 
-  constructor(hub: WatchHub, Kind: typeof WatchOutbox = Narrow) {
-    const send = (response: Parameters<WatchOutboxDeps['send']>[0]): Promise<void> => {
+  constructor(Kind: typeof WatchOutbox = Narrow) {
+    const send = (response: Parameters<WatchCallStream['send']>[0]): Promise<void> => {
       const { events = [] } = joinMessageParts(response) as OutboundProto<'WatchResponse'>;
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
       return new Promise((resolve) => this.#given.push(resolve));
     };
-    this.outbox = new Kind({ send, onDrain: () => hub.wakeLoop() });
+    this.outbox = new Kind(send);
   }
 
   take(): void {
@@ -60,6 +60,9 @@ const action = fc.oneof(
   { weight: 2, arbitrary: fc.record({ turns: fc.nat({ max: 6 }) }) },
 );
 
+/** Short pages of the history leave watches behind at many revisions, so that their groups meet and merge (W22). */
+const pageLength = fc.constantFrom(1, 2, 3, 100);
+
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('W12: a new watch gets its own part of the events that are being read for others', async () => {
@@ -69,7 +72,7 @@ test('W12: a new watch gets its own part of the events that are being read for o
   const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
   const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const watch = (from: number, newest: number): readonly number[] => {
-    const listener = new Listener(hub, WatchOutbox);
+    const listener = new Listener(WatchOutbox);
     const options = {
       id: 0n,
       keys: RANGES[0] as KeySelector,
@@ -112,7 +115,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
   await cluster.execute({ type: 'transaction', compares: [], then, else: [] });
-  const listener = new Listener(hub, WatchOutbox);
+  const listener = new Listener(WatchOutbox);
   const options = {
     id: 0n,
     keys: RANGES[0] as KeySelector,
@@ -131,56 +134,70 @@ test('W12: a watch waits for events that the server knows of and does not have y
 
 test('W12: in any schedule, a watch gets every event once and in order', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 40 }), async (actions) => {
-      const node = await MemoryNode.open();
-      const state = node.openState();
-      const cluster = new CommandProposer(node.client, state);
-      const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
-      const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
-      /** The keys of the revisions from 2 on. */
-      const history: string[] = [];
-      const puts: Promise<unknown>[] = [];
-      const put = (name: string): void => {
-        const then = [{ type: 'put', key: utf8(name), value: utf8('x'), lease: 0n }] as const;
-        puts.push(cluster.execute({ type: 'transaction', compares: [], then, else: [] }));
-        history.push(name);
-      };
-      const watches: {
-        readonly listener: Listener;
-        readonly keys: KeySelector;
-        readonly from: number;
-      }[] = [];
-      for (const one of actions) {
-        if ('put' in one) put(NAMES[one.put] as string);
-        else if ('take' in one) watches[one.take]?.listener.take();
-        else if ('turns' in one) for (let at = 0; at < one.turns; at++) await turn();
-        else {
-          const { revision: newest } = await state.ask({ type: 'state' }, 'known');
-          const from = Math.max(1, newest + 1 + one.from);
-          const listener = new Listener(hub);
-          const keys = RANGES[one.watch] as KeySelector;
-          const options = { id: 0n, keys, skipsPuts: false, skipsDeletions: false };
-          const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
-          hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, from, 0), newest);
-          watches.push({ listener, keys, from });
+    fc.asyncProperty(
+      fc.array(action, { maxLength: 40, size: 'max' }),
+      pageLength,
+      async (actions, length) => {
+        const node = await MemoryNode.open();
+        const ask = node.ask.bind(node);
+        node.ask = async (query) => {
+          const answer = await ask(query);
+          if (answer.type !== 'history') return answer;
+          return {
+            ...answer,
+            writes: answer.writes.slice(0, length),
+            next: answer.writes[length] ?? null,
+          };
+        };
+        const state = node.openState();
+        const cluster = new CommandProposer(node.client, state);
+        const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
+        const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
+        /** The keys of the revisions from 2 on. */
+        const history: string[] = [];
+        const puts: Promise<unknown>[] = [];
+        const put = (name: string): void => {
+          const then = [{ type: 'put', key: utf8(name), value: utf8('x'), lease: 0n }] as const;
+          puts.push(cluster.execute({ type: 'transaction', compares: [], then, else: [] }));
+          history.push(name);
+        };
+        const watches: {
+          readonly listener: Listener;
+          readonly keys: KeySelector;
+          readonly from: number;
+        }[] = [];
+        for (const one of actions) {
+          if ('put' in one) put(NAMES[one.put] as string);
+          else if ('take' in one) watches[one.take]?.listener.take();
+          else if ('turns' in one) for (let at = 0; at < one.turns; at++) await turn();
+          else {
+            const { revision: newest } = await state.ask({ type: 'state' }, 'known');
+            const from = Math.max(1, newest + 1 + one.from);
+            const listener = new Listener();
+            const keys = RANGES[one.watch] as KeySelector;
+            const options = { id: 0n, keys, skipsPuts: false, skipsDeletions: false };
+            const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
+            hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, from, 0), newest);
+            watches.push({ listener, keys, from });
+          }
         }
-      }
-      await Promise.all(puts);
-      const expected = watches.map(({ keys, from }) =>
-        history.flatMap((name, at) =>
-          at + 2 >= from && selectsKey(keys, utf8(name)) ? [at + 2] : [],
-        ),
-      );
-      const isServed = (): boolean =>
-        watches.every(({ listener }, at) => listener.heard.length >= (expected[at]?.length ?? 0));
-      for (let at = 0; at < 500 && !isServed(); at++) {
-        for (const { listener } of watches) listener.take();
-        await turn();
-      }
-      for (let at = 0; at < 5; at++) await turn();
-      hub.close();
-      expect(watches.map(({ listener }) => listener.heard)).toEqual(expected);
-    }),
-    { numRuns: 150 },
+        await Promise.all(puts);
+        const expected = watches.map(({ keys, from }) =>
+          history.flatMap((name, at) =>
+            at + 2 >= from && selectsKey(keys, utf8(name)) ? [at + 2] : [],
+          ),
+        );
+        const isServed = (): boolean =>
+          watches.every(({ listener }, at) => listener.heard.length >= (expected[at]?.length ?? 0));
+        for (let at = 0; at < 500 && !isServed(); at++) {
+          for (const { listener } of watches) listener.take();
+          await turn();
+        }
+        for (let at = 0; at < 5; at++) await turn();
+        hub.close();
+        expect(watches.map(({ listener }) => listener.heard)).toEqual(expected);
+      },
+    ),
+    { numRuns: 100 },
   );
 });

@@ -30,7 +30,7 @@ export interface GrpcCallDeps extends CallDeps {
 export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   readonly #deps: GrpcCallDeps;
   readonly #stream: Http2Stream;
-  readonly #connection: Socket;
+  readonly connection: Socket;
   readonly #sent: MemoryReservation;
   readonly #received: MemoryReservation;
   readonly #reply: GrpcResponseWriter;
@@ -47,7 +47,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   constructor(stream: Http2Stream, connection: Socket, deps: GrpcCallDeps) {
     this.#deps = deps;
     this.#stream = stream;
-    this.#connection = connection;
+    this.connection = connection;
     this.#received = deps.pools.requests.open((error) => this.end(error));
     this.#sent = deps.pools.answers.open(() => this.#reset());
     this.#reply = new GrpcResponseWriter(stream, this.#sent);
@@ -88,11 +88,11 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   }
 
   get reached(): Endpoint {
-    return localEndpointOf(this.#connection);
+    return localEndpointOf(this.connection);
   }
 
   get role(): string {
-    return this.#deps.access.roleOf(this.#connection);
+    return this.#deps.access.roleOf(this.connection);
   }
 
   #finish(): void {
@@ -132,7 +132,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
     const { guard, calls, log } = this.#deps;
     try {
       if (method.responseStream) this.#streaming = new AbortController();
-      calls.enter(this);
+      calls.enter(this, method);
       this.#isCounted = true;
       const timeoutMs = parseGrpcTimeout(headers.get('grpc-timeout'));
       if (timeoutMs !== null) this.#deadline = setTimeout(() => this.#expire(), timeoutMs);
@@ -163,7 +163,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
     const bytes = await this.#requests.next();
     if (bytes === null) throw new EtcdError('INTERNAL', 'grpc: the call has no request message');
     const request = decode(method, bytes);
-    await access.check(this.#connection, method.name, request);
+    await access.check(this.connection, method.name, request, this);
     await retryOnLostRevisionView(this, async () => {
       const answered = await findCallHandler(method, services)(request as never, this);
       if (answered instanceof ChunkedMessage) await this.#send(method, answered);
@@ -231,7 +231,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
     const { services, access } = this.#deps;
     const { signal } = this.#streaming as AbortController;
     const check = (request: ProtoMessage): Promise<void> =>
-      access.check(this.#connection, method.name, request);
+      access.check(this.connection, method.name, request, this);
     const exchange: CallStream<ProtoMessage, ProtoMessage> = {
       role: this.role,
       requests: messagesOf(method, this.#requests, check),

@@ -9,6 +9,8 @@ import type { MemoryReservation } from '../pool.ts';
 /** Etcd's limit for a request, including its overhead. */
 export const GRPC_MESSAGE_BYTES_MAX = 2_097_152;
 export const GRPC_PREFIX_BYTES = 5;
+/** W23: a message of this size, such as a renewal, never waits for memory, even if it arrives in parts. */
+const SHORT_MESSAGE_BYTES_MAX = 64;
 
 interface PendingRead {
   readonly resolve: (message: Buffer | null) => void;
@@ -118,7 +120,7 @@ export class GrpcRequestReader {
       throw new EtcdError('RESOURCE_EXHAUSTED', text);
     }
     this.#length = GRPC_PREFIX_BYTES + bytes;
-    if (this.#bytes >= this.#length) {
+    if (this.#bytes >= this.#length || this.#length <= SHORT_MESSAGE_BYTES_MAX) {
       this.#memory.add(this.#length);
       return;
     }

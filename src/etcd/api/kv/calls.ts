@@ -136,7 +136,7 @@ export class KeyValueService {
     const command = toEtcdTransaction(request);
     const { cluster, state, headers } = this.#deps;
     const isReading = isReadOnlyTxn(request);
-    if (!isReading) await checkRevisions(request, command, state);
+    if (!isReading) await checkRevisions(request, command, state, caller);
     const view = state.view(isReading && !isSerializableTxn(request) ? 'newest' : 'known', caller);
     const done = isReading
       ? await view.ask({ type: 'judge', transaction: command })
@@ -171,12 +171,13 @@ async function checkRevisions(
   request: InboundProto<'TxnRequest'>,
   command: EtcdTransaction,
   state: EtcdStateReader,
+  caller: EtcdCaller,
 ): Promise<void> {
   const revisions = flattenOperations(request).map(({ request_range }) => request_range?.revision);
   if (!revisions.some((revision) => (revision?.toNumber() ?? 0) > 0)) return;
   const transaction = withoutWrites(command);
   const judge = { type: 'judge', transaction } as const;
-  const { steps, revision: newest, compacted } = await state.ask(judge, 'newest');
+  const { steps, revision: newest, compacted } = await state.ask(judge, 'newest', caller);
   for (const revision of revisionsIn(request, steps.values())) {
     if (revision > newest) throw etcdError('future-revision');
     if (revision > 0 && revision < compacted) throw etcdError('compacted');

@@ -1,4 +1,5 @@
 /** Answers range requests in chunks, both standalone ones and those in transactions. */
+import { pushAll } from '../../../base/collections.ts';
 import type { RangeQuery } from '../../machine/query.ts';
 import { endOfRevision, type KeyWrite, type WriteId } from '../../machine/write.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
@@ -135,7 +136,7 @@ export class RangeReader {
     const { pool } = this.#view;
     const memory = pool.open(() => undefined);
     try {
-      let writes: KeyWrite[] = [];
+      const writes: KeyWrite[] = [];
       let count = 0;
       let revision = 0;
       for await (const page of readRangePages(this.#view, options)) {
@@ -144,7 +145,7 @@ export class RangeReader {
         const found = filterByRevision(page.writes, request);
         memory.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
         if (memory.bytes > pool.bytesMax) throw etcdError('too-large');
-        writes = writes.concat(found);
+        pushAll(writes, found);
         yield { revision };
       }
       sortRangeResult(writes, request);

@@ -1,8 +1,8 @@
 /** etcd's Lease service. */
 import { randomBytes } from 'node:crypto';
-import { Readable } from 'node:stream';
 import { mayAccess, singleKeyRange } from '../../../base/role.ts';
 import { LEASE_TTL_MAX } from '../../machine/command.ts';
+import { accessToAllKeys, permitsAccesses } from '../../machine/permission.ts';
 import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import type { EtcdCaller, CallStream } from '../calls.ts';
@@ -12,13 +12,17 @@ import { GRPC_STATUS } from '../status.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { CommandProposer } from '../state/proposer.ts';
-import type { EtcdStateReader } from '../state/state-reader.ts';
+import { CallQueue } from '../state/call-queue.ts';
+import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
 import type { ServerClock } from '../state/clock.ts';
 import type { LeaseExpirer } from './expirer.ts';
-import { grantLease } from './permission.ts';
+import { grantLease, mayUseLeaseId } from './permission.ts';
 
 const TTL_SECONDS_MIN = 2;
-const CONCURRENT_RENEWALS_MAX = 64;
+/** W23: the most renewals in progress. It bounds how long a flood of renewals delays a write. */
+const RENEWALS_MAX = 512;
+/** The most renewals of one stream whose answers are not sent yet. It bounds the memory for a slow reader. */
+const STREAM_RENEWALS_MAX = 256;
 
 type KeepAliveRequest = InboundProto<'LeaseKeepAliveRequest'>;
 type KeepAliveResponse = OutboundProto<'LeaseKeepAliveResponse'>;
@@ -33,9 +37,11 @@ export interface LeaseServiceDeps {
 
 export class LeaseService {
   readonly #deps: LeaseServiceDeps;
+  readonly #renewals: CallQueue;
 
   constructor(deps: LeaseServiceDeps) {
     this.#deps = deps;
+    this.#renewals = new CallQueue(() => RENEWALS_MAX, deps.time);
   }
 
   async leaseGrant(
@@ -56,19 +62,46 @@ export class LeaseService {
   ): Promise<OutboundProto<'LeaseRevokeResponse'>> {
     const lease = ID.toBigInt();
     if (lease === NO_LEASE) throw etcdError('lease-not-found');
-    const revision = await this.#deps.countdown.end(lease, null, caller);
+    const revision = await this.#deps.countdown.revoke(lease, caller);
     return { header: this.#deps.headers.of(revision) };
   }
 
-  /** One stream may renew many leases. The renewals run concurrently, and are answered in the order of the requests. */
-  async leaseKeepAlive(
+  /**
+   * One stream may renew many leases. The renewals run concurrently, and are answered in the order of the requests. A
+   * stream reads its next request only when the last one has begun, so streams take turns (W23).
+   */
+  leaseKeepAlive(
     { requests, send }: CallStream<KeepAliveRequest, KeepAliveResponse>,
     caller: EtcdCaller,
   ): Promise<void> {
-    const renew = (request: KeepAliveRequest): Promise<KeepAliveResponse> =>
-      this.#renew(request, caller);
-    const answers = Readable.from(requests).map(renew, { concurrency: CONCURRENT_RENEWALS_MAX });
-    for await (const answer of answers as AsyncIterable<KeepAliveResponse>) await send(answer);
+    const renewAll = async (fail: (error: unknown) => void): Promise<void> => {
+      const unsent: Promise<void>[] = [];
+      let last = Promise.resolve();
+      try {
+        for await (const request of requests) {
+          await this.#renewals.enter(caller);
+          const answer = this.#renew(request, caller).finally(() => this.#renewals.leave());
+          // A failure ends the stream in its turn, after the earlier answers.
+          answer.catch(() => undefined);
+          last = last.then(async () => send(await answer));
+          unsent.push(last.then(() => void unsent.shift(), fail));
+          if (unsent.length >= STREAM_RENEWALS_MAX) await unsent[0];
+        }
+      } finally {
+        await last;
+      }
+    };
+    return new Promise((resolve, reject) => void renewAll(reject).then(resolve, reject));
+  }
+
+  /**
+   * P4, P5: a program without TLS has the role of the server's client, which the nodes check. For other programs, the
+   * server must look up the lease.
+   */
+  async #checkRenewal(lease: bigint, { role, reached }: EtcdCaller): Promise<void> {
+    if (!reached.isSecure || permitsAccesses(role, [accessToAllKeys('write')])) return;
+    if (!(await mayUseLeaseId(lease, { role, access: 'write' }, this.#deps.state)))
+      throw etcdError('forbidden');
   }
 
   /**
@@ -81,6 +114,7 @@ export class LeaseService {
     const beganMs = time.now();
     try {
       if (lease === NO_LEASE) throw etcdError('lease-not-found');
+      await this.#checkRenewal(lease, caller);
       const { revision, steps } = await cluster.execute({ type: 'renew', lease }, caller);
       const seconds = Math.floor((time.now() - beganMs) / 1_000);
       return { header: headers.of(revision), ID, TTL: Math.max(1, (steps[0] ?? 0) - seconds) };
@@ -93,12 +127,16 @@ export class LeaseService {
 
   async leaseTimeToLive(
     { ID, keys: withKeys }: InboundProto<'LeaseTimeToLiveRequest'>,
-    { role }: Pick<EtcdCaller, 'role'>,
+    caller: EtcdCaller,
   ): Promise<OutboundProto<'LeaseTimeToLiveResponse'>> {
     const { state, headers, countdown } = this.#deps;
-    const view = state.view('newest');
+    const view = state.view('newest', caller);
+    const { role } = caller;
     const query = { type: 'lease', lease: ID.toBigInt() } as const;
-    const { found, revision, ...first } = await view.ask({ ...query, from: null });
+    const { found, revision, ...first } = await view.ask({
+      ...query,
+      from: withKeys ? null : NO_LEASE_KEYS,
+    });
     const header = headers.of(revision);
     if (found === null || found.hasEnded) return { header, ID, TTL: -1 };
     const left = { header, ID, TTL: countdown.remainingTtl(found), grantedTTL: found.ttl };
@@ -116,9 +154,12 @@ export class LeaseService {
     return { ...left, keys };
   }
 
-  async leaseLeases(): Promise<OutboundProto<'LeaseLeasesResponse'>> {
+  async leaseLeases(
+    _request: object,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'LeaseLeasesResponse'>> {
     const { headers, countdown } = this.#deps;
-    const { revision, leases: all } = await countdown.all('newest');
+    const { revision, leases: all } = await countdown.all('newest', caller);
     const leases = all.filter(({ hasEnded }) => !hasEnded);
     return {
       header: headers.of(revision),

@@ -3,12 +3,13 @@
  * for each lease the successive polls that showed no new renewal. So a clock jump, a faulty leader or a lost quorum
  * cannot end a lease early.
  */
+import type { UnsplitEtcdCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
 import type { EtcdLease, EtcdAnswerOfType } from '../../machine/query.ts';
-import type { EtcdCaller } from '../calls.ts';
+import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdErrorMessage } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
-import type { EtcdStateReader } from '../state/state-reader.ts';
+import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';
@@ -17,6 +18,13 @@ import type { EtcdLogger } from '../ports.ts';
 const SECOND_MS = 1_000;
 /** The leader's server ends expired leases. Other servers step in after this many further polls. */
 const GRACE_READINGS = 2;
+/**
+ * W23: the server ends leases in rounds, so that a write waits for one round at most. The first round is small, because
+ * a lease may have many keys. Each further one is sized to delete about `ROUND_KEYS` keys.
+ */
+const FIRST_ROUND_LEASES = 4;
+const ROUND_LEASES_MAX = 128;
+const ROUND_KEYS = 2_048;
 
 interface RenewalAge {
   readonly renewed: number;
@@ -37,7 +45,9 @@ export class LeaseExpirer {
   readonly #deps: LeaseExpirerDeps;
   readonly #closing = new AbortController();
   #counted: ReadonlyMap<bigint, RenewalAge> = new Map();
-  readonly #ending = new Map<bigint, Promise<void>>();
+  /** The leases that had expired at the last poll, and for which no command was sent since. */
+  #expired: EtcdLease[] = [];
+  #ending: Promise<void> | null = null;
 
   constructor(deps: LeaseExpirerDeps) {
     this.#deps = deps;
@@ -66,6 +76,7 @@ export class LeaseExpirer {
     const isFirst = this.#deps.state.progress.leader === this.#deps.own;
     const role = this.#deps.ownRole() ?? '';
     const counted = new Map<bigint, RenewalAge>();
+    const expired: EtcdLease[] = [];
     for (const one of leases) {
       const { lease, renewed, ttl, hasEnded } = one;
       const before = this.#counted.get(lease);
@@ -74,54 +85,86 @@ export class LeaseExpirer {
       const grace = isFirst ? 0 : GRACE_READINGS;
       const isOver = readings > (hasEnded ? 0 : ttl) + grace;
       // P4: a server only ends leases that the role of its own client may write. Other servers end the rest.
-      if (isOver && mayUseLease(role, 'write', one)) this.#beginExpiry(one);
+      if (isOver && mayUseLease(role, 'write', one)) expired.push(one);
     }
     this.#counted = counted;
+    // Servers begin at different leases, so that they do not repeat each other's work, and no lease is always last.
+    const start = Math.floor(this.#deps.time.random() * expired.length);
+    this.#expired = [...expired.slice(start), ...expired.slice(0, start)];
+    if (expired.length > 0) this.#ending ??= this.#endExpired();
   }
 
   /** Returns all leases, and the revision of their first page. */
   async all(
     freshness: ReadFreshness,
+    caller?: WaitingEtcdCaller,
   ): Promise<Pick<EtcdAnswerOfType<'leases'>, 'revision' | 'leases'>> {
     const { state } = this.#deps;
-    const { revision, leases, next } = await state.ask({ type: 'leases', from: 0n }, freshness);
+    const { revision, leases, next } = await state.ask(
+      { type: 'leases', from: 0n },
+      freshness,
+      caller,
+    );
     const all = [...leases];
     for (let from = next; from !== null;) {
-      const more: EtcdAnswerOfType<'leases'> = await state.ask({ type: 'leases', from }, 'known');
+      const more: EtcdAnswerOfType<'leases'> = await state.ask(
+        { type: 'leases', from },
+        'known',
+        caller,
+        true,
+      );
       for (const one of more.leases) all.push(one);
       from = more.next;
     }
     return { revision, leases: all };
   }
 
-  #beginExpiry({ lease, renewed }: EtcdLease): void {
-    if (this.#ending.has(lease)) return;
-    const ended = this.end(lease, renewed)
-      .then(() => undefined)
-      .catch((error: unknown) => this.#report(error))
-      .finally(() => this.#ending.delete(lease));
-    this.#ending.set(lease, ended);
-  }
-
-  async idle(): Promise<void> {
-    await Promise.all(this.#ending.values());
+  async #endExpired(): Promise<void> {
+    try {
+      for (let size = FIRST_ROUND_LEASES; this.#expired.length > 0;) {
+        const round = this.#expired.splice(0, size);
+        const deleted = await Promise.all(round.map((lease) => this.#endOnce(lease)));
+        const keys = deleted.reduce((sum, count) => sum + count, 1);
+        size = Math.min(Math.ceil((round.length * ROUND_KEYS) / keys), 2 * size, ROUND_LEASES_MAX);
+        if (this.#closing.signal.aborted) return;
+      }
+    } finally {
+      this.#ending = null;
+    }
   }
 
   /**
-   * Ends a lease and deletes its keys, in as many batches as necessary (W5). If `renewed` is given, the lease only ends
-   * if that is still its last renewal. Returns the newest revision.
+   * Ends a lease unless it was renewed, and returns the number of deleted keys. If more keys remain (W5), the lease
+   * waits for another round.
    */
-  async end(lease: bigint, renewed: number | null, caller?: EtcdCaller): Promise<number> {
+  async #endOnce(expired: EtcdLease): Promise<number> {
+    const { lease, renewed } = expired;
+    try {
+      const { steps } = await this.#deps.cluster.execute({ type: 'end', lease, renewed });
+      if (steps[1] === 1) this.#expired.push(expired);
+      return steps[0] ?? 0;
+    } catch (error) {
+      this.#report(error);
+      return 0;
+    }
+  }
+
+  async idle(): Promise<void> {
+    await this.#ending;
+  }
+
+  /** Ends a lease and deletes its keys, in as many batches as necessary (W5). Returns the newest revision. */
+  async revoke(lease: bigint, caller?: WaitingEtcdCaller): Promise<number> {
     const { cluster, state } = this.#deps;
-    let last = renewed;
+    let last: number | null = null;
     for (;;) {
-      const command = { type: 'end', lease, renewed: last } as const;
+      const command: UnsplitEtcdCommand = { type: 'end', lease, renewed: last };
       const { steps, revision } = await cluster.execute(command, caller);
       if (steps[1] !== 1) return revision;
       if (last !== null) continue;
       // The first command has marked the lease as ended, so another server may finish deleting it, and its id may be
       // granted again. Further commands name the last renewal, so that they cannot end such a new lease.
-      const { found } = await state.ask({ type: 'lease', lease, from: null }, 'known');
+      const { found } = await state.ask({ type: 'lease', lease, from: NO_LEASE_KEYS }, 'known');
       if (found?.hasEnded !== true) return revision;
       last = found.renewed;
     }

@@ -1,16 +1,12 @@
 /** P4, P5: checks which leases a caller may create and use. */
-import { limits } from '../../../base/limits.ts';
 import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import type { EtcdCommandResult, LeaseGrantCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
-import type { EtcdCaller } from '../calls.ts';
+import type { EtcdCaller, WaitingEtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
-import type { EtcdStateReader } from '../state/state-reader.ts';
-
-/** A start key after all keys of a lease, for queries that need only the lease itself. */
-const NO_KEYS = new Uint8Array(limits.keyBytesMax).fill(0xff);
+import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
 
 /**
  * Returns the first prefix that the role may write, or undefined if it may write all keys. @throws EtcdError if it may
@@ -49,12 +45,13 @@ export async function mayUseLeaseId(
   lease: bigint,
   { role, access }: { readonly role: string; readonly access: AccessMode },
   state: EtcdStateReader,
+  caller?: WaitingEtcdCaller,
 ): Promise<boolean> {
-  const query = { type: 'lease', lease, from: NO_KEYS } as const;
-  let { found } = await state.ask(query, 'known');
+  const query = { type: 'lease', lease, from: NO_LEASE_KEYS } as const;
+  let { found } = await state.ask(query, 'known', caller);
   if (found === null) {
     // Asks again for the newest state, because another server may have just granted the lease.
-    ({ found } = await state.ask(query, 'newest'));
+    ({ found } = await state.ask(query, 'newest', caller));
   }
   return found === null || mayUseLease(role, access, found);
 }

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { AccessMode, Role } from '../../../base/role.ts';
 import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
+import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
 import { keysAndLeasesOfCall } from './call-resources.ts';
 
@@ -21,6 +22,7 @@ export interface AccessControlDeps {
   readonly mayUseLease: (
     usage: { readonly role: string; readonly access: AccessMode },
     lease: bigint,
+    caller: WaitingEtcdCaller,
   ) => Promise<boolean>;
 }
 
@@ -71,7 +73,12 @@ export class AccessControl {
   }
 
   /** Checks the rights for a request, and for each further request of a stream. @throws EtcdError */
-  async check(socket: Socket, method: string, request: object): Promise<void> {
+  async check(
+    socket: Socket,
+    method: string,
+    request: object,
+    caller: WaitingEtcdCaller,
+  ): Promise<void> {
     const role = this.roleOf(socket);
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
@@ -80,6 +87,6 @@ export class AccessControl {
     if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
     const usage = { role, access: leases.access };
     for (const lease of leases.ids)
-      if (!(await this.#deps.mayUseLease(usage, lease))) throw etcdError('forbidden');
+      if (!(await this.#deps.mayUseLease(usage, lease, caller))) throw etcdError('forbidden');
   }
 }

@@ -10,7 +10,7 @@ import { flattenOperations, toEtcdTransaction } from '../kv/command.ts';
 import { toKeySelector } from '../kv/keys.ts';
 import type { Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
-import { lockQueueRange } from '../recipes/queue.ts';
+import { lockQueueRange } from '../recipes/queue-cache.ts';
 
 export interface CallKeysAndLeases {
   readonly keys: readonly KeyRangeAccess[];
@@ -105,7 +105,8 @@ const CALLS: Readonly<Record<string, (request: never) => CallKeysAndLeases>> = {
   // Needs no check here, because the Lease service limits the new lease to a prefix that the caller may write.
   'etcdserverpb.Lease.LeaseGrant': nothing,
   'etcdserverpb.Lease.LeaseRevoke': onLease('write'),
-  'etcdserverpb.Lease.LeaseKeepAlive': onLease('write'),
+  // The Lease service checks the renewals of a stream concurrently. A check here would hold up the next request.
+  'etcdserverpb.Lease.LeaseKeepAlive': nothing,
   'etcdserverpb.Lease.LeaseTimeToLive': onLease('read'),
   'etcdserverpb.Lease.LeaseLeases': () => ({ keys: [accessToAllKeys('read')] }),
   'v3lockpb.Lock.Lock': queue,

@@ -65,6 +65,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
   readonly #received: MemoryReservation;
   readonly #sent: MemoryReservation;
   readonly role: string;
+  readonly connection: Socket;
   readonly reached: Endpoint;
   writes = 0;
   /**
@@ -83,6 +84,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
     this.#peer = peer;
     this.#deps = deps;
     this.role = deps.access.roleOf(peer.socket);
+    this.connection = peer.socket;
     this.reached = localEndpointOf(peer.socket);
     this.#failed = new Promise((_, reject) => (this.#fail = reject));
     this.#failed.catch(() => undefined);
@@ -113,7 +115,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
   async run(): Promise<void> {
     const { socket, isAlone, controller, timeoutMs, wantsLeader } = this.#peer;
     const { guard, calls } = this.#deps;
-    calls.enter(this);
+    calls.enter(this, this.#method);
     const leave = (): void => {
       this.#waiting.abort();
       this.#streaming.abort();
@@ -152,7 +154,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
     const { socket } = this.#peer;
     const { name } = this.#method;
     return this.#requests.read(this.#method, (decoded) =>
-      this.#deps.access.check(socket, name, decoded),
+      this.#deps.access.check(socket, name, decoded, this),
     );
   }
 
@@ -177,7 +179,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
     const { name, request, response } = this.#method;
     const { value } = await this.#read().next();
     const decoded = value ?? request.create();
-    if (value === undefined) await access.check(this.#peer.socket, name, decoded);
+    if (value === undefined) await access.check(this.#peer.socket, name, decoded, this);
     await retryOnLostRevisionView(this, async () => {
       const answered = await findCallHandler(this.#method, services)(decoded as never, this);
       if (answered instanceof ChunkedMessage) await this.#send(answered);

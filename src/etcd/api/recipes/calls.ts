@@ -8,8 +8,7 @@ import { toKeyValue } from '../kv/key-value.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { unsealErrorOf } from '../state/sealing.ts';
-import { waitForKeyChange } from './next-write.ts';
-import { lockQueueRange, LockQueues, type LockQueueEntry, type LockQueueDeps } from './queue.ts';
+import { LockQueues, type LockQueueEntry, type LockQueueDeps } from './queue.ts';
 
 const NO_VALUE = new Uint8Array();
 
@@ -30,8 +29,7 @@ export class LockElectionService {
     request: InboundProto<'LockRequest'>,
     caller: EtcdCaller,
   ): Promise<OutboundProto<'LockResponse'>> {
-    const entry = await this.#queues.join(request, NO_VALUE, caller);
-    const revision = await this.#queues.wait(request.name, entry, caller);
+    const { entry, revision } = await this.#queues.acquire(request, NO_VALUE, caller);
     return { header: this.#deps.headers.of(revision), key: entry.key };
   }
 
@@ -51,8 +49,7 @@ export class LockElectionService {
     caller: EtcdCaller,
   ): Promise<OutboundProto<'CampaignResponse'>> {
     const { name, value } = request;
-    const entry = await this.#queues.join(request, value, caller);
-    await this.#queues.wait(name, entry, caller);
+    const { entry } = await this.#queues.acquire(request, value, caller);
     const { key, created, lease } = entry;
     const leader = { name, key, rev: created, lease: toProtoInt64(lease) };
     return { header: this.#deps.headers.of(created), leader };
@@ -79,8 +76,11 @@ export class LockElectionService {
     return { header: this.#deps.headers.of(revision) };
   }
 
-  async leader({ name }: InboundProto<'LeaderRequest'>): Promise<OutboundProto<'LeaderResponse'>> {
-    const { revision, first } = await this.#queues.first(name);
+  async leader(
+    { name }: InboundProto<'LeaderRequest'>,
+    caller: EtcdCaller,
+  ): Promise<OutboundProto<'LeaderResponse'>> {
+    const { revision, first } = await this.#queues.first(name, caller);
     if (first === null) throw new EtcdError('UNKNOWN', 'election: no leader');
     return { header: this.#deps.headers.of(revision), kv: leaderIn(first) };
   }
@@ -88,20 +88,13 @@ export class LockElectionService {
   /** Streams the current leader and its value whenever either changes. A slow client may miss some changes. */
   async observe(
     exchange: CallStream<InboundProto<'LeaderRequest'>, OutboundProto<'LeaderResponse'>>,
+    caller: EtcdCaller,
   ): Promise<void> {
     const { requests, send, signal } = exchange;
-    for await (const { name } of requests) {
-      let reported = 0;
-      while (!signal.aborted) {
-        const { revision, first } = await this.#queues.first(name);
-        if (first !== null && first.revision !== reported) {
-          reported = first.revision;
-          await send({ header: this.#deps.headers.of(revision), kv: leaderIn(first) });
-        }
-        const filter = { keys: lockQueueRange(name), skipsPuts: false };
-        await waitForKeyChange(this.#deps, filter, revision + 1, signal);
-      }
-    }
+    for await (const { name } of requests)
+      await this.#queues.observe(name, caller, signal, (first, revision) =>
+        send({ header: this.#deps.headers.of(revision), kv: leaderIn(first) }),
+      );
     throwIfServerEndedStream(exchange);
   }
 }

@@ -47,6 +47,11 @@ export async function raceWithTimeout<T>(
   }
 }
 
+/** Resolves after pending I/O has been handled. Long work awaits it, so that other calls go on (W22). */
+export function yieldToEventLoop(time: ServerClock): Promise<void> {
+  return new Promise((resolve) => time.defer(resolve));
+}
+
 /** Resolves early when `signal` aborts. */
 export function sleepOnClock(time: ServerClock, ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted === true) return Promise.resolve();

@@ -1,7 +1,7 @@
 /** Asks the cluster how far the log is committed (W11). */
 import { encodeEtcdQuery } from '../../machine/query.ts';
 import type { ClusterClient } from '../ports.ts';
-import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
+import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, yieldToEventLoop, type ServerClock } from './clock.ts';
 
 const NOTHING = encodeEtcdQuery({ type: 'nothing' });
 
@@ -49,7 +49,7 @@ export class CommitIndexReader {
    */
   async #queryNext(): Promise<number> {
     if (this.#inFlight !== null) await this.#inFlight.catch(() => undefined);
-    await new Promise<void>((resolve) => this.#time.defer(resolve));
+    await yieldToEventLoop(this.#time);
     this.#next = null;
     return this.#query();
   }

@@ -1,4 +1,8 @@
-/** Proposes the commands of etcd clients to the cluster (W10). */
+/**
+ * Proposes the commands of etcd clients to the cluster (W10). The client's window decides how many are outstanding.
+ * The client's own queue is kept short, and the rest waits here, where renewals can pass it (W23) and where a command
+ * can be dropped without abandoning a request (W24).
+ */
 import { randomBytes } from 'node:crypto';
 import { limits } from '../../../base/limits.ts';
 import { TangaroaError } from '../../../client/errors.ts';
@@ -12,9 +16,10 @@ import {
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { writesKeyTwice } from '../../machine/overlap.ts';
 import { writesUnsealedValue } from '../../machine/permission.ts';
-import type { EtcdCaller } from '../calls.ts';
-import { EtcdError, etcdError } from '../errors.ts';
+import type { WaitingEtcdCaller } from '../calls.ts';
+import { CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
 import type { ClusterClient } from '../ports.ts';
+import { CallQueue } from './call-queue.ts';
 import type { EtcdStateReader } from './state-reader.ts';
 import { buildGuardedTransaction } from './sealed-compares.ts';
 import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
@@ -22,6 +27,11 @@ import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } fr
 /** The base delay before retrying a command that the cluster did not execute. */
 const RETRY_MS = 20;
 const TRIES_MAX = 10;
+/** The client gets this many windows of writes: one to send, and its next request. */
+const WINDOWS = 1.5;
+const WINDOW_BYTES_MAX: number = limits.clientQueueBytesMax / 2;
+/** The client's window also counts results, which have about this size. */
+const RESULT_BYTES = 32;
 
 function wasNotApplied(error: unknown): error is TangaroaError {
   return error instanceof TangaroaError && error.outcome === 'not-applied';
@@ -36,29 +46,29 @@ function exceededBudget(error: unknown): boolean {
 }
 
 export class CommandProposer {
-  readonly #client: Pick<ClusterClient, 'propose' | 'known'>;
+  readonly #client: Pick<ClusterClient, 'propose' | 'known' | 'windowBytes'>;
   readonly #state: EtcdStateReader;
   readonly #time: ServerClock;
+  readonly #writes: CallQueue;
   readonly #pieces = new LargeTransactionSender();
 
   constructor(
-    client: Pick<ClusterClient, 'propose' | 'known'>,
+    client: Pick<ClusterClient, 'propose' | 'known' | 'windowBytes'>,
     state: EtcdStateReader,
     time: ServerClock = REAL_SERVER_CLOCK,
   ) {
     this.#client = client;
     this.#state = state;
     this.#time = time;
+    this.#writes = new CallQueue(() => WINDOWS * (client.windowBytes ?? WINDOW_BYTES_MAX), time);
   }
 
   /**
    * Executes a command through the log. Later reads wait until this node has applied it, so that clients read their own
-   * writes (W10). The server's background work passes no `caller`. @throws EtcdError or TangaroaError
+   * writes (W10). The server's own work passes no `caller`. Like renewals, it waits behind no write, so whoever
+   * orders it must bound it (W23). @throws EtcdError or TangaroaError
    */
-  execute(
-    command: UnsplitEtcdCommand,
-    caller: Partial<EtcdCaller> = {},
-  ): Promise<EtcdCommandResult> {
+  execute(command: UnsplitEtcdCommand, caller?: WaitingEtcdCaller): Promise<EtcdCommandResult> {
     const comparesSealed =
       command.type === 'transaction' && this.#state.sealing.comparesSealedValues(command);
     return comparesSealed ? this.#compareLocally(command, caller) : this.#send(command, caller);
@@ -67,66 +77,86 @@ export class CommandProposer {
   /** W21: evaluates the transaction's compares on this server, because nodes cannot compare sealed values. */
   async #compareLocally(
     transaction: EtcdTransaction,
-    caller: Partial<EtcdCaller>,
+    caller: WaitingEtcdCaller | undefined,
   ): Promise<EtcdCommandResult> {
     // Checks both branches for duplicate keys here, because the nodes receive only the chosen branch.
     if (writesKeyTwice([transaction.then, transaction.else], 3)) throw etcdError('duplicate-key');
     const until = this.#time.now() + CALL_TIMEOUT_MS;
     for (let tries = 1; this.#time.now() < until; tries++) {
-      const view = this.#state.view(tries === 1 ? 'known' : 'newest');
+      const view = this.#state.view(tries === 1 ? 'known' : 'newest', caller);
       const { transaction: chosen, stepsOf } = await buildGuardedTransaction(view, transaction);
       const done = await this.#send(chosen, caller);
       const steps = stepsOf(done.steps);
       if (steps !== null) return { ...done, steps };
       // W18: a compared key has changed, so this attempt wrote nothing and does not count as a write.
-      caller.writes = (caller.writes ?? 1) - 1;
+      countWrites(caller, -1);
       // Only one of several racing transactions succeeds, so the others back off with jitter.
       if (tries > 1) await sleepOnClock(this.#time, RETRY_MS * tries * this.#time.random());
     }
     throw etcdError('busy');
   }
 
-  async #send(plain: UnsplitEtcdCommand, caller: Partial<EtcdCaller>): Promise<EtcdCommandResult> {
+  async #send(
+    plain: UnsplitEtcdCommand,
+    caller: WaitingEtcdCaller | undefined,
+  ): Promise<EtcdCommandResult> {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
-    const { writes = 0 } = caller;
+    const bytes = encodeEtcdCommand(command);
+    const untilMs = this.#time.now() + CALL_TIMEOUT_MS;
     // W18: a call that has ended must not begin its first write, because the caller may have been told that nothing was
-    // executed. A call that has already written continues (W5).
-    if (writes === 0 && caller.isOver === true)
-      throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
-    // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
-    // reject the command.
-    if (command.type === 'transaction' && writesUnsealedValue(command, sealed))
-      throw etcdError('not-sealed');
-    caller.writes = writes + 1;
-    const until = this.#time.now() + CALL_TIMEOUT_MS;
+    // executed. A call that has already written continues (W5), but each renewal of a stream stands alone.
+    const hasBegun = (caller?.writes ?? 0) > 0 && command.type !== 'renew';
+    const waiter = hasBegun ? { isOver: false, connection: caller?.connection } : caller;
+    const isQueued = waiter !== undefined && command.type !== 'renew';
+    const weight = bytes.length + RESULT_BYTES;
+    const turn = isQueued ? this.#writes.enter(waiter, { weight, hasBegun, untilMs }) : null;
+    if (turn !== null) await turn;
+    const propose = (one: Uint8Array): Answer => this.#propose(one, untilMs, waiter);
     try {
-      const sent = this.#pieces.send(encodeEtcdCommand(command), (one) =>
-        this.#propose(one, until),
-      );
-      const { index, result } = await sent;
+      if (waiter?.isOver === true) throw CALL_CANCELLED;
+      // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
+      // reject the command.
+      const required = this.#client.known?.sealed ?? [];
+      if (command.type === 'transaction' && writesUnsealedValue(command, required))
+        throw etcdError('not-sealed');
+      countWrites(caller, 1);
+      const { index, result } = await this.#pieces.send(bytes, propose);
       const done = decodeCommandResult(result);
       if (!done.ok)
         throw new EtcdError('INTERNAL', `etcdserver: unreadable result: ${done.reason}`);
       this.#state.wrote(Number(index), done.value.revision);
       return done.value;
     } catch (error) {
-      if (wasNotApplied(error)) caller.writes = (caller.writes ?? 1) - 1;
+      if (wasNotApplied(error)) countWrites(caller, -1);
       throw error;
+    } finally {
+      if (isQueued) this.#writes.leave(weight);
     }
   }
 
-  async #propose(command: Uint8Array, until: number): ReturnType<ClusterClient['propose']> {
+  async #propose(
+    command: Uint8Array,
+    untilMs: number,
+    caller: WaitingEtcdCaller | undefined,
+  ): Answer {
     for (let tries = 1; ; tries++) {
+      // The caller may have left before a repeat, or before a piece of a large transaction.
+      if (caller?.isOver === true) throw CALL_CANCELLED;
       try {
-        const timeoutMs = Math.max(1, Math.ceil(until - this.#time.now()));
+        const timeoutMs = Math.max(1, Math.ceil(untilMs - this.#time.now()));
         return await this.#client.propose(command, { timeoutMs });
       } catch (error) {
-        if (!exceededBudget(error) || tries === TRIES_MAX || this.#time.now() > until) throw error;
+        if (!exceededBudget(error) || tries === TRIES_MAX || this.#time.now() > untilMs)
+          throw error;
         await sleepOnClock(this.#time, RETRY_MS * tries * this.#time.random());
       }
     }
   }
+}
+
+function countWrites(caller: WaitingEtcdCaller | undefined, change: number): void {
+  if (caller !== undefined) caller.writes = (caller.writes ?? 0) + change;
 }
 
 type Answer = ReturnType<ClusterClient['propose']>;

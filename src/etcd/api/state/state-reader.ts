@@ -5,12 +5,14 @@
 import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
+import { transactionRanges } from '../../machine/ranges.ts';
 import { Rejected } from '../../../machine/api.ts';
 import { ReadBudgetError, ReadBytesExceeded } from '../../../machine/raw.ts';
-import type { EtcdCaller } from '../calls.ts';
-import { EtcdError, etcdError, rejectionToEtcdError } from '../errors.ts';
+import type { WaitingEtcdCaller } from '../calls.ts';
+import { CALL_CANCELLED, etcdError, rejectionToEtcdError } from '../errors.ts';
 import { MemoryPool } from '../pool.ts';
 import type { EtcdBackend, BackendProgress } from '../ports.ts';
+import { CallQueue } from './call-queue.ts';
 import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateTxnBranches } from './sealed-compares.ts';
 import { EtcdValueSealer } from './sealing.ts';
@@ -35,32 +37,19 @@ const KEY_QUERIES_MAX = 32;
  * would delay single-key queries.
  */
 const LIST_QUERIES_MAX = 8;
-/** The types of queries that have small answers, and so need no limit on their concurrency. */
-const SMALL: ReadonlySet<EtcdDataQuery['type']> = new Set(['state', 'judge']);
+/** A start key after all keys of a lease, for queries that need only the lease itself. */
+export const NO_LEASE_KEYS: Uint8Array = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
-/** The caller for the server's background work, which is never cancelled. */
-const SERVER: Pick<EtcdCaller, 'isOver'> = { isOver: false };
+/** Whether a query may read many records. */
+function isListQuery(query: EtcdDataQuery): boolean {
+  if (query.type === 'range') return query.keys.isRange;
+  if (query.type === 'judge') return transactionRanges(query.transaction).length > 0;
+  return query.type === 'lease' ? query.from !== NO_LEASE_KEYS : query.type !== 'state';
+}
 
-/** Limits the number of queries in flight. Further queries wait in order of arrival. */
-class QuerySemaphore {
-  readonly #max: number;
-  #inFlight = 0;
-  readonly #queue: (() => void)[] = [];
-
-  constructor(max: number) {
-    this.#max = max;
-  }
-
-  async enter(): Promise<void> {
-    if (this.#inFlight < this.#max) this.#inFlight++;
-    else await new Promise<void>((resolve) => this.#queue.push(resolve));
-  }
-
-  leave(): void {
-    const next = this.#queue.shift();
-    if (next === undefined) this.#inFlight--;
-    else next();
-  }
+/** Whether the answer to a query may contain values or many keys. */
+function mayBeLarge(query: EtcdDataQuery): boolean {
+  return query.type === 'range' || (query.type !== 'judge' && isListQuery(query));
 }
 
 export class EtcdStateReader {
@@ -72,7 +61,7 @@ export class EtcdStateReader {
   readonly sealing: EtcdValueSealer;
   readonly #stop: () => void;
   /** Calls that wait until the node has applied an entry, in no particular order. */
-  #waiting: ApplyWaiter[] = [];
+  readonly #waiting = new Set<ApplyWaiter>();
   /**
    * The latest query for the commit index, and a promise that resolves once the node has applied that index. Calls that
    * share the query also share the promise.
@@ -85,8 +74,8 @@ export class EtcdStateReader {
    */
   #written = 0;
   #isFollowed = false;
-  readonly #keyQueries = new QuerySemaphore(KEY_QUERIES_MAX);
-  readonly #listQueries = new QuerySemaphore(LIST_QUERIES_MAX);
+  readonly #keyQueries: CallQueue;
+  readonly #listQueries: CallQueue;
 
   constructor(
     node: EtcdBackend,
@@ -100,6 +89,8 @@ export class EtcdStateReader {
     this.pool = pool;
     this.#time = time;
     this.sealing = sealing;
+    this.#keyQueries = new CallQueue(() => KEY_QUERIES_MAX, time);
+    this.#listQueries = new CallQueue(() => LIST_QUERIES_MAX, time);
     this.#stop = node.watch(({ applied }) => this.#wake(applied));
   }
 
@@ -124,22 +115,25 @@ export class EtcdStateReader {
   }
 
   #await(): void {
-    this.#node.await(this.#isFollowed || this.#waiting.length > 0);
+    this.#node.await(this.#isFollowed || this.#waiting.size > 0);
   }
 
   /** Opens a consistent view for a call that needs several queries. */
-  view(freshness: ReadFreshness, caller?: Pick<EtcdCaller, 'isOver'>): RevisionView {
+  view(freshness: ReadFreshness, caller?: WaitingEtcdCaller): RevisionView {
     return new RevisionView(this, freshness, caller);
   }
 
   /**
-   * Answers a query. A queued query is dropped if its caller has disconnected. @throws EtcdError, also if there is no
-   * memory for the answer
+   * Answers a query. A queued query is dropped if its caller has left (W24). The server's own work passes no `caller`,
+   * and waits behind no call, so it must bound its queries itself. `hasBegun` says that the call has read before.
+   *
+   * @throws EtcdError, also if there is no memory for the answer
    */
   async ask<Q extends EtcdDataQuery>(
     query: Q,
     freshness: ReadFreshness,
-    caller: Pick<EtcdCaller, 'isOver'> = SERVER,
+    caller?: WaitingEtcdCaller,
+    hasBegun = false,
   ): Promise<EtcdAnswerOfType<Q['type']>> {
     const node = this.#node;
     if (query.type === 'judge' && this.sealing.comparesSealedValues(query.transaction))
@@ -148,24 +142,27 @@ export class EtcdStateReader {
       >;
     if (freshness === 'newest' && node.newest === undefined) await this.catchUp();
     if (node.applied < this.#written) await this.reach(this.#written);
-    const semaphore = this.#semaphoreFor(query);
-    if (semaphore !== null) await this.#enter(semaphore);
+    const queue = caller === undefined ? null : this.#queueFor(query);
+    if (caller !== undefined && queue !== null)
+      await this.#enter(queue, query, caller, hasBegun || (caller.writes ?? 0) > 0);
+    // W17: watches read no more events while there is no memory.
+    else if ((query.type === 'history' || query.type === 'writes') && !this.pool.hasCapacity)
+      await this.pool.take(0);
     try {
-      if (semaphore !== null && caller.isOver)
-        throw new EtcdError('CANCELLED', 'etcdserver: request canceled');
+      if (caller?.isOver === true) throw CALL_CANCELLED;
       const newest = freshness === 'newest' ? node.newest?.(query) : undefined;
       return this.sealing.open((await (newest ?? node.ask(query))) as EtcdAnswerOfType<Q['type']>);
     } catch (error) {
       throw refusalOf(error);
     } finally {
-      semaphore?.leave();
+      queue?.leave();
     }
   }
 
   async #judge(
     transaction: EtcdTransaction,
     freshness: ReadFreshness,
-    caller: Pick<EtcdCaller, 'isOver'>,
+    caller: WaitingEtcdCaller | undefined,
   ): Promise<EtcdAnswerOfType<'judge'>> {
     const view = this.view(freshness, caller);
     const state = await view.ask({ type: 'state' });
@@ -173,13 +170,14 @@ export class EtcdStateReader {
   }
 
   /**
-   * Returns the semaphore on which the query must wait, or null for none. On a node, a read of one key's current value
-   * needs none, because it is answered at once.
+   * Returns the queue in which a call's query must wait, or null for none. On a node, a read of single keys' current
+   * values needs none, because it is answered at once.
    */
-  #semaphoreFor(query: EtcdDataQuery): QuerySemaphore | null {
-    if (SMALL.has(query.type)) return null;
-    if (query.type !== 'range' || query.keys.isRange) return this.#listQueries;
-    const isAtOnce = query.at === null && this.#node.newest === undefined && this.pool.hasCapacity;
+  #queueFor(query: EtcdDataQuery): CallQueue | null {
+    if (query.type === 'state') return null;
+    if (isListQuery(query)) return this.#listQueries;
+    const isCurrent = query.type === 'judge' || (query.type === 'range' && query.at === null);
+    const isAtOnce = isCurrent && this.#node.newest === undefined && this.pool.hasCapacity;
     return isAtOnce ? null : this.#keyQueries;
   }
 
@@ -201,14 +199,20 @@ export class EtcdStateReader {
   }
 
   /** Resolves when a slot is free and there is memory for an answer. @throws EtcdError */
-  async #enter(semaphore: QuerySemaphore): Promise<void> {
+  async #enter(
+    queue: CallQueue,
+    query: EtcdDataQuery,
+    caller: WaitingEtcdCaller,
+    hasBegun: boolean,
+  ): Promise<void> {
+    const lacksMemory = (): boolean => !this.pool.hasCapacity && mayBeLarge(query);
     for (;;) {
-      if (!this.pool.hasCapacity) await this.pool.take(0);
-      await semaphore.enter();
-      if (this.pool.hasCapacity) return;
+      if (lacksMemory()) await this.pool.take(0);
+      await queue.enter(caller, { hasBegun });
+      if (!lacksMemory()) return;
       // Answers that arrived meanwhile have filled the memory. The call releases its slot, so that it does not block
       // other queries.
-      semaphore.leave();
+      queue.leave();
     }
   }
 
@@ -218,13 +222,13 @@ export class EtcdStateReader {
     let resolve = (): void => undefined;
     const reached = new Promise<void>((done) => (resolve = done));
     const own = { index, resolve };
-    this.#waiting.push(own);
+    this.#waiting.add(own);
     this.#lowest = Math.min(this.#lowest, index);
     this.#await();
     // Checks again, because the node may have applied the entry before it was asked to report its progress.
     this.#wake(this.#node.applied);
     await raceWithTimeout(this.#time, timeoutMs, reached, () => {
-      this.#waiting = this.#waiting.filter((one) => one !== own);
+      this.#waiting.delete(own);
       this.#await();
       return etcdError('timed-out');
     });
@@ -232,11 +236,12 @@ export class EtcdStateReader {
 
   #wake(applied: number): void {
     if (applied < this.#lowest) return;
-    const waiting = this.#waiting;
-    this.#waiting = waiting.filter(({ index }) => index > applied);
-    this.#lowest = this.#waiting.reduce((lowest, { index }) => Math.min(lowest, index), Infinity);
+    this.#lowest = Infinity;
+    for (const waiter of this.#waiting) {
+      if (waiter.index > applied) this.#lowest = Math.min(this.#lowest, waiter.index);
+      else if (this.#waiting.delete(waiter)) waiter.resolve();
+    }
     this.#await();
-    for (const { index, resolve } of waiting) if (index <= applied) resolve();
   }
 
   close(): void {

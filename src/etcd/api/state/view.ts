@@ -1,7 +1,7 @@
 /** A call's consistent view of the state, at one revision (W11). */
 import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
 import { endOfRevision, minRevisionForWriteId } from '../../machine/write.ts';
-import type { EtcdCaller } from '../calls.ts';
+import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdError, isEtcdError, RevisionViewLostError } from '../errors.ts';
 import type { MemoryPool } from '../pool.ts';
 import type { BackendProgress } from '../ports.ts';
@@ -19,7 +19,8 @@ interface ViewSource {
   ask<Q extends EtcdDataQuery>(
     query: Q,
     freshness: ReadFreshness,
-    caller?: Pick<EtcdCaller, 'isOver'>,
+    caller?: WaitingEtcdCaller,
+    hasBegun?: boolean,
   ): Promise<EtcdAnswerOfType<Q['type']>>;
   catchUp(): Promise<unknown>;
 }
@@ -27,13 +28,13 @@ interface ViewSource {
 export class RevisionView {
   readonly #state: ViewSource;
   readonly #freshness: ReadFreshness;
-  readonly #caller: Pick<EtcdCaller, 'isOver'> | undefined;
+  readonly #caller: WaitingEtcdCaller | undefined;
   /** How often the node had replaced its state (K6) when the view was opened. */
   readonly statesInstalled: number;
   /** 0 until the first query is answered. */
   #revision = 0;
 
-  constructor(state: ViewSource, freshness: ReadFreshness, caller?: Pick<EtcdCaller, 'isOver'>) {
+  constructor(state: ViewSource, freshness: ReadFreshness, caller?: WaitingEtcdCaller) {
     this.#state = state;
     this.#freshness = freshness;
     this.#caller = caller;
@@ -69,7 +70,7 @@ export class RevisionView {
     if (at !== null && minRevisionForWriteId(at) > revision) throw etcdError('future-revision');
     try {
       const pinned = at === null ? query : { ...query, at };
-      const answer = await this.#state.ask(pinned, 'known', this.#caller);
+      const answer = await this.#state.ask(pinned, 'known', this.#caller, true);
       // K6: the node has replaced its state since the view was opened, so the view's earlier answers may have been
       // wrong.
       if (this.#state.progress.statesInstalled !== this.statesInstalled)

@@ -10,7 +10,7 @@ import { toKeySelector } from '../kv/keys.ts';
 import { toProtoInt64, type Int64 } from '../messages/numbers.ts';
 import type { InboundProto } from '../messages/types.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
-import type { ServerClock } from '../state/clock.ts';
+import { yieldToEventLoop, type ServerClock } from '../state/clock.ts';
 import { NO_WATCH_ID, type WatchHub } from './hub.ts';
 import { WatchOutbox, type WatchCallStream } from './outbox.ts';
 import { EtcdWatch } from './watch.ts';
@@ -21,6 +21,8 @@ const FILTER = { noPut: 0, noDelete: 1 } as const;
 const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forbidden').message}`;
 /** The lowest possible key. It replaces an empty key in a watch request. */
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
+/** W22: a stream yields to the event loop after this many requests. */
+const REQUESTS_PER_TURN = 256;
 
 export interface WatchServiceDeps {
   readonly state: EtcdStateReader;
@@ -43,9 +45,7 @@ class WatchStream {
   constructor(deps: WatchServiceDeps, exchange: WatchCallStream) {
     this.#deps = deps;
     this.#exchange = exchange;
-    const { send } = exchange;
-    const { hub } = deps;
-    this.#outbox = new WatchOutbox({ send, onDrain: () => hub.wakeLoop() });
+    this.#outbox = new WatchOutbox(exchange.send);
   }
 
   async run(): Promise<void> {
@@ -57,15 +57,16 @@ class WatchStream {
   }
 
   async #listen(): Promise<void> {
+    let count = 0;
     for await (const request of this.#exchange.requests) {
+      if (++count % REQUESTS_PER_TURN === 0) await yieldToEventLoop(this.#deps.time);
       const { create_request, cancel_request, progress_request } = request;
       if (create_request === null && cancel_request === null && progress_request === null) continue;
       const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
       if (create_request !== null) this.#create(create_request, revision);
       else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
       // As in etcd, a progress request gets no answer if the stream has no watches.
-      else if (this.#watches.size > 0)
-        this.#deps.hub.requestProgress(this.#outbox, { revision, watches: this.#watches });
+      else if (this.#watches.size > 0) this.#deps.hub.requestProgress(this.#outbox, revision);
     }
     // A client that sends no more requests still receives events.
     const { signal } = this.#exchange;

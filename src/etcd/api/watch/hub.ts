@@ -1,7 +1,7 @@
 /**
  * Serves all watches (W12). Most watches are synced: they follow the newest writes, which are read once for all of
  * them. A watch is behind if it begins at an earlier revision or its stream is slow. Such a watch reads older history
- * until it has caught up.
+ * until it has caught up, together with the others that need the same part (W22).
  */
 import { limits } from '../../../base/limits.ts';
 import type { KeyWrite } from '../../machine/write.ts';
@@ -9,14 +9,14 @@ import { EtcdError, etcdErrorMessage } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import { GRPC_STATUS } from '../status.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
-import type { OutboundProto } from '../messages/types.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import { lacksSealingKey, unsealErrorOf } from '../state/sealing.ts';
-import { sleepOnClock, type ServerClock } from '../state/clock.ts';
-import { SharedWatchEvents } from './events.ts';
-import { SyncedWatches } from './synced-watches.ts';
-import { readHistoryBatch, readPreviousValues, type HistoryBatch } from './history.ts';
+import { sleepOnClock, yieldToEventLoop, type ServerClock } from '../state/clock.ts';
+import { WatchGroup } from './group.ts';
+import { readHistoryBatch, type HistoryBatch } from './history.ts';
+import { LaggingWatches } from './lagging.ts';
+import { sendWatchEvents } from './sender.ts';
 import type { WatchOutbox } from './outbox.ts';
 import type { EtcdWatch } from './watch.ts';
 
@@ -33,31 +33,31 @@ export interface WatchHubDeps {
   readonly time: ServerClock;
 }
 
-interface ProgressRequest {
-  /** The revision that all watches of the stream must reach before the request is answered. */
-  readonly revision: number;
-  readonly watches: ReadonlyMap<bigint, EtcdWatch>;
+interface StreamState {
+  /** The watches that wait until the stream's outbox is no longer full. */
+  readonly blocked: Set<EtcdWatch>;
+  /** Includes all watches that are behind or ahead, so that a progress request need not examine the others. */
+  readonly unsettled: Set<EtcdWatch>;
 }
 
 export class WatchHub {
   readonly #deps: WatchHubDeps;
-  /** The first revision that the synced watches have not received. */
-  #head = 0;
+  readonly #watches = new Set<EtcdWatch>();
   /**
    * While the batch at `#head` is being read and sent: the lowest revision at which a new watch can join the synced
    * watches without missing events. Otherwise 0.
    */
   #reading = 0;
-  readonly #synced = new SyncedWatches();
-  /** The watches that are behind. The watch that has waited longest comes first. */
-  readonly #behind = new Set<EtcdWatch>();
+  readonly #synced: WatchGroup;
+  readonly #lagging: LaggingWatches;
+  readonly #streams = new WeakMap<WatchOutbox, StreamState>();
   /** W21: the watches that wait for a sealing key, each with the function that cancels its retry timer. */
   readonly #held = new Map<EtcdWatch, () => void>();
   readonly #wantProgress = new Set<EtcdWatch>();
-  readonly #progressRequests = new Map<WatchOutbox, ProgressRequest>();
+  /** For each stream that has requested progress, the revision that all its watches must reach first. */
+  readonly #progressRequests = new Map<WatchOutbox, number>();
   readonly #stop: () => void;
   #stopProgressTimer: (() => void) | null = null;
-  #size = 0;
   #isDue = false;
   /** W13: the node replaced its state by one from its peers, so earlier events may have been wrong. */
   #isReplaced = false;
@@ -66,6 +66,9 @@ export class WatchHub {
 
   constructor(deps: WatchHubDeps) {
     this.#deps = deps;
+    const random = (): number => deps.time.random();
+    this.#synced = new WatchGroup(0, random);
+    this.#lagging = new LaggingWatches(random);
     let { statesInstalled } = deps.state.progress;
     this.#stop = deps.state.watch((progress) => {
       if (progress.statesInstalled !== statesInstalled) this.#isReplaced = true;
@@ -76,33 +79,58 @@ export class WatchHub {
   }
 
   get isFull(): boolean {
-    return this.#size >= limits.apiWatchesMax;
+    return this.#watches.size >= limits.apiWatchesMax;
   }
 
-  get #isEmpty(): boolean {
-    return this.#synced.isEmpty && this.#behind.size === 0;
+  /** The first revision that the synced watches have not received. */
+  get #head(): number {
+    return this.#synced.next;
   }
 
   /** Starts to serve a watch. `newest` is the newest revision that this node has applied. */
   add(watch: EtcdWatch, newest: number): void {
-    if (this.#isEmpty && this.#reading === 0) this.#head = newest + 1;
-    if (this.#size++ === 0) this.#deps.state.follow(true);
+    if (this.#watches.size === 0) {
+      if (this.#reading === 0) this.#synced.next = newest + 1;
+      this.#deps.state.follow(true);
+    }
+    this.#watches.add(watch);
     if (watch.options.wantsProgress) {
       this.#wantProgress.add(watch);
       this.#stopProgressTimer ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
     }
+    this.#place(watch);
+  }
+
+  /** Puts a watch that has no group into the one for its revision. */
+  #place(watch: EtcdWatch): void {
+    this.#streamOf(watch.outbox).unsettled.add(watch);
     // A watch may begin at a future revision. It then counts as synced, and receives nothing until that revision.
-    if (watch.next < Math.max(this.#head, this.#reading)) this.#behind.add(watch);
+    if (watch.next < Math.max(this.#head, this.#reading)) this.#lagging.addWatch(watch);
     else this.#synced.add(watch);
     this.wakeLoop();
+  }
+
+  #streamOf(outbox: WatchOutbox): StreamState {
+    const known = this.#streams.get(outbox);
+    if (known !== undefined) return known;
+    const stream: StreamState = { blocked: new Set(), unsettled: new Set() };
+    this.#streams.set(outbox, stream);
+    outbox.onDrain = () => {
+      for (const watch of stream.blocked) this.#place(watch);
+      stream.blocked.clear();
+    };
+    return stream;
   }
 
   remove(watch: EtcdWatch): void {
     if (watch.isOver) return;
     watch.isOver = true;
-    if (--this.#size === 0) this.#deps.state.follow(false);
-    this.#synced.delete(watch);
-    this.#behind.delete(watch);
+    this.#watches.delete(watch);
+    if (this.#watches.size === 0) this.#deps.state.follow(false);
+    watch.group?.delete(watch);
+    const { blocked, unsettled } = this.#streamOf(watch.outbox);
+    blocked.delete(watch);
+    unsettled.delete(watch);
     this.#held.get(watch)?.();
     this.#held.delete(watch);
     this.#wantProgress.delete(watch);
@@ -114,11 +142,9 @@ export class WatchHub {
     this.#stopProgressTimer = null;
   }
 
-  /**
-   * Sends a progress notification on the stream once all its watches have received the events up to `request.revision`.
-   */
-  requestProgress(outbox: WatchOutbox, request: ProgressRequest): void {
-    this.#progressRequests.set(outbox, request);
+  /** Sends a progress notification on the stream once all its watches have received the events up to `revision`. */
+  requestProgress(outbox: WatchOutbox, revision: number): void {
+    this.#progressRequests.set(outbox, revision);
     this.wakeLoop();
   }
 
@@ -138,7 +164,7 @@ export class WatchHub {
       this.#isDue = false;
       try {
         if (this.#isReplaced) await this.#cancelAll();
-        if (!this.#isEmpty) await this.#follow();
+        if (this.#watches.size > 0) await this.#follow();
         await this.#catchUp();
       } catch (error) {
         this.#deps.log('debug', 'etcd-watches-failed', etcdErrorMessage(error));
@@ -146,7 +172,9 @@ export class WatchHub {
         this.#isDue = true;
       }
       this.#answerProgress();
-      if (!this.#isDue)
+      // A gateway reads recent history from memory, so the loop might otherwise never wait for I/O.
+      if (this.#isDue) await yieldToEventLoop(this.#deps.time);
+      else
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
@@ -154,126 +182,84 @@ export class WatchHub {
   }
 
   async #follow(): Promise<void> {
-    const from = this.#head;
-    this.#reading = from;
+    this.#reading = this.#head;
     try {
-      const batch = await this.#read(from);
+      const batch = await this.#read(this.#synced);
       if (batch === null) return;
-      const byWatch = this.#synced.writesByWatch(batch.writes);
       this.#reading = batch.to;
-      const { to, unserved } = await this.#serve(byWatch, batch);
-      for (const watch of unserved) {
-        this.#synced.delete(watch);
-        watch.next = Math.max(watch.next, from);
-        this.#behind.add(watch);
-      }
-      this.#head = to;
-      if (to <= batch.newest) this.#isDue = true;
+      await this.#serve(this.#synced, batch);
+      if (this.#head <= batch.newest) this.#isDue = true;
     } finally {
       this.#reading = 0;
     }
   }
 
-  /**
-   * Among the watches that are behind, serves the one that has waited longest, and all others that need the same batch.
-   */
+  /** Serves one group of watches that are behind, and all others that need the same batch. */
   async #catchUp(): Promise<void> {
-    for (const watch of this.#behind) {
-      if (watch.next < this.#head) continue;
-      this.#behind.delete(watch);
-      this.#synced.add(watch);
+    this.#gather(this.#synced, Infinity);
+    const group = this.#lagging.takeNext();
+    if (group === undefined) return;
+    const from = group.next;
+    try {
+      const batch = group.watches.size === 0 ? null : await this.#read(group);
+      // A batch is empty if a gateway has learned of a revision before it has the writes. It wakes this loop when they
+      // arrive. Until then, only watches at earlier revisions can be served.
+      if (batch?.to === from && this.#lagging.earliest >= from) return;
+      this.#isDue = true;
+      if (batch === null) return;
+      this.#gather(group, batch.to);
+      await this.#serve(group, batch);
+    } finally {
+      this.#lagging.add(group);
     }
-    const ready = [...this.#behind].filter(
-      (watch) => !watch.outbox.isFull && !this.#held.has(watch),
-    );
-    const [first] = ready;
-    if (first === undefined) return;
-    const from = first.next;
-    const batch = await this.#read(from);
-    if (batch === null) return;
-    if (batch.to === from) {
-      // The batch is empty, because a gateway can learn of a revision before it has the writes. It wakes this loop when
-      // they arrive. Until then, only watches at earlier revisions can be served.
-      this.#behind.delete(first);
-      if (!first.isOver) this.#behind.add(first);
-      if (ready.some(({ next, isOver }) => next < from && !isOver)) this.#isDue = true;
-      return;
-    }
-    this.#isDue = true;
-    const within = ready.filter(({ next }) => next >= from && next < batch.to);
-    const byWatch = new Map(
-      within.map((watch) => [watch, batch.writes.filter((write) => watch.wants(write))]),
-    );
-    const { to, unserved } = await this.#serve(byWatch, batch);
-    for (const watch of within) {
-      if (watch.isOver || watch.next >= to || unserved.has(watch)) continue;
-      watch.next = to;
-      // Moves the watch to the end of the queue.
-      this.#behind.delete(watch);
-      this.#behind.add(watch);
-    }
+    this.#gather(this.#synced, Infinity);
   }
 
-  /** Reads a batch; null if watches were cancelled because their history was compacted. */
-  async #read(from: number): Promise<HistoryBatch | null> {
+  /** Reads the next batch of a group; null if it was compacted. The watches that needed it are then cancelled. */
+  async #read(group: WatchGroup): Promise<HistoryBatch | null> {
     try {
-      return await readHistoryBatch(this.#deps.state, from);
+      return await readHistoryBatch(this.#deps.state, group.next);
     } catch (error) {
       if (!(error instanceof EtcdError && error.code === GRPC_STATUS.OUT_OF_RANGE)) throw error;
       const { compacted } = await this.#deps.state.ask({ type: 'state' }, 'known');
-      for (const watch of this.#behind)
-        if (watch.next < compacted) this.#cancelCompacted(watch, compacted);
-      if (this.#head < compacted)
-        for (const watch of this.#synced)
+      this.#gather(group, compacted);
+      if (group.next < compacted)
+        for (const watch of group.watches)
           if (watch.next < compacted) this.#cancelCompacted(watch, compacted);
-      this.#head = Math.max(this.#head, compacted);
+      group.next = Math.max(group.next, compacted);
       this.#isDue = true;
       return null;
     }
   }
 
-  /**
-   * Sends each watch its events of the batch. Returns the first revision that was not sent, which precedes the batch's
-   * end if the previous values need too much memory. Also returns the watches that were skipped: their stream is slow,
-   * the pool is full, or they wait for a sealing key.
-   */
-  async #serve(
-    byWatch: ReadonlyMap<EtcdWatch, readonly KeyWrite[]>,
-    { to: end }: HistoryBatch,
-  ): Promise<{ readonly to: number; readonly unserved: ReadonlySet<EtcdWatch> }> {
-    const replaced = new Set<KeyWrite>();
-    for (const [{ options }, events] of byWatch)
-      if (options.withPrevious) for (const event of events) replaced.add(event);
-    const { previous, to: fitting } = await readPreviousValues(this.#deps.state, replaced);
-    const to = Math.min(end, fitting);
-    const header = this.#deps.headers.of(to - 1);
-    const events = new SharedWatchEvents(previous, this.#deps.state.pool);
-    const unserved = new Set<EtcdWatch>();
-    let hasServed = false;
-    for (const [watch, writes] of byWatch) {
-      const due = to === end ? writes : writes.filter(({ revision }) => revision < to);
-      if (watch.isOver || due.length === 0) continue;
-      if (watch.outbox.isFull || (hasServed && !this.#deps.state.pool.hasCapacity)) {
-        unserved.add(watch);
-        continue;
-      }
-      hasServed = true;
-      watch.notifiedMs = this.#deps.time.now();
-      // W21: a watch stops before the revision of a value that cannot be opened here.
-      const unopened = due.find((write) => unsealErrorOf(write) !== null);
-      if (unopened === undefined) {
-        events.send(watch, due, header);
-        continue;
-      }
-      const whole = due.filter(({ revision }) => revision < unopened.revision);
-      if (whole.length > 0) events.send(watch, whole, this.#deps.headers.of(unopened.revision - 1));
-      if (lacksSealingKey(unopened)) {
-        this.#hold(watch, unopened);
-        unserved.add(watch);
-      } else this.#refuse(watch, unopened, header);
-    }
-    events.close();
-    return { to, unserved };
+  /** Moves the lagging watches that need a revision between the group's and `to` into the group. */
+  #gather(group: WatchGroup, to: number): void {
+    for (const later of this.#lagging.takeBetween(group.next, to))
+      for (const watch of later.watches) group.add(watch);
+  }
+
+  /** Sends a group its events of the batch, and advances it. Watches that cannot take their events leave the group. */
+  async #serve(group: WatchGroup, batch: HistoryBatch): Promise<void> {
+    const { matches, to } = group.match(batch);
+    group.next = await sendWatchEvents(matches, to, {
+      ...this.#deps,
+      onSkipped: (watch) => {
+        const stream = this.#detach(watch);
+        if (watch.outbox.isFull) stream.blocked.add(watch);
+        else this.#place(watch);
+      },
+      onUnopened: (watch, write) => {
+        if (lacksSealingKey(write)) this.#hold(watch, write);
+        else this.#refuse(watch, write);
+      },
+    });
+  }
+
+  #detach(watch: EtcdWatch): StreamState {
+    watch.group?.delete(watch);
+    const stream = this.#streamOf(watch.outbox);
+    stream.unsettled.add(watch);
+    return stream;
   }
 
   #hold(watch: EtcdWatch, unopened: KeyWrite): void {
@@ -284,16 +270,17 @@ export class WatchHub {
         `a watch is paused: ${unsealErrorOf(unopened)?.message}`,
       );
     watch.heldAt = unopened.revision;
-    watch.next = unopened.revision;
+    this.#detach(watch);
     const resume = (): void => {
       this.#held.delete(watch);
-      this.wakeLoop();
+      this.#place(watch);
     };
     this.#held.set(watch, this.#deps.time.after(SEALING_KEY_RETRY_MS, resume));
   }
 
-  #refuse(watch: EtcdWatch, unopened: KeyWrite, header: OutboundProto<'ResponseHeader'>): void {
+  #refuse(watch: EtcdWatch, unopened: KeyWrite): void {
     this.remove(watch);
+    const header = this.#deps.headers.of(unopened.revision);
     const cancel_reason = unsealErrorOf(unopened)?.message;
     const watch_id = toProtoInt64(watch.options.id);
     void watch.outbox.send({ header, watch_id, canceled: true, cancel_reason });
@@ -309,8 +296,8 @@ export class WatchHub {
   async #cancelAll(): Promise<void> {
     const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
     this.#isReplaced = false;
-    this.#head = revision + 1;
-    for (const watch of [...this.#synced, ...this.#behind]) this.#cancelCompacted(watch, revision);
+    this.#synced.next = revision + 1;
+    for (const watch of [...this.#watches]) this.#cancelCompacted(watch, revision);
   }
 
   /**
@@ -318,13 +305,21 @@ export class WatchHub {
    * revision, so the watch must be neither behind it nor ahead of it.
    */
   #isAtHead(watch: EtcdWatch): boolean {
-    return watch.next <= this.#head && !this.#behind.has(watch);
+    return watch.next <= this.#head && watch.group === this.#synced;
+  }
+
+  #areAllAtHead(outbox: WatchOutbox): boolean {
+    const { unsettled } = this.#streamOf(outbox);
+    for (const watch of unsettled) {
+      if (!this.#isAtHead(watch)) return false;
+      unsettled.delete(watch);
+    }
+    return true;
   }
 
   #answerProgress(): void {
-    for (const [outbox, { revision, watches }] of this.#progressRequests) {
-      if (this.#head <= revision) continue;
-      if ([...watches.values()].some((watch) => !watch.isOver && !this.#isAtHead(watch))) continue;
+    for (const [outbox, revision] of this.#progressRequests) {
+      if (this.#head <= revision || !this.#areAllAtHead(outbox)) continue;
       this.#progressRequests.delete(outbox);
       void outbox.send({
         header: this.#deps.headers.of(this.#head - 1),

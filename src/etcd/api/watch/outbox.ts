@@ -13,18 +13,14 @@ export type WatchCallStream = CallStream<
   OutboundProto<'WatchResponse'>
 >;
 
-export interface WatchOutboxDeps {
-  readonly send: WatchCallStream['send'];
-  /** Called when the outbox is no longer full. */
-  readonly onDrain: () => void;
-}
-
 export class WatchOutbox {
-  readonly #deps: WatchOutboxDeps;
+  readonly #send: WatchCallStream['send'];
   #bytes = 0;
+  /** Called when the outbox is no longer full. */
+  onDrain: () => void = () => undefined;
 
-  constructor(deps: WatchOutboxDeps) {
-    this.#deps = deps;
+  constructor(send: WatchCallStream['send']) {
+    this.#send = send;
   }
 
   get bytes(): number {
@@ -38,9 +34,9 @@ export class WatchOutbox {
   /** Sends a response after all earlier ones, and resolves when it is sent. `bytes` is its approximate size. */
   async send(response: Parameters<WatchCallStream['send']>[0], bytes = 0): Promise<void> {
     this.#bytes += bytes;
-    await this.#deps.send(response);
+    await this.#send(response);
     const wasFull = this.isFull;
     this.#bytes -= bytes;
-    if (wasFull && !this.isFull) this.#deps.onDrain();
+    if (wasFull && !this.isFull) this.onDrain();
   }
 }

@@ -1,5 +1,5 @@
 /** One watch: its options, and how far it has received events (W12). */
-import { selectsKey, type KeySelector, type KeyWrite } from '../../machine/write.ts';
+import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import type { WatchOutbox } from './outbox.ts';
 
 export interface EtcdWatchOptions {
@@ -16,8 +16,12 @@ export interface EtcdWatchOptions {
 export class EtcdWatch {
   readonly options: EtcdWatchOptions;
   readonly outbox: WatchOutbox;
-  /** The first revision whose events the watch may still need. */
+  /** The first revision whose events the watch may still need, unless its group is further ahead. */
   next: number;
+  /** The watch's `WatchGroup`; null while the watch waits for its stream or for a sealing key. */
+  group: { delete(watch: EtcdWatch): void } | null = null;
+  /** Set for a watch of the server itself. It gets the writes up to `revision` here, and not as responses. */
+  onWrites: ((writes: readonly KeyWrite[], revision: number) => void) | null = null;
   /** Whether the watch was cancelled or its stream has ended. */
   isOver = false;
   /** The last revision at which the watch waited for a sealing key. */
@@ -29,11 +33,5 @@ export class EtcdWatch {
     this.outbox = outbox;
     this.next = next;
     this.notifiedMs = nowMs;
-  }
-
-  wants({ revision, key, value }: KeyWrite): boolean {
-    const { keys, skipsPuts, skipsDeletions } = this.options;
-    const isSkipped = value === null ? skipsDeletions : skipsPuts;
-    return revision >= this.next && !isSkipped && selectsKey(keys, key);
   }
 }

@@ -1,0 +1,155 @@
+/** W25: locks under retries and cancellations, and the server's copy of their queues. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
+import { EtcdServicesFixture, nextTurn, TestCaller, turnsUntil, upTo } from './services-fixture.ts';
+
+const name = Buffer.from('l');
+const keyOf = (lease: number): Buffer => Buffer.from(`l/${lease}`);
+
+/** A call of `Lock`. Its outcome is 'waits', 'holds' or the text of its error. */
+function lock(server: EtcdServicesFixture, lease: number) {
+  const call = { caller: new TestCaller(), outcome: 'waits' };
+  server.call('lock', { name, lease }, call.caller).then(
+    () => (call.outcome = 'holds'),
+    (error: Error) => (call.outcome = error.message),
+  );
+  return call;
+}
+
+async function turns(count = 20): Promise<void> {
+  for (let turn = 0; turn < count; turn++) await nextTurn();
+}
+
+/** The keys in the queue, oldest first. */
+async function queueAt({ node }: EtcdServicesFixture): Promise<readonly string[]> {
+  const keys = { isRange: true, start: Buffer.from('l/'), end: Buffer.from('l0') } as const;
+  const page = { at: null, limit: 100, withValues: false, isCounting: false, resume: null };
+  const answer = await node.ask({ type: 'range', keys, ...page });
+  const writes = answer.type === 'range' ? answer.writes : [];
+  return writes
+    .toSorted((a, b) => a.created - b.created)
+    .map(({ key }) => Buffer.from(key).toString());
+}
+
+/** Lease 1 holds the lock, and lease 2 waits. */
+async function contended() {
+  const server = await EtcdServicesFixture.open();
+  await server.grantAll([1, 2]);
+  await server.call('lock', { name, lease: 1 });
+  const waiter = lock(server, 2);
+  await turns();
+  return Object.assign(server, { waiter });
+}
+
+test('W25: a retry keeps the position of a call that ends after it has begun', async () => {
+  using server = await contended();
+  await server.grantAll([3]);
+  lock(server, 3);
+  const retry = lock(server, 2);
+  await turns();
+  server.waiter.caller.leave();
+  await turns();
+  expect([retry.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2', 'l/3']]);
+  retry.caller.leave();
+  await turns();
+  expect(await queueAt(server)).toEqual(['l/1', 'l/3']);
+});
+
+test('W25: a retry at another server queues again if the first call removes its key', async () => {
+  using server = await contended();
+  using other = new EtcdServicesFixture(server.node);
+  const retry = lock(other, 2);
+  await turns();
+  server.waiter.caller.leave();
+  await turns();
+  expect([retry.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2']]);
+  await server.call('unlock', { key: keyOf(1) });
+  await turnsUntil(() => retry.outcome === 'holds');
+});
+
+test('W25: a waiter learns at once that its lease has ended', async () => {
+  using server = await contended();
+  await server.call('leaseRevoke', { ID: 2 });
+  await turns();
+  expect(server.waiter.outcome).toBe('etcdserver: the lease expired while waiting');
+});
+
+test('W25: a caller that leaves before it gets a free lock does not hold it', async () => {
+  using server = await EtcdServicesFixture.open();
+  await server.grantAll([1]);
+  const gone = lock(server, 1);
+  while (gone.caller.writes === 0) await Promise.resolve();
+  gone.caller.leave();
+  await turns();
+  expect(await queueAt(server)).toEqual([]);
+});
+
+test('W25: waiters go on after the node has replaced its state', async () => {
+  using server = await contended();
+  server.node.set({ statesInstalled: 1 });
+  await turns();
+  expect(server.waiter.outcome).toBe('waits');
+  await server.call('unlock', { key: keyOf(1) });
+  await turnsUntil(() => server.waiter.outcome === 'holds');
+});
+
+test('W25: a copy of a queue is not trusted in a later epoch, because the role may have hidden writes', async () => {
+  const node = await MemoryNode.open();
+  const known = { sealed: [], epoch: 1 };
+  const ask = node.ask.bind(node);
+  node.ask = async (query) => {
+    const answer = await ask(query);
+    return answer.type === 'history' && known.epoch === 2 ? { ...answer, writes: [] } : answer;
+  };
+  using server = new EtcdServicesFixture(node, { ...node.client, known });
+  await server.grantAll([1, 2]);
+  await server.call('unlock', await server.call('lock', { name, lease: 1 }));
+  await turns();
+  known.epoch = 2;
+  await server.putAll(['l/1']);
+  await turns();
+  known.epoch = 3;
+  const second = lock(server, 2);
+  await turns();
+  expect(second.outcome).toBe('waits');
+});
+
+const step = fc.record({
+  action: fc.constantFrom('retry', 'retry', 'unlock'),
+  lease: fc.integer({ min: 1, max: 3 }),
+  ticks: fc.nat({ max: 120 }),
+});
+
+test('W25: in any schedule of retries, a holder has the oldest key, and nobody is told that a living lease expired', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 25, size: 'max' }), async (steps) => {
+      using server = await EtcdServicesFixture.open();
+      await server.grantAll(upTo(3));
+      const calls = new Map<number, ReturnType<typeof lock>>();
+      const unlock = async (lease: number): Promise<void> => {
+        expect((await queueAt(server))[0]).toBe(`l/${lease}`);
+        calls.delete(lease);
+        await server.call('unlock', { key: keyOf(lease) });
+      };
+      for (const { action, lease, ticks } of steps) {
+        const last = calls.get(lease);
+        expect(last?.outcome ?? 'waits').toMatch(/waits|holds/u);
+        if (last?.outcome !== 'holds') {
+          last?.caller.leave();
+          calls.set(lease, lock(server, lease));
+        } else if (action === 'unlock') await unlock(lease);
+        for (let tick = 0; tick < ticks; tick++) await (tick === 100 ? turns(3) : null);
+      }
+      while (calls.size > 0) {
+        await turnsUntil(() => [...calls.values()].some(({ outcome }) => outcome !== 'waits'));
+        for (const [lease, { outcome }] of calls) {
+          expect(outcome).toMatch(/waits|holds/u);
+          if (outcome === 'holds') await unlock(lease);
+        }
+      }
+      expect(await queueAt(server)).toEqual([]);
+    }),
+    { numRuns: 40 },
+  );
+});
