@@ -49,39 +49,38 @@ export function browserDeps(globals: BrowserGlobals, options: WebSocketOptions =
   };
 }
 
+/** Binds the timers now, because a program's tests may fake them later. */
 function browserClock(globals: BrowserGlobals): ClientClock {
+  const set = globals.setInterval.bind(globals);
+  const clear = globals.clearInterval.bind(globals) as (id: unknown) => void;
   return {
-    monotonicMs: () => globals.performance.now(),
+    monotonicMs: globals.performance.now.bind(globals.performance),
     wallMs: () => globals.Date.now(),
-    every: (intervalMs, callback) => every(globals, intervalMs, callback),
+    // In a hidden tab, Chrome throttles repeating and chained timers to once a minute, which would stall watches,
+    // timeouts and reconnections. A timer that a message handler has set still runs once a second. So each tick posts a
+    // message, whose handler sets the next timer.
+    every: (intervalMs, callback) => {
+      const channel = globals.MessageChannel === undefined ? null : new globals.MessageChannel();
+      const tick = (): void => {
+        channel?.port2.postMessage(null);
+        callback();
+      };
+      let id = set(tick, intervalMs);
+      let isStopped = false;
+      channel?.port1.addEventListener('message', () => {
+        clear(id);
+        if (!isStopped) id = set(tick, intervalMs);
+      });
+      channel?.port1.start();
+      return () => {
+        isStopped = true;
+        clear(id);
+        channel?.port1.close();
+      };
+    },
     // Uses a microtask, because browsers delay nested timers by 4 ms. It still runs after the calling code has started
     // all its operations.
-    defer: (callback) => globals.queueMicrotask(callback),
-  };
-}
-
-/**
- * In a hidden tab, Chrome throttles repeating and chained timers to once a minute, which would stall watches, timeouts
- * and reconnections. A timer that a message handler has set still runs once a second. So each tick posts a message,
- * whose handler sets the next timer.
- */
-function every(globals: BrowserGlobals, intervalMs: number, callback: () => void): () => void {
-  const channel = globals.MessageChannel === undefined ? null : new globals.MessageChannel();
-  const tick = (): void => {
-    channel?.port2.postMessage(null);
-    callback();
-  };
-  let id = globals.setInterval(tick, intervalMs);
-  let isStopped = false;
-  channel?.port1.addEventListener('message', () => {
-    globals.clearInterval(id as never);
-    if (!isStopped) id = globals.setInterval(tick, intervalMs);
-  });
-  channel?.port1.start();
-  return () => {
-    isStopped = true;
-    globals.clearInterval(id as never);
-    channel?.port1.close();
+    defer: globals.queueMicrotask.bind(globals),
   };
 }
 

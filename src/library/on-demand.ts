@@ -3,6 +3,8 @@
  * only use the client start in half the time.
  */
 import { checkArguments } from '../client/errors.ts';
+// This takes the real `setImmediate`, so it must load before a test fakes the timers.
+import '../machine/scan-sequencer.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { DirectoryOptions, NodeOptions, StartDeps } from '../server/node-options.ts';
 import type { RunningNode } from '../server/node.ts';

@@ -6,7 +6,7 @@ import { DEFAULT_PARAMETERS } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { openClient } from '../network/client-transport.ts';
 import { findFreePorts } from '../network/free-ports.ts';
-import { systemClock } from '../platform/clock.ts';
+import { monotonicMs, systemClock } from '../platform/clock.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
 import { generateCluster } from '../storage/cluster-files.ts';
 import type { MemoryStore } from '../storage/memory-storage.ts';
@@ -43,7 +43,7 @@ const CLIENTS_OF_ROLE = 16;
 async function quietLog(): Promise<Logger> {
   // Loaded on demand, because clients do not need it.
   const { createJsonLog } = await import('../platform/log.ts');
-  return filterTestClusterLog(createJsonLog({ level: 'warn' }), () => performance.now());
+  return filterTestClusterLog(createJsonLog({ level: 'warn' }), monotonicMs);
 }
 
 /** Starts nodes on free ports of this machine. By default it checks that commands are deterministic. */
@@ -70,10 +70,7 @@ export async function startTestCluster(
   let aheadMs = 0;
   const clock: Clock = {
     ...systemClock,
-    now: () => {
-      const { monotonicMs, wallMs } = systemClock.now();
-      return { monotonicMs, wallMs: wallMs + aheadMs };
-    },
+    now: () => ({ monotonicMs: monotonicMs(), wallMs: Date.now() + aheadMs }),
   };
   // Loaded on demand, because this is most of the program, and clients do not need it.
   const { startNode } = await import('../server/node.ts');

@@ -9,6 +9,7 @@ import type { RawData, WebSocket } from 'ws';
 import { equalBytes } from '../base/bytes.ts';
 import { errorText } from '../base/text.ts';
 import type { LinkSession } from '../consensus/model/handshake.ts';
+import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
 import { sourceAddressOf } from './address.ts';
 import { SendQueue } from './send-queue.ts';
 import { rawDataToBytes, WEB_SOCKET_OPTIONS } from './web-socket.ts';
@@ -330,7 +331,7 @@ export class Connection {
     if (this.#corked) return;
     this.#corked = true;
     this.#socket.cork();
-    process.nextTick(() => {
+    nextTick(() => {
       this.#corked = false;
       this.#socket.uncork();
     });

@@ -1,17 +1,30 @@
-/** The clock of a real node, and measurements of its thread. */
+/** The real clock and timers, and measurements of the thread. */
 import { availableParallelism, loadavg } from 'node:os';
+import { performance } from 'node:perf_hooks';
+import process from 'node:process';
+import timers from 'node:timers';
+import promises from 'node:timers/promises';
 import type { Clock } from '../replica/ports.ts';
 import type { ThreadTimes } from '../wire/report.ts';
+
+// These are taken at the import, because a program's tests may fake them later, and a faked timer never fires. Only the
+// wall clock follows a faked `Date`: it may jump anyway.
+export const setTimeout: typeof timers.setTimeout = timers.setTimeout;
+export const clearTimeout: typeof timers.clearTimeout = timers.clearTimeout;
+export const setInterval: typeof timers.setInterval = timers.setInterval;
+export const clearInterval: typeof timers.clearInterval = timers.clearInterval;
+export const setImmediate: typeof timers.setImmediate = timers.setImmediate;
+export const sleep: typeof promises.setTimeout = promises.setTimeout;
+export const nextTick: (callback: () => void) => void = process.nextTick.bind(process);
+export const monotonicMs: () => number = performance.now.bind(performance);
 
 /**
  * `defer` uses `setImmediate`, which runs after all sockets were read. So messages that arrived together are handled
  * together.
  */
 export const systemClock: Clock = {
-  now: () => ({ monotonicMs: performance.now(), wallMs: Date.now() }),
-  defer: (callback) => {
-    setImmediate(callback);
-  },
+  now: () => ({ monotonicMs: monotonicMs(), wallMs: Date.now() }),
+  defer: (callback) => void setImmediate(callback),
   every: (intervalMs, callback) => {
     const timer = setInterval(callback, intervalMs);
     return () => clearInterval(timer);

@@ -31,18 +31,20 @@ function watchProcess(): void {
   };
   process.emit = answer as typeof process.emit;
   // Also wraps `queueMicrotask`, because Node.js before version 24 loses the async context of a microtask that throws.
-  const { queueMicrotask: queue } = globalThis;
-  globalThis.queueMicrotask = (callback) => {
-    const onError = owner.getStore();
-    if (onError === undefined) return queue(callback);
-    return queue(() => {
-      try {
-        callback();
-      } catch (error) {
-        onError(error);
-      }
-    });
-  };
+  // A proxy keeps the function's properties, without which Jest would delete it when it removes its fake timers.
+  globalThis.queueMicrotask = new Proxy(queueMicrotask, {
+    apply: (queue, _, [callback]: [() => void]) => {
+      const onError = owner.getStore();
+      if (onError === undefined) return queue(callback);
+      return queue(() => {
+        try {
+          callback();
+        } catch (error) {
+          onError(error);
+        }
+      });
+    },
+  });
 }
 
 export function catchUnawaitedErrors(machine: RawMachine, onError: OnError): RawMachine {
