@@ -1,6 +1,6 @@
 /** L6: opens TCP connections. Every dial of a node, a client or a command comes through here. */
-import { ADDRCONFIG } from 'node:dns';
 import { connect, isIP, type Socket } from 'node:net';
+import { clearTimeout, setTimeout } from '../platform/clock.ts';
 import type { Address } from './address.ts';
 import { resolveHost } from './lookup.ts';
 import { startTls, type TlsDialOptions } from './tls/channel.ts';
@@ -29,9 +29,7 @@ export interface ConnectOptions {
 /** Resolves the host, and connects to it. With TLS, the returned socket has only begun its handshake. */
 export async function connectTo({ host, port }: Address, options: ConnectOptions): Promise<Socket> {
   const { tls, localAddress, signal, resolved } = options;
-  // Like Node.js, this skips a family of which this machine has no address. Windows does so without the hint.
-  const hints = process.platform === 'win32' ? 0 : ADDRCONFIG;
-  const addresses = await resolveHost(host, { signal, hints });
+  const addresses = await resolveHost(host, signal);
   await resolved?.();
   const open = (address: string): Socket => connect({ host: address, port, localAddress });
   const socket = await connectToFirst(interleaveFamilies(addresses), open, signal);

@@ -1,6 +1,6 @@
 /** Listens on all addresses of a host name. */
 import { once } from 'node:events';
-import { createServer, isIP, type AddressInfo, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { errorCode } from '../platform/error-code.ts';
 import type { Address } from './address.ts';
 import { resolveListenHosts } from './lookup.ts';
@@ -17,7 +17,7 @@ export async function listenOnAllAddresses(
   { host, port }: Address,
   resolve: typeof resolveListenHosts = resolveListenHosts,
 ): Promise<void> {
-  const [first = host, ...others] = isIP(host) === 0 ? await resolve(host) : [host];
+  const [first = host, ...others] = await resolve(host);
   server.listen({ host: first, port, exclusive: true });
   await once(server, 'listening');
   const bound = (server.address() as AddressInfo).port;

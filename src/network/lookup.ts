@@ -1,251 +1,155 @@
 /**
- * L6: resolves host names in a child process.
- *
- * Only the system's resolver (`getaddrinfo`) knows /etc/hosts, search domains and the other sources of names. But its
- * calls cannot be canceled, Node.js runs only two at a time, and a process cannot exit during one. Each party controls
- * its own name servers, so it could block all lookups of this process. A child process has its own threads, and can be
- * killed.
+ * L6: resolves host names. Only the system's resolver (`getaddrinfo`) knows /etc/hosts, search domains and the other
+ * sources of names. But its calls cannot be canceled, and Node.js runs only two at a time. Each party controls its own
+ * name servers, so its name must not take the others' turns.
  */
-import type { ChildProcess } from 'node:child_process';
 import dns, { type LookupAllOptions } from 'node:dns';
 import { isIP } from 'node:net';
-import path from 'node:path';
 import process from 'node:process';
-import { limits } from '../base/limits.ts';
+import { clearInterval, monotonicMs, setInterval, setTimeout } from '../platform/clock.ts';
 import { errorCode } from '../platform/error-code.ts';
 
-/**
- * Each child is killed after this time, which ends the lookups that hang. Those that began in the second half of its
- * life start again in the next child.
- */
-const CHILD_LIFETIME_MS = 60_000;
-
-/** A child that has answered nothing after this time may hang at its start. */
-const CHILD_START_MS = 1_000;
-
-/** Node.js lets lookups use half of the threads. That is more than the names of f voters can block. */
-const CHILD_THREADS: number = limits.votersMax;
-
-/** The child kills itself when its parent has gone, because an ordinary exit would wait for its lookups. */
-const CHILD_PROGRAM = `
-process.title = 'tangaroa-lookup';
-process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
-process.on('message', ({ key, host, options }) =>
-  require('node:dns').lookup(host, options, (error, found) =>
-    process.send({ key, code: error?.code, found }, () => {})));`;
-
-/** The signals with which users and supervisors end processes. Any other end shows that a child cannot work here. */
-const KILL_SIGNALS: readonly (string | null)[] = ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGKILL'];
+/** How long a dial waits for the lookup before it takes the last good addresses. */
+const FRESH_WAIT_MS = 250;
+const SLOW_MS = 1_000;
+/** Longer than a direct query, which gives each of three name servers `SLOW_MS`. */
+const DIRECT_QUERY_PAUSE_MS = 5_000;
 
 const IPV6_LINK_LOCAL = /^fe[89ab][\da-f]:/iu;
 
-interface LookupAnswer {
-  readonly key: string;
-  readonly code?: string | undefined;
-  readonly found?: readonly { readonly address: string }[];
-}
-
-interface Lookup {
-  readonly query: {
-    readonly key: string;
-    readonly host: string;
-    readonly options: LookupAllOptions;
-  };
-  readonly sinceMs: number;
-  readonly waiters: Set<(answer: LookupAnswer) => void>;
-}
-
-export interface LookupOptions extends Pick<LookupAllOptions, 'hints' | 'order'> {
-  /** Ends the wait. The lookup continues for other callers, but no longer keeps this process alive. */
-  readonly signal?: AbortSignal | undefined;
+interface HostName {
+  readonly host: string;
+  readonly waiters: Set<(error?: Error) => void>;
+  addresses: readonly string[];
+  /** The results of direct queries since the last good lookup. */
+  direct: readonly string[];
+  nextDirectMs: number;
+  /** Whether the last lookup failed or was slow. */
+  isSuspect: boolean;
 }
 
 export class NameResolver {
-  readonly #spawn: () => ChildProcess | null;
-  /** The running lookups. Callers share them, so that a name occupies only one thread. */
-  readonly #lookups = new Map<string, Lookup>();
-  #child: { readonly process: ChildProcess; readonly expiry: NodeJS.Timeout } | null = null;
-  /** When a child last failed. Without a pause after that, each dial would start one that crashes. */
-  #failedMs = -Infinity;
+  readonly #isNative: () => boolean;
+  /** Only configurations and operators supply names, so there are few. */
+  readonly #names = new Map<string, HostName>();
+  readonly #queued = new Set<HostName>();
+  readonly #running = new Set<HostName>();
 
-  /** `spawn` returns null where no child can run. Names are then resolved in this process. */
-  constructor(spawn: () => ChildProcess | null = spawnLookupProcess) {
-    this.#spawn = spawn;
+  /** `isNative` is false if the program has replaced `dns.lookup`. Its function then has no limit and no substitute. */
+  constructor(isNative = (): boolean => String(dns.lookup).includes('cares.getaddrinfo')) {
+    this.#isNative = isNative;
   }
 
-  /** Returns the distinct addresses of a host, at least one. @throws an error like those of `dns.lookup` */
-  async resolve(host: string, options: LookupOptions = {}): Promise<readonly string[]> {
+  /** Returns the distinct addresses to dial, at least one. @throws the error of `dns.lookup`, or of `signal` */
+  async resolve(host: string, signal?: AbortSignal): Promise<readonly string[]> {
     if (isIP(host) !== 0) return [host];
-    const { signal, hints = 0, order = dns.getDefaultResultOrder() } = options;
     signal?.throwIfAborted();
-    const key = `${host} ${hints} ${order}`;
-    const lookup = this.#lookups.get(key) ?? {
-      query: { key, host, options: { all: true, hints, order } },
-      sinceMs: performance.now(),
-      waiters: new Set(),
-    };
-    const answer = this.#wait(lookup, signal);
-    if (!this.#lookups.has(key)) this.#start(lookup);
-    this.#holdProcess();
-    const { code = 'ENOTFOUND', found = [] } = await answer;
-    if (found.length > 0) return [...new Set(found.map(({ address }) => address))];
-    const error = new Error(`getaddrinfo ${code} ${host}`);
-    throw Object.assign(error, { code, syscall: 'getaddrinfo', hostname: host });
-  }
-
-  #wait({ waiters }: Lookup, signal: AbortSignal | undefined): Promise<LookupAnswer> {
+    const name = this.#request(host);
     return new Promise((resolve, reject) => {
-      const abort = (): void => {
-        waiters.delete(answer);
-        this.#holdProcess();
-        reject(signal?.reason as Error);
-      };
-      const answer = (result: LookupAnswer): void => {
+      const settle = (error?: Error): void => {
+        const found = [...new Set([...name.addresses, ...name.direct])];
+        if (found.length > 0) resolve(found);
+        else if (error !== undefined) reject(error);
+        else return void this.#queryDirectly(name);
+        clearInterval(timer);
+        name.waiters.delete(settle);
         signal?.removeEventListener('abort', abort);
-        resolve(result);
       };
-      signal?.addEventListener('abort', abort, { once: true });
-      waiters.add(answer);
+      const abort = (): void => settle(signal?.reason as Error);
+      const timer = setInterval(() => settle(), FRESH_WAIT_MS);
+      signal?.addEventListener('abort', abort);
+      name.waiters.add(settle);
     });
   }
 
-  /** Keeps this process alive exactly while a caller waits. */
-  #holdProcess(): void {
-    const isAwaited = [...this.#lookups.values()].some(({ waiters }) => waiters.size > 0);
-    this.#child?.expiry[isAwaited ? 'ref' : 'unref']();
+  #request(host: string): HostName {
+    const empty = { addresses: [], direct: [], nextDirectMs: 0, isSuspect: false };
+    const name = this.#names.get(host) ?? { host, waiters: new Set(), ...empty };
+    this.#names.set(host, name);
+    if (this.#queued.has(name) || this.#running.has(name)) void this.#queryDirectly(name);
+    else {
+      name.nextDirectMs = monotonicMs() + SLOW_MS;
+      this.#queued.add(name);
+      this.#startQueued();
+    }
+    return name;
   }
 
-  #start(lookup: Lookup): void {
-    const { query } = lookup;
-    this.#lookups.set(query.key, lookup);
-    const child = needsChild(query.host) ? (this.#child?.process ?? this.#startChild()) : null;
-    if (child === null) this.#resolveHere(lookup);
-    // If the child has ended, its `exit` event deals with the lookup.
-    else child.send(query, () => undefined);
-  }
-
-  #resolveHere({ query: { key, host, options } }: Lookup): void {
-    try {
-      dns.lookup(host, options, (error, found) => this.#finish({ key, code: error?.code, found }));
-    } catch (error) {
-      this.#finish({ key, code: errorCode(error) });
+  /** Lookups queue here and not in Node.js, where they would seem slow, and could not be dropped at an exit. */
+  #startQueued(): void {
+    // Node.js gives lookups half of its threads. Of a larger pool, this leaves some to the program's own.
+    const threads = Number(process.env['UV_THREADPOOL_SIZE']) || 0;
+    const slots = this.#isNative() ? Math.max(2, threads / 4) : Infinity;
+    for (const name of this.#queued) {
+      if (this.#running.size >= slots) return;
+      if (!name.isSuspect || ![...this.#running].some(({ isSuspect }) => isSuspect))
+        void this.#run(name);
     }
   }
 
-  #finish(answer: LookupAnswer): void {
-    for (const waiter of this.#lookups.get(answer.key)?.waiters ?? []) waiter(answer);
-    this.#lookups.delete(answer.key);
-    this.#holdProcess();
-  }
-
-  #startChild(): ChildProcess | null {
-    const child = performance.now() - this.#failedMs < CHILD_LIFETIME_MS ? null : this.#spawn();
-    if (child === null) return null;
-    const onEnd = (_: unknown, signal: string | null = null): void => {
-      if (this.#child?.process !== child) return;
-      const wasKilled = KILL_SIGNALS.includes(signal);
-      if (!wasKilled) this.#failedMs = performance.now();
-      for (const lookup of this.#stopChild())
-        if (wasKilled) this.#fail(lookup);
-        else this.#resolveHere(lookup);
-    };
-    child.on('error', onEnd).on('exit', onEnd);
-    const check = setTimeout(() => {
-      if (this.#child?.process === child && this.#isOutOfThreads()) onEnd(null);
-    }, CHILD_START_MS).unref();
-    child.once('message', () => clearTimeout(check));
-    child.on('message', (answer: LookupAnswer) => this.#finish(answer));
-    child.unref();
-    child.channel?.unref();
-    this.#child = { process: child, expiry: setTimeout(() => this.#expire(), CHILD_LIFETIME_MS) };
-    process.on('beforeExit', this.#beforeExit);
-    return child;
+  async #run(name: HostName): Promise<void> {
+    this.#queued.delete(name);
+    this.#running.add(name);
+    const startMs = monotonicMs();
+    let failure: Error | undefined;
+    try {
+      // Like Node.js, this skips a family of which this machine has no address. Windows does so without the hint.
+      const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
+      name.addresses = await lookUp(name.host, { hints });
+    } catch (error) {
+      failure = error as Error;
+      if (errorCode(error) === 'ENOTFOUND') name.addresses = [];
+    }
+    if (failure === undefined || errorCode(failure) === 'ENOTFOUND') name.direct = [];
+    name.isSuspect = failure !== undefined || monotonicMs() - startMs >= SLOW_MS;
+    this.#running.delete(name);
+    for (const settle of name.waiters) settle(failure);
+    // A process that has nothing else to do exits instead.
+    setTimeout(() => this.#startQueued(), 0).unref();
   }
 
   /**
-   * Node.js hangs at its start if it reaches a limit on threads. No other process can start then, which tells this case
-   * from a busy machine or a slow name server.
+   * Asks the name servers without a thread if the lookup is late, because two names can hold both threads, over TCP
+   * even without a timeout. This knows neither /etc/hosts nor search domains, so its results rank last.
    */
-  #isOutOfThreads(): boolean {
-    const probe = this.#spawn();
-    probe?.kill('SIGKILL');
-    return probe === null;
-  }
-
-  #expire(): void {
-    for (const lookup of this.#stopChild())
-      if (performance.now() - lookup.sinceMs >= CHILD_LIFETIME_MS / 2) this.#fail(lookup);
-      else this.#start(lookup);
-    this.#holdProcess();
-  }
-
-  /** Reaps the child. As an orphan it would stay a zombie in a container whose first process reaps none. */
-  readonly #beforeExit = (): void => {
-    for (const lookup of this.#stopChild()) this.#fail(lookup);
-  };
-
-  #fail({ query: { key } }: Lookup): void {
-    this.#finish({ key, code: 'EAI_AGAIN' });
-  }
-
-  /** Kills the child, and returns the unfinished lookups. */
-  #stopChild(): readonly Lookup[] {
-    process.off('beforeExit', this.#beforeExit);
-    clearTimeout(this.#child?.expiry);
-    this.#child?.process.ref();
-    this.#child?.process.kill('SIGKILL');
-    this.#child = null;
-    return [...this.#lookups.values()];
+  async #queryDirectly(name: HostName): Promise<void> {
+    if (monotonicMs() < name.nextDirectMs || !this.#isNative()) return;
+    name.nextDirectMs = monotonicMs() + DIRECT_QUERY_PAUSE_MS;
+    const servers = new dns.promises.Resolver({ timeout: SLOW_MS, tries: 1 });
+    const answers = await Promise.allSettled([
+      servers.resolve4(name.host),
+      servers.resolve6(name.host),
+    ]);
+    const found = answers.flatMap((answer) => ('value' in answer ? answer.value : []));
+    if (found.length > 0) name.direct = found;
   }
 }
 
-/**
- * No name server is asked for localhost (RFC 6761). A program that has replaced `dns.lookup` expects its own function to
- * be called. And proxychains invents addresses that hold only in the process that asked for them.
- */
-function needsChild(host: string): boolean {
-  if (host === 'localhost' || 'PROXYCHAINS_CONF_FILE' in process.env) return false;
-  return String(dns.lookup).includes('cares.getaddrinfo');
-}
-
-export function spawnLookupProcess(): ChildProcess | null {
-  const { execPath } = process;
-  // In Electron or a single executable application, this path would start the application again.
-  if (!/^node(?:js)?[\d.-]*(?:\.exe)?$/iu.test(path.basename(execPath))) return null;
-  // The resolver's variables, such as RES_OPTIONS, are passed on. Those of Node.js could load an agent or a debugger.
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'));
-  try {
-    // Loaded on demand, because most commands dial IP addresses.
-    const { spawn } = process.getBuiltinModule('node:child_process');
-    const child = spawn(execPath, ['--eval', CHILD_PROGRAM], {
-      cwd: path.dirname(execPath),
-      env: { ...Object.fromEntries(inherited), UV_THREADPOOL_SIZE: String(CHILD_THREADS) },
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-      windowsHide: true,
-    });
-    // The system may have no process or file descriptor left. The missing process id reports that before the event.
-    child.on('error', () => undefined);
-    return child.pid === undefined ? null : child;
-  } catch {
-    // The permission model of Node.js forbids child processes.
-    return null;
-  }
+async function lookUp(host: string, options: Partial<LookupAllOptions>): Promise<string[]> {
+  if (isIP(host) !== 0) return [host];
+  const found = await new Promise<dns.LookupAddress[]>((resolve, reject) =>
+    dns.lookup(host, { ...options, all: true }, (error, all) =>
+      error ? reject(error) : resolve(all),
+    ),
+  );
+  if (found.length > 0) return [...new Set(found.map(({ address }) => address))];
+  throw Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: 'ENOTFOUND' });
 }
 
 const resolver = new NameResolver();
 
-/** `NameResolver.resolve`, with one child for all nodes and clients of this thread. */
-export function resolveHost(host: string, options?: LookupOptions): Promise<readonly string[]> {
-  return resolver.resolve(host, options);
+/** `NameResolver.resolve`, with one queue for all nodes and clients of this thread. */
+export function resolveHost(host: string, signal?: AbortSignal): Promise<readonly string[]> {
+  return resolver.resolve(host, signal);
 }
 
 /** The address on which current releases of Node.js would listen. A link-local one is useless without its zone. */
 export async function resolveListenHost(host: string): Promise<string> {
-  const addresses = await resolveHost(host);
+  const addresses = await lookUp(host, {});
   return addresses.find((address) => !IPV6_LINK_LOCAL.test(address)) ?? addresses[0] ?? host;
 }
 
 /** All addresses on which to listen for `host`, IPv4 first. */
 export function resolveListenHosts(host: string): Promise<readonly string[]> {
-  return resolveHost(host, { order: 'ipv4first' });
+  return lookUp(host, { order: 'ipv4first' });
 }

@@ -65,7 +65,6 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   const others = [
     'tls-exporter',
     'tangaroa-encryption',
-    'tangaroa-lookup',
     'make-mirror',
     'not-equal',
     'not-applied',

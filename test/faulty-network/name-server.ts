@@ -39,8 +39,13 @@ export class FaultyNameServer implements AsyncDisposable {
     return this.#hanging.size;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the connections of the lookups that hang. */
+  disconnect(): void {
     for (const socket of this.#hanging) socket.destroy();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.disconnect();
     this.#tcp.close();
     await once(this.#udp.close(), 'close');
   }

@@ -3,13 +3,14 @@
  *
  * @module-tag long
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import { readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { resolveHost } from '../../src/network/lookup.ts';
 import { clusterFingerprint } from '../../src/network/public-files.ts';
 import { inPrivateNetwork, type PrivateNetwork } from './private-network.ts';
@@ -31,12 +32,30 @@ function countLinks(cluster: ProxiedCluster, id: string): number {
   return cluster.log(id).split('"peer-up"').length - 1;
 }
 
-/** Also counts zombies. */
-function countLookupProcesses(): number {
-  const names = readdirSync('/proc').filter((name) => /^\d+$/u.test(name));
-  return names.filter((id) =>
-    readFileSync(`/proc/${id}/comm`, 'utf8').startsWith('tangaroa-lookup'),
-  ).length;
+/** Runs a command until it has printed `answer`. It may be unable to exit, so it is then killed. */
+async function expectPrinted(
+  cluster: ProxiedCluster,
+  args: readonly string[],
+  answer: RegExp,
+): Promise<void> {
+  const env = { ...process.env, TANGAROA_CLUSTER: cluster.directory };
+  const child = spawn(process.execPath, [CLI_MAIN_PATH, ...args], { cwd: cluster.cwd, env });
+  let text = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (data: Buffer) => (text += data.toString()));
+  try {
+    await expect.poll(() => text, WITHIN).toMatch(answer);
+  } finally {
+    child.kill('SIGKILL');
+  }
+}
+
+/** Ends hanging lookups until `done` settles, as a timeout would. The resolver tries each server in turn. */
+async function timeOutLookups(network: PrivateNetwork, done: Promise<unknown>): Promise<void> {
+  const timer = setInterval(() => {
+    for (const server of network.nameServers) server.disconnect();
+  }, 100);
+  await done.finally(() => clearInterval(timer));
 }
 
 test(
@@ -55,31 +74,60 @@ test(
     for (const proxy of cluster.proxies) proxy.reset();
     await client.put('a', '2');
     expect(countLinks(cluster, 'node1')).toBeGreaterThanOrEqual(links + 4);
-    expect(await lookup('node1.test')).toMatchObject({ address: '127.0.0.1' });
     expect(await readFile('/etc/hosts', 'utf8')).toContain('localhost');
-    expect(await cluster.run(['get', 'a', PATIENT])).toMatchObject({ code: 0, out: '2\n' });
-    expect((await cluster.run(['status', '--timeout=5s'])).err).toContain('not resolved yet');
-    expect(await cluster.end('SIGTERM', 'node5')).toEqual([{ code: 0, signal: null }]);
-    const doctor = await cluster.run(['doctor', 'c/node5', cluster.listenFlag('node5')]);
-    expect(doctor.out).toMatch(/node7\.test:\d+ does not answer: its host name was not resolved/u);
+    await expectPrinted(cluster, ['get', 'a', PATIENT], /^2\n$/u);
+    await expectPrinted(cluster, ['status', '--timeout=5s'], /not resolved yet/u);
+
+    // An exit and the program's own lookups wait for one timeout of the resolver.
+    const [own, ended] = [lookup('node1.test'), cluster.end('SIGTERM', 'node5')];
+    await expect.poll(() => cluster.log('node5'), WITHIN).toContain('node node5 stopped');
+    await timeOutLookups(network, Promise.all([own, ended]));
+    expect(await own).toMatchObject({ address: '127.0.0.1' });
+    expect(await ended).toEqual([{ code: 0, signal: null }]);
+    await expectPrinted(
+      cluster,
+      ['doctor', 'c/node5', cluster.listenFlag('node5')],
+      /node7\.test:\d+ does not answer: its host name was not resolved/u,
+    );
   }),
 );
 
 test(
-  'a command leaves no process behind, and a hanging name recovers',
+  'a command exits after one timeout of the resolver, and a hanging name recovers',
   inPrivateNetwork(async (network) => {
     await using cluster = await openNamedCluster(network, { size: 1 });
     const [server] = network.nameServers;
     server.treat = () => 'hang';
-    const { err } = await cluster.run(['get', 'a', '--timeout=1s']);
-    expect(err).toContain('its host name is not resolved yet');
-    expect(countLookupProcesses()).toBe(0);
+    await expectPrinted(
+      cluster,
+      ['get', 'a', '--timeout=1s'],
+      /its host name is not resolved yet/u,
+    );
+    await expect.poll(() => server.hanging, WITHIN).toBe(0);
+    const command = cluster.run(['get', 'a', '--timeout=1s']);
+    await expect.poll(() => server.hanging, WITHIN).toBe(1);
+    await sleep(5_000);
+    await timeOutLookups(network, command);
+    expect((await command).err).toContain('its host name is not resolved yet');
 
     await using client = await cluster.client('writer', 120_000);
     await expect.poll(() => server.hanging, WITHIN).toBe(1);
     server.treat = () => 'answer';
     await client.put('a', '1');
-    expect(server.hanging).toBe(0);
+  }),
+);
+
+test(
+  'the first 2 of 7 names hang for ever, and new processes still find the others, also at a new address',
+  inPrivateNetwork(async (network) => {
+    network.nameServers[0].treat = (name) => (/^node[12]/u.test(name) ? 'hang' : 'answer');
+    await using cluster = await openNamedCluster(network, { size: 7 });
+    await cluster.end('SIGKILL', 'node1', 'node2');
+    await using client = await cluster.client('writer', 60_000);
+    await client.put('a', '1');
+    await expectPrinted(cluster, ['get', 'a', PATIENT], /^1\n$/u);
+    network.zone.set('node3.test', '127.0.0.2');
+    await expect.poll(() => resolveHost('node3.test'), WITHIN).toContain('127.0.0.2');
   }),
 );
 

@@ -60,8 +60,8 @@ function resolve(importer: string, specifier: string): string {
   return posix.join(posix.dirname(importer), specifier);
 }
 
-/** This file passes the environment on to the system's resolver, which would read it in this process, too. */
-const PASSES_ENVIRONMENT = 'src/network/lookup.ts';
+/** This file reads the size of the thread pool, which Node.js reveals only in the environment. */
+const READS_POOL_SIZE = 'src/network/lookup.ts';
 /** Setting a variable is allowed, reading one is not. */
 const READS_ENVIRONMENT = /\bprocess\.(?:argv\b|env\b(?!\[[^\]]*\] = ))/u;
 
@@ -75,7 +75,7 @@ function checkFile(path: string, text: string): string[] {
       ? [`casts to Verified, only ${VERIFIER_MODULE}/ may`]
       : []),
     ...(NODE_JS_MODULES.includes(module) ? [] : checkPure(code)),
-    ...(module !== CLI_MODULE && path !== PASSES_ENVIRONMENT && READS_ENVIRONMENT.test(code)
+    ...(module !== CLI_MODULE && path !== READS_POOL_SIZE && READS_ENVIRONMENT.test(code)
       ? [`reads arguments or environment, only ${CLI_MODULE}/ may`]
       : []),
   ];

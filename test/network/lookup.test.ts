@@ -1,113 +1,116 @@
 /** `test/faulty-network` has the tests with name servers. */
-import { spawn, type ChildProcess } from 'node:child_process';
 import dns from 'node:dns';
-import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';
-import { NameResolver, resolveListenHost, spawnLookupProcess } from '../../src/network/lookup.ts';
+import { NameResolver, resolveListenHost } from '../../src/network/lookup.ts';
 
 /** Node.js takes this for a name, and the system resolves it without asking a server. */
 const NAME = '127.1';
+const [OLD, NEW] = ['192.0.2.1', '192.0.2.2'];
 
-const children: ChildProcess[] = [];
-afterEach(() => {
-  vi.useRealTimers();
-  vi.unstubAllEnvs();
-  for (const child of children.splice(0)) child.kill('SIGKILL');
-});
+afterEach(() => void vi.unstubAllEnvs());
 
-function track(child: ChildProcess | null): ChildProcess | null {
-  if (child !== null) children.push(child);
-  return child;
+/** A resolver whose lookups end only when the test says so, and whose direct queries find the names in `zone`. */
+function stage(isNative = true) {
+  const lookups: { host: string; done: (error: unknown, found?: unknown) => void }[] = [];
+  const lookup = (host: string, _: unknown, done: () => void): unknown =>
+    lookups.push({ host, done });
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as unknown as typeof dns.lookup);
+  const zone = new Map<string, string[]>();
+  const { prototype } = dns.promises.Resolver;
+  const queries = vi
+    .spyOn(prototype, 'resolve4')
+    .mockImplementation(async (host) => zone.get(host) ?? []);
+  vi.spyOn(prototype, 'resolve6').mockRejectedValue(new Error('no data'));
+  const resolver = new NameResolver(() => isNative);
+  return {
+    zone,
+    queries,
+    running: (): string[] => lookups.map(({ host }) => host),
+    /** Resolves to the addresses, or to the code of the error. */
+    resolve: (host: string, waitMs = 5_000): Promise<unknown> =>
+      resolver
+        .resolve(host, AbortSignal.timeout(waitMs))
+        .catch(({ code }: { code: unknown }) => code),
+    /** Ends a lookup with an address or the code of an error. */
+    end: async (host: string, result: string): Promise<void> => {
+      const [ended] = lookups.splice(
+        lookups.findIndex((each) => each.host === host),
+        1,
+      );
+      expect(ended?.host).toBe(host);
+      if (result.startsWith('E')) ended?.done(Object.assign(new Error(result), { code: result }));
+      else ended?.done(null, [{ address: result }]);
+      await sleep(10);
+    },
+  };
 }
 
-function spawnProgram(program: string): ChildProcess | null {
-  return track(
-    spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] }),
-  );
-}
-
-/** A resolver whose first child never answers. */
-function hangingResolver(): NameResolver {
-  return new NameResolver(() =>
-    children.length === 0
-      ? spawnProgram("process.on('message', () => {})")
-      : track(spawnLookupProcess()),
-  );
-}
-
-test('L6: one child resolves all names, without the options of this process, and addresses need none', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  vi.stubEnv('NODE_OPTIONS', '--require=/nonexistent');
-  const resolver = new NameResolver(() => track(spawnLookupProcess()));
-  expect(await resolver.resolve('::1')).toEqual(['::1']);
-  expect(await resolver.resolve('localhost')).toContain('127.0.0.1');
-  expect(children).toHaveLength(0);
-  const found = await Promise.all([NAME, NAME, '127.2'].map((name) => resolver.resolve(name)));
-  expect(found.flat()).toEqual(['127.0.0.1', '127.0.0.1', '127.0.0.2']);
-  vi.advanceTimersByTime(30_000);
-  expect(children).toMatchObject([{ exitCode: null }]);
-});
-
-test('L6: a lookup that hangs ends with its child, and a recent one starts again', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-  const resolver = hangingResolver();
-  const old = resolver.resolve(NAME);
-  vi.advanceTimersByTime(59_000);
-  const recent = resolver.resolve('127.2');
-  vi.advanceTimersByTime(1_000);
-  await expect(old).rejects.toMatchObject({ code: 'EAI_AGAIN' });
-  expect(await recent).toEqual(['127.0.0.2']);
-  // The second child only showed that the first one did not lack threads.
-  expect(children.map(({ killed }) => killed)).toEqual([true, true, false]);
-});
-
-test('L6: a caller can stop waiting, and a child that is killed is replaced', async () => {
-  const resolver = hangingResolver();
-  const canceled = new AbortController();
-  const [first, second] = [
-    resolver.resolve(NAME, { signal: canceled.signal }),
-    resolver.resolve(NAME),
-  ];
-  canceled.abort();
-  await expect(first).rejects.toThrow('aborted');
-  children[0]?.kill('SIGKILL');
-  await expect(second).rejects.toMatchObject({ code: 'EAI_AGAIN' });
-  expect(await resolver.resolve(NAME)).toEqual(['127.0.0.1']);
+test('L6: callers share the lookup of a name, and each can stop waiting', async () => {
+  const { resolve, running, end } = stage();
+  const patient = resolve('a');
+  expect(await resolve('a', 1)).toBe(DOMException.TIMEOUT_ERR);
+  expect(await resolve('::1')).toEqual(['::1']);
+  expect(running()).toEqual(['a']);
+  await end('a', OLD);
+  expect(await patient).toEqual([OLD]);
 });
 
 test.each([
-  ['cannot start', () => null],
-  ['fails', () => spawnProgram('process.exit(1)')],
-])('L6: if the child %s, this process resolves the name', async (_, start) => {
-  expect(await new NameResolver(start).resolve(NAME)).toEqual(['127.0.0.1']);
+  [NEW, [NEW]],
+  ['EAI_AGAIN', [OLD]],
+  ['ENOTFOUND', 'ENOTFOUND'],
+])(
+  'L6: a dial takes the last good addresses while a lookup runs. After %s, it gets %j',
+  async (result, expected) => {
+    const { resolve, end } = stage();
+    await Promise.all([resolve('a'), end('a', OLD)]);
+    expect(await resolve('a')).toEqual([OLD]);
+    const next = resolve('a');
+    await end('a', result);
+    expect(await next).toEqual(expected);
+  },
+);
+
+test('L6: names that have failed or were slow share one slot, and a name that only waited does not', async () => {
+  const { resolve, running, end } = stage();
+  const names = ['failed', 'slow', 'waited'];
+  for (const name of names) void resolve(name);
+  await sleep(1_100);
+  expect(running()).toEqual(['failed', 'slow']);
+  await end('failed', 'EAI_AGAIN');
+  await end('slow', OLD);
+  await end('waited', OLD);
+  for (const name of names) void resolve(name);
+  expect(running()).toEqual(['failed', 'waited']);
+  await end('waited', OLD);
+  expect(running()).toEqual(['failed']);
+  await end('failed', OLD);
+  expect(running()).toEqual(['slow']);
 });
 
-test('L6: after a child has failed, none is started for a minute', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-  const resolver = new NameResolver(() => spawnProgram('process.exit(1)'));
-  for (let dial = 0; dial < 3; dial++) await resolver.resolve(NAME);
-  expect(children).toHaveLength(1);
-  vi.advanceTimersByTime(60_000);
-  await resolver.resolve(NAME);
-  expect(children).toHaveLength(2);
+test('L6: while two names hold both threads, a direct query finds a third', async () => {
+  const { resolve, zone, queries } = stage();
+  zone.set('c', [NEW]);
+  for (const name of ['a', 'b']) void resolve(name, 1);
+  expect(queries).not.toHaveBeenCalled();
+  expect(await resolve('c')).toEqual([NEW]);
+  expect(await resolve('c')).toEqual([NEW]);
+  expect(queries).toHaveBeenCalledTimes(1);
 });
 
-test('L6: if the child is silent and no other can start, this process resolves the name', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const resolver = new NameResolver(() =>
-    children.length === 0 ? spawnProgram('setInterval(() => {}, 1000)') : null,
-  );
-  const found = resolver.resolve(NAME);
-  vi.advanceTimersByTime(1_000);
-  expect(await found).toEqual(['127.0.0.1']);
-  expect(children).toMatchObject([{ killed: true }]);
+test('L6: a larger thread pool gives more slots', () => {
+  vi.stubEnv('UV_THREADPOOL_SIZE', '16');
+  const { resolve, running } = stage();
+  for (const name of 'abcde') void resolve(name, 1);
+  expect(running()).toHaveLength(4);
 });
 
-test('L6: under proxychains, whose addresses hold only in this process, no child resolves names', async () => {
-  vi.stubEnv('PROXYCHAINS_CONF_FILE', '/etc/proxychains4.conf');
-  const resolver = new NameResolver(() => track(spawnLookupProcess()));
-  expect(await resolver.resolve(NAME)).toEqual(['127.0.0.1']);
-  expect(children).toHaveLength(0);
+test("L6: a program's own `dns.lookup` gets all names, and is not bypassed", async () => {
+  const { resolve, running, queries } = stage(false);
+  await Promise.all(['a', 'b', 'c'].map((name) => resolve(name, 1_400)));
+  expect(running()).toHaveLength(3);
+  expect(queries).not.toHaveBeenCalled();
 });
 
 test('L6: if `dns.lookup` throws, only that lookup fails', async () => {
