@@ -9,20 +9,18 @@ export const REDIAL_BACKOFF = {
   stableMs: 5_000,
 } as const;
 
-/**
- * L6: the pauses of a client whose removal is proven. It dials only to learn whether it is listed again. Each rejected
- * dial uses the quota of its address, which lasts for about 2.5 dials a second (L2), or a thousand such clients.
- */
-export const REMOVED_BACKOFF = { minMs: 60_000, maxMs: 900_000 } as const;
-/** L6: the pauses between the further dials that a removed client makes for its calls, each to one node. */
-export const REMOVED_CALL_BACKOFF = { minMs: 4_000, maxMs: 60_000 } as const;
+/** Each rejected dial uses the quota of its address, which lasts for about 2.5 dials a second (L2). */
+const REJECTED_BACKOFF = { minMs: 4_000, maxMs: 60_000 } as const;
 
 /**
- * L6: the pause of a client that a node has been rejecting for `rejectedForMs`. The network can forge Rejects, so their
- * effect outlasts them only by a fraction of their duration.
+ * L6: the pause before the next dial. It doubles with each failure, and `random` in [0, 1) takes up to half of it off.
+ * Rejects raise its bound, but only to a quarter of their duration, because the network can forge them. A proven
+ * removal counts as `Infinity`.
  */
-export function rejectedPauseMs(rejectedForMs: number): number {
-  return Math.min(rejectedForMs / 4, 60_000);
+export function dialDelayMs(failures: number, random: number, rejectedForMs = 0): number {
+  const { minMs } = rejectedForMs === Infinity ? REJECTED_BACKOFF : REDIAL_BACKOFF;
+  const maxMs = Math.max(REDIAL_BACKOFF.maxMs, Math.min(rejectedForMs / 4, REJECTED_BACKOFF.maxMs));
+  return backoffMs({ minMs, maxMs }, failures) * (0.5 + random / 2);
 }
 
 /**

@@ -3,13 +3,13 @@
  * attempt doubles with every failure, and has jitter so that two nodes do not redial at the same moment. Only a link
  * that lasted for `REDIAL_BACKOFF.stableMs` resets the delay, because a link to a faulty peer may end at once.
  */
-import { backoffMs } from '../base/backoff.ts';
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { handshakeTimeoutMs, REDIAL_BACKOFF } from '../base/redial.ts';
+import { dialDelayMs, handshakeTimeoutMs, REDIAL_BACKOFF } from '../base/redial.ts';
 import { errorText } from '../base/text.ts';
 import type { HandshakeFrame, LinkSession } from '../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
+import { clearTimeout, setTimeout } from '../platform/clock.ts';
 import type { Logger } from '../replica/ports.ts';
 import { formatAddress, type Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
@@ -95,6 +95,7 @@ export class Dialer {
   }
 
   #limitHandshake(): void {
+    clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       this.#failure ??= 'the handshake timed out';
       this.#ws?.terminate();
@@ -152,9 +153,4 @@ export class Dialer {
     this.#timer = setTimeout(() => this.#dial(), dialDelayMs(this.#failures, random()));
     this.#failures++;
   }
-}
-
-/** Exponential backoff with jitter: between half and all of the delay. `random` is in [0, 1). */
-export function dialDelayMs(failures: number, random: number): number {
-  return backoffMs(REDIAL_BACKOFF, failures) * (0.5 + random / 2);
 }

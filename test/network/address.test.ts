@@ -6,7 +6,7 @@ import {
   sourceAddressOf,
   parseAddress,
 } from '../../src/network/address.ts';
-import { dialDelayMs } from '../../src/network/dialer.ts';
+import { dialDelayMs } from '../../src/base/redial.ts';
 import { parseUserAddress } from '../../src/network/user-address.ts';
 
 describe('addresses', () => {

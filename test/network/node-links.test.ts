@@ -9,7 +9,7 @@ import {
   type HandshakeFrame,
 } from '../../src/consensus/model/handshake.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { dialDelayMs } from '../../src/network/dialer.ts';
+import { dialDelayMs } from '../../src/base/redial.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { isLinkFrame } from '../../src/wire/link-frame.ts';
 import {

@@ -2,14 +2,8 @@
  * The link to one node. It dials (L6), authenticates (L1), transfers frames, and redials when the connection ends or
  * falls silent (L8).
  */
-import { backoffMs } from '../../base/backoff.ts';
 import { sanitizeRemoteText } from '../../base/text.ts';
-import {
-  handshakeTimeoutMs,
-  REDIAL_BACKOFF,
-  rejectedPauseMs,
-  REMOVED_BACKOFF,
-} from '../../base/redial.ts';
+import { dialDelayMs, handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
@@ -27,6 +21,8 @@ import { LivenessMonitor } from './liveness.ts';
 
 /** A connected node that does not answer for this long counts as missing. */
 const SILENT_MS = 1_500;
+/** L6: a removed client stretches the pauses of its links by up to this factor. Its calls end them earlier. */
+const IDLE_FACTOR = 15;
 /** L8: the query that probes a silent link. Every release answers it at once, for every role, and in few bytes. */
 const PROBE_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
 
@@ -77,8 +73,6 @@ export class ClientLink {
   readonly #liveness = new LivenessMonitor();
   /** When the node first rejected this client, since the link was last up or the epoch changed. */
   #rejectedSinceMs: number | null = null;
-  /** How many pauses this link has made since the client was removed. */
-  #removedPauses = 0;
   #wasDialedEncrypted = false;
   #session: LinkSession | null = null;
 
@@ -157,12 +151,8 @@ export class ClientLink {
   onNewEpoch(): void {
     if (this.#fault !== null) this.#fault = { reason: this.#fault.reason };
     this.#rejectedSinceMs = null;
-    const { isRemoved } = this.#deps.identity;
-    if (!isRemoved) this.#removedPauses = 0;
-    if (this.#state.type === 'idle' && this.#ended > 0) {
-      if (!isRemoved) this.endPause();
-      else if (this.#removedPauses === 0) this.#pause();
-    }
+    if (!this.#deps.identity.isRemoved) this.endPause();
+    else if (this.isPausing && this.#ended > 0) this.#pause();
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
   }
 
@@ -222,15 +212,10 @@ export class ClientLink {
   #pause(): void {
     const { identity, random } = this.#deps;
     const nowMs = this.#nowMs();
-    let pauseMs: number;
-    if (identity.isRemoved) {
-      // All programs with this key learn of the removal together, so the jitter covers the whole pause.
-      pauseMs = random.below(backoffMs(REMOVED_BACKOFF, this.#removedPauses++));
-    } else {
-      const rejectedMs = rejectedPauseMs(nowMs - (this.#rejectedSinceMs ?? nowMs));
-      const halfMs = Math.max(backoffMs(REDIAL_BACKOFF, this.#failures), rejectedMs) / 2;
-      pauseMs = halfMs + random.below(Math.floor(halfMs) + 1);
-    }
+    const rejectedForMs = identity.isRemoved ? Infinity : nowMs - (this.#rejectedSinceMs ?? nowMs);
+    const delayMs = dialDelayMs(this.#failures, random.below(1_000) / 1_000, rejectedForMs);
+    // All programs with this key learn of its removal together, so the jitter covers the whole pause.
+    const pauseMs = identity.isRemoved ? random.below(IDLE_FACTOR * delayMs) : delayMs;
     this.#state = { type: 'idle', retryAtMs: nowMs + pauseMs };
   }
 
@@ -318,10 +303,9 @@ export class ClientLink {
         const isRejected = step.by === 'acceptor';
         if (isRejected && step.code !== 'stopping' && step.code !== 'timeout')
           this.#rejectedSinceMs ??= this.#nowMs();
-        return this.drop(
-          isRejected ? `rejects this client: ${sanitizeRemoteText(step.reason)}` : step.reason,
-          step.code,
-        );
+        const isDeno = step.code === 'certificate' && connection.channel === null;
+        const rejection = `rejects this client: ${sanitizeRemoteText(step.reason)}${isDeno ? '; Deno cannot present one' : ''}`;
+        return this.drop(isRejected ? rejection : step.reason, step.code);
       }
     }
   }

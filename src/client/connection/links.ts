@@ -1,6 +1,5 @@
 /** The links to all members of the configuration, and the errors that explain why some are unavailable. */
-import { backoffMs } from '../../base/backoff.ts';
-import { REMOVED_CALL_BACKOFF } from '../../base/redial.ts';
+import { dialDelayMs } from '../../base/redial.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import type { HandshakeRejectCode } from '../../consensus/model/handshake.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -97,7 +96,7 @@ export class ClientLinkSet {
   /** L6: called while a removed client has a call. One node can prove that the client is listed again. */
   dialForCall(nowMs: number): void {
     const last = this.#callDial;
-    if (last !== null && nowMs < last.atMs + backoffMs(REMOVED_CALL_BACKOFF, last.earlier)) return;
+    if (last !== null && nowMs < last.atMs + dialDelayMs(last.earlier, 1, Infinity)) return;
     const pausing = this.all.filter(({ isPausing }) => isPausing);
     if (pausing.length === 0) return;
     const link = this.#deps.random.pick(pausing);
