@@ -6,7 +6,7 @@ export const DIAGNOSIS_CODES = {
   'not-signed':
     'an entry or a request is stuck, although enough voters are up; the text names each missing signature and the reason',
   diverged:
-    'nodes executed the same log and have different states, so that no f+1 of them give the same answer',
+    'nodes executed the same log and have different states, so that no f+1 of them give the same answer. If your own state machine runs, compare their time zones, locales and versions of Node.js',
   'log-ahead':
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
   'change-waits':
