@@ -17,7 +17,7 @@ import {
   type Transport,
 } from '../client/ports.ts';
 import { secureRandomBytes, nativeDigest, bestNativeEd25519 } from '../platform/native-crypto.ts';
-import { systemClock } from '../platform/clock.ts';
+import { monotonicMs, setImmediate, systemClock } from '../platform/clock.ts';
 import {
   channelBindingOf,
   encryptedDialOptions,
@@ -98,7 +98,7 @@ export function nodeClientDeps(tls?: ClientTls): ClientDeps {
 }
 
 const nodeClock: ClientClock = {
-  monotonicMs: () => performance.now(),
+  monotonicMs,
   wallMs: () => Date.now(),
   every: systemClock.every,
   // The callback runs after the callers that just got results have made their next requests, so those requests are
@@ -117,14 +117,11 @@ export function createNodeTransport(localAddress?: string, tls?: ClientTls): Tra
   return function transport(address, events, node = '', isEncrypted = false) {
     checkArguments('transport', arguments);
     const host = parseAddress(address)?.host ?? null;
-    const over = credentials && { node: { kind: 'node', name: node, host } as const, credentials };
+    const owner = { kind: 'node', name: node, host } as const;
+    const certified = credentials ? { node: owner, credentials } : null;
+    const over = isEncrypted ? encryptedDialOptions(credentials, owner) : certified;
     let step: DialStep = 'resolving';
-    const ws = dialWebSocket(
-      address,
-      { localAddress },
-      isEncrypted ? encryptedDialOptions(credentials) : (over ?? null),
-      (next) => (step = next),
-    );
+    const ws = dialWebSocket(address, { localAddress }, over, (next) => (step = next));
     return dial(ws, events, () => step);
   };
 }
@@ -185,6 +182,7 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialSt
     over('sent a frame that is not binary');
   });
   ws.on('error', (error) => {
+    if (fault !== '') return;
     fault = describeDialError(error);
     isBeforeTls = tlsFaultOf(error) === 'closed-before-tls';
   });

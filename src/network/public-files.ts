@@ -1,5 +1,5 @@
 /** G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. */
-import { get, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { utf8 } from '../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
@@ -13,7 +13,7 @@ import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
 import { connectTo } from './connect.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
-import { describeDialError } from './web-socket.ts';
+import { describeDialError, directRequest } from './web-socket.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 
@@ -96,7 +96,7 @@ function request(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { ...address, path: `/${fingerprint}`, createConnection: () => socket, signal };
-    get(options, resolve).on('error', reject);
+    directRequest(options).on('response', resolve).on('error', reject).end();
   });
 }
 

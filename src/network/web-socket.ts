@@ -1,9 +1,11 @@
 /** WebSocket settings and dialing (`ws`), shared by nodes and clients. */
 import './no-addons.ts';
 import { WebSocket, type ClientOptions, type RawData } from 'ws';
-import type { Socket, TcpSocketConnectOpts } from 'node:net';
+import http, { type ClientRequest, type RequestOptions } from 'node:http';
+import type { connect, Socket, TcpSocketConnectOpts } from 'node:net';
 import { limits } from '../base/limits.ts';
 import { isError, errorText, describeNetworkError } from '../base/text.ts';
+import { nextTick } from '../platform/clock.ts';
 import { connectTo } from './connect.ts';
 import { describeTlsError, type TlsDialOptions } from './tls/channel.ts';
 
@@ -17,6 +19,9 @@ export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number
 
 /** L1: the header by which the dialing end announces that it can switch to encrypted links. */
 export const ENCRYPTION_SUPPORT_HEADER = 'tangaroa-encryption';
+
+const TLS_BYPASSED =
+  'TLS cannot be used, because a package that intercepts node:http, or Bun before 1.5, has replaced the socket';
 
 const CONCURRENT_DIALS = 4;
 
@@ -67,21 +72,39 @@ export function dialWebSocket(
       onStep('connecting');
       release = dialLimiter.acquire(address, begin);
     });
-  /** Node's http waits for the socket until `created` is called. */
+  /** Undefined until `createConnection` is called, and null until it has connected. */
+  let own: Socket | null | undefined;
+  /** Node's http waits for the socket until `created` is called. It ignores this function if it is given an agent. */
   const createConnection = (
     { host = '', port, localAddress }: TcpSocketConnectOpts,
     created: (error: Error | null, socket?: Socket) => void,
-  ): void =>
+  ): void => {
+    own = null;
     void connectTo({ host, port }, { tls, localAddress, signal, resolved }).then(
       (socket) => {
         if (signal.aborted) return void socket.destroy();
         onStep('handshaking');
+        own = socket.once('close', release);
         created(null, socket);
       },
-      (error: Error) => signal.aborted || created(error),
+      (error: Error) => {
+        release();
+        if (!signal.aborted) created(error);
+      },
     );
-  try {
-    const ws = new WebSocket(`ws://${address}/`, {
+  };
+  /** Other code has taken the dial over. Only a plain one may continue, within the caller's timeout. */
+  const onIntercepted = (): void => {
+    if (ws.readyState !== ws.CONNECTING) return;
+    if (tls === null) return onStep('handshaking');
+    ws.emit('error', new Error(TLS_BYPASSED));
+    ws.terminate();
+  };
+  /** L1: nothing is sent until the socket is known to be the one on which this dial has begun TLS. */
+  const finishRequest = (request: ClientRequest): unknown =>
+    request.once('socket', (socket) => (socket === own ? request.end() : onIntercepted()));
+  const open = (): WebSocket =>
+    new WebSocket(`ws://${address}/`, {
       ...WEB_SOCKET_OPTIONS,
       followRedirects: false,
       headers: { [ENCRYPTION_SUPPORT_HEADER]: '1' },
@@ -89,18 +112,40 @@ export function dialWebSocket(
       // 10.3), and this program is not a browser.
       generateMask: (mask) => mask.fill(0),
       ...options,
-      createConnection: createConnection as unknown as NonNullable<
-        ClientOptions['createConnection']
-      >,
+      ...(tls !== null && { finishRequest }),
+      createConnection: createConnection as unknown as typeof connect,
     });
-    ws.once('open', () => release());
-    return ws.once('close', () => {
-      canceled.abort();
-      release();
-    });
+  let ws: WebSocket;
+  try {
+    ws = tls === null ? open() : withDirectRequests(open);
   } catch (error) {
     if (isError(error) && error.name === 'SyntaxError') return null;
     throw error;
+  }
+  if (own === undefined) nextTick(onIntercepted);
+  ws.once('open', () => release());
+  return ws.once('close', () => {
+    canceled.abort();
+    release();
+  });
+}
+
+/**
+ * A request that keeps its `createConnection`. Packages such as global-agent, msw and nock wrap `http.request` and
+ * `http.ClientRequest` to supply their own agent, which would dial without TLS.
+ */
+export function directRequest(options: RequestOptions): ClientRequest {
+  return new (http.ClientRequest.prototype.constructor as typeof ClientRequest)(options);
+}
+
+/** `ws` always calls `http.request`. No other code runs before it is restored. */
+function withDirectRequests<T>(work: () => T): T {
+  const { request } = http;
+  Reflect.set(http, 'request', directRequest);
+  try {
+    return work();
+  } finally {
+    Reflect.set(http, 'request', request);
   }
 }
 
