@@ -1,7 +1,8 @@
 import { REDIAL_BACKOFF } from '../../src/base/redial.ts';
+import { createHook } from 'node:async_hooks';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { limits } from '../../src/base/limits.ts';
 import {
@@ -241,11 +242,18 @@ describe('L2: links between peers', () => {
 describe('L2: dialing again', () => {
   it('L2: waits longer for a peer that soon closes its links, but not for one that kept its link', async () => {
     const delays: number[] = [];
-    const wait = globalThis.setTimeout;
-    vi.spyOn(globalThis, 'setTimeout').mockImplementation(((run: () => void, ms: number) => {
-      if (ms < 1_000 && ms > 2) delays.push(ms);
-      return wait(run, ms);
-    }) as typeof setTimeout);
+    // The dialer's timers cannot be replaced, so a hook observes them.
+    const hook = createHook({
+      init: (_id, type, _trigger, timer: { _idleTimeout: number; _onTimeout: unknown }) => {
+        if (
+          type === 'Timeout' &&
+          timer._idleTimeout < 1_000 &&
+          /dial/u.test(String(timer._onTimeout))
+        )
+          delays.push(timer._idleTimeout);
+      },
+    }).enable();
+    onTestFinished(() => void hook.disable());
     const clock = new SteppedClock();
     // Starts the dialed nodes before those that dial, so that no dial fails.
     await stage.node('gamma');
@@ -261,7 +269,6 @@ describe('L2: dialing again', () => {
     clock.pass(REDIAL_BACKOFF.stableMs);
     beta.links.closePeer(ALPHA, 'at last');
     await until(() => links() === 6);
-    vi.restoreAllMocks();
     expect(delays).toEqual([0, 1, 2, 3, 0].map((failures) => dialDelayMs(failures, 0)));
   });
 });
