@@ -1,4 +1,4 @@
-import { REDIAL_BACKOFF } from '../../src/base/redial.ts';
+import { dialDelayMs, REDIAL_BACKOFF } from '../../src/base/redial.ts';
 import { describe, expect, it } from 'vitest';
 import {
   formatAddress,
@@ -6,7 +6,6 @@ import {
   sourceAddressOf,
   parseAddress,
 } from '../../src/network/address.ts';
-import { dialDelayMs } from '../../src/base/redial.ts';
 import { parseUserAddress } from '../../src/network/user-address.ts';
 
 describe('addresses', () => {

@@ -30,7 +30,7 @@ function forceAgent(agent = new http.Agent()): void {
 }
 
 function dial(port: number, isEncrypted: boolean) {
-  let closed = (_: string): void => undefined;
+  let closed: (reason: string) => void = () => undefined;
   const reason = new Promise<string>((resolve) => (closed = resolve));
   const events = { opened: () => undefined, received: () => undefined, closed };
   return {

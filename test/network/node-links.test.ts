@@ -1,4 +1,4 @@
-import { REDIAL_BACKOFF } from '../../src/base/redial.ts';
+import { dialDelayMs, REDIAL_BACKOFF } from '../../src/base/redial.ts';
 import { createHook } from 'node:async_hooks';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
@@ -10,7 +10,6 @@ import {
   type HandshakeFrame,
 } from '../../src/consensus/model/handshake.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { dialDelayMs } from '../../src/base/redial.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { isLinkFrame } from '../../src/wire/link-frame.ts';
 import {

@@ -102,7 +102,7 @@ function trapLocale(owner: object, name: string): void {
   trap(owner, name, (args) => {
     const [locale, options] = args.slice(name === 'localeCompare' ? 1 : 0);
     const hasZone = (options as Intl.DateTimeFormatOptions | null)?.timeZone !== undefined;
-    if (String(locale ?? '') !== '' && (hasZone || !isDate)) return;
+    if ([locale ?? []].flat().length > 0 && (hasZone || !isDate)) return;
     const call = `${owner === globalThis.Intl ? 'Intl.' : ''}${name}()`;
     warnOnce(call, `pass a locale, such as 'en'${isDate ? ", and { timeZone: 'UTC' }" : ''}`);
   });
