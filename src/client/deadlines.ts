@@ -22,6 +22,7 @@ export interface PendingCallHandlers<T> {
 /** The caller of an operation, who waits for its promise until a deadline. */
 export class WaitingCaller<T> {
   readonly timeoutMs: number;
+  readonly deadlineMs: number;
   readonly #callbacks: PendingCallHandlers<T>;
   /** The callers whose deadlines fall on the same tick, including this one. */
   readonly #group: Set<WaitingCaller<never>>;
@@ -29,10 +30,12 @@ export class WaitingCaller<T> {
 
   constructor(
     timeoutMs: number,
+    deadlineMs: number,
     callbacks: PendingCallHandlers<T>,
     group: Set<WaitingCaller<never>>,
   ) {
     this.timeoutMs = timeoutMs;
+    this.deadlineMs = deadlineMs;
     this.#callbacks = callbacks;
     this.#group = group;
     group.add(this);
@@ -116,11 +119,12 @@ export class DeadlineTracker {
         retryable: true,
         cause: signal.reason,
       });
-    const tick = Math.floor((sinceMs + timeoutMs) / TICK_MS) + 1;
+    const deadlineMs = sinceMs + timeoutMs;
+    const tick = Math.floor(deadlineMs / TICK_MS) + 1;
     if (this.#callers.size === 0) this.#onFirst?.();
     const group = this.#callers.get(tick) ?? new Set();
     this.#callers.set(tick, group);
-    const caller = new WaitingCaller(timeoutMs, callbacks, group);
+    const caller = new WaitingCaller(timeoutMs, deadlineMs, callbacks, group);
     if (signal !== null) caller.listen(signal, this.signals);
     return caller;
   }

@@ -9,6 +9,7 @@ import type { NodeId } from '../consensus/model/ids.ts';
 import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
 import {
+  asOverloadError,
   TangaroaError,
   type ErrorOutcome,
   type Rejection,
@@ -33,7 +34,7 @@ export function clientError(
   const effect = isSafe ? `${NOTHING_APPLIED}; it is safe to try again.` : EFFECT[outcome];
   const text: Hint = (run) => `${formatHint(message, run)}. ${effect}`;
   const error = new TangaroaError(code, formatHint(text), { ...detail, outcome, retryable });
-  return withHint(error, text);
+  return typeof message === 'string' ? error : withHint(error, text);
 }
 
 /** The error for a command that `nodes` executed with different results. At least one of these nodes is honest. */
@@ -173,11 +174,16 @@ export function noReceiptError(reason: string, detail: MissingReceiptDetail): Ta
 }
 
 export function queueFullError(waiting: number): TangaroaError {
-  return clientError(
-    'overloaded',
-    `${waiting} operations are already pending in this client: await some before starting more`,
-    { retryable: true },
-  );
+  const message = `${waiting} operations are already pending in this client: await some before starting more`;
+  return asOverloadError(clientError('overloaded', message, { retryable: true }));
+}
+
+export const TOO_MANY_CALLS = "this client's calls came faster than they were answered";
+
+/** C14: the timeout of a call that was never sent, although other calls were answered. `within` names the timeout. */
+export function neverSentError(within: string): TangaroaError {
+  const message = `not sent ${within}, because ${TOO_MANY_CALLS}: make fewer calls at once, or allow a longer timeout`;
+  return asOverloadError(clientError('timeout', message, { retryable: true }));
 }
 
 export function clientClosedError(outcome: ErrorOutcome): TangaroaError {

@@ -10,6 +10,7 @@ import { decodeCommand, type ScanCommand } from '../key-value/command.ts';
 import { valuesWrittenBy } from '../key-value/permission.ts';
 import { parseStatusReport } from '../wire/report.ts';
 import type { ReadablePage, ReadOptions, ReceiptOptions } from './api.ts';
+import type { CancelReason } from './deadlines.ts';
 import type { ClientEngine } from './engine.ts';
 import { TangaroaError } from './errors.ts';
 import { clientError } from './error-messages.ts';
@@ -105,12 +106,12 @@ export class ExpirySweeper {
     remaining: () => CallOptions,
   ): Promise<boolean> {
     if (this.#engine.identity.edition === 1) return false;
-    let hasQuorum = await this.#ask();
+    let hasQuorum = await this.#askWithin(remaining());
     // Deleting expired records keeps the nodes busy, so their status reports may time out. The client appends entries
     // until a quorum reports.
     while (!hasQuorum && this.#leftAt <= before) {
       await this.#addEntry(near, remaining());
-      hasQuorum = await this.#ask();
+      hasQuorum = await this.#askWithin(remaining());
     }
     if (this.#leftAt <= before) return false;
     for (let left = Math.min(2 ** round, ENTRIES_MAX); left > 0; left--)
@@ -128,6 +129,19 @@ export class ExpirySweeper {
     // to transfer.
     const key = near.length < limits.keyBytesMax ? concatBytes(near, Uint8Array.of(0)) : near;
     await pipeline.send('get', pipeline.encode({ type: 'get', key }), { timeoutMs, signal });
+  }
+
+  /** The status query is shared, and may take longer than this caller can wait. */
+  #askWithin(options: CallOptions): Promise<boolean> {
+    const { deadlines, links } = this.#engine;
+    return new Promise((resolve, reject) => {
+      const leave = (why: CancelReason): TangaroaError => links.explainNoAnswer(why);
+      const caller = deadlines.begin(options, { resolve, reject, leave });
+      this.#ask().then(
+        (hasQuorum) => caller.resolve(hasQuorum),
+        (error: TangaroaError) => caller.reject(error),
+      );
+    });
   }
 
   #ask(): Promise<boolean> {

@@ -108,6 +108,11 @@ export class ClientLink {
     return this.#ended;
   }
 
+  /** Whether large frames are arriving, so that an answer may be on its way, or behind them. */
+  get isTransferring(): boolean {
+    return this.isUp && this.#liveness.isTransferring(this.#nowMs());
+  }
+
   /** Why the node does not serve this client; null if the node does. */
   get whyMissing(): LinkFault | null {
     if (!this.isUp) return this.#whyDown;
@@ -274,7 +279,7 @@ export class ClientLink {
     const state = this.#state;
     if (state.type === 'up') {
       this.#askedMs = null;
-      this.#liveness.onReceive(this.#nowMs());
+      this.#liveness.onFrame(this.#nowMs(), bytes.length);
       this.#deps.events.received(this, bytes);
     }
     if (state.type !== 'proving') return;

@@ -10,25 +10,26 @@ import {
   type TangaroaError,
 } from '../errors.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { resultsDivergedError, clientError, supersededError } from '../error-messages.ts';
+import {
+  resultsDivergedError,
+  clientError,
+  neverSentError,
+  supersededError,
+} from '../error-messages.ts';
 import { ClientLink, type ClientLinkDeps } from './link.ts';
 
 /** The state of an operation when its caller gave up. */
 interface OperationState {
   /** `unknown` for a write that was sent. A read is always `not-applied`. */
-  readonly outcome: 'not-applied' | 'unknown';
-  readonly isOverloaded: boolean;
+  readonly outcome?: 'not-applied' | 'unknown';
+  readonly isOverloaded?: boolean;
   /** Nodes that executed the request and answered differently. */
-  readonly disagreeing: readonly NodeId[];
+  readonly disagreeing?: readonly NodeId[];
   /** C2: how often new processes with the same key have voided the request. */
   readonly superseded?: number;
+  /** C14: whether the operation waited in this client, while others were answered. */
+  readonly wasQueued?: boolean;
 }
-
-const UNSENT: OperationState = {
-  outcome: 'not-applied',
-  isOverloaded: false,
-  disagreeing: [],
-};
 
 /**
  * L1: Rejects end the calls of a client whose links have worked only after this time without a link, so that a passing
@@ -56,6 +57,8 @@ export class ClientLinkSet {
   #all: readonly ClientLink[] = [];
   /** Until this time, no Reject is final. */
   #patientUntilMs: number;
+  /** The error that the calls of an overload share. */
+  #neverSent: { readonly within: string; readonly error: TangaroaError } | null = null;
   #callDial: CallDial | null = null;
 
   constructor(deps: ClientLinkDeps) {
@@ -176,8 +179,9 @@ export class ClientLinkSet {
     );
   }
 
-  explainNoAnswer(why: CancelReason, state: OperationState = UNSENT): TangaroaError {
-    const { outcome, isOverloaded, disagreeing, superseded = 0 } = state;
+  explainNoAnswer(why: CancelReason, state: OperationState = {}): TangaroaError {
+    const { outcome = 'not-applied', isOverloaded = false, wasQueued = false } = state;
+    const { disagreeing = [], superseded = 0 } = state;
     if (why.type === 'aborted')
       return clientError('aborted', 'aborted', { outcome, retryable: true, cause: why.reason });
     const fault = this.#rejectionError(outcome);
@@ -201,6 +205,11 @@ export class ClientLinkSet {
       return resultsDivergedError(disagreeing, outcome === 'unknown' ? 'applied' : outcome);
     if (superseded > 0)
       return supersededError(this.#deps.identity.client.name, superseded, within, outcome);
+    if (wasQueued) {
+      if (this.#neverSent?.within !== within)
+        this.#neverSent = { within, error: neverSentError(within) };
+      return this.#neverSent.error;
+    }
     return clientError(
       'timeout',
       (run) =>

@@ -22,6 +22,9 @@ const RETRY_WINDOW_MS = 10_000;
 /** Once a frame has needed the longer timeout, the link counts as slow for this long. */
 const SLOW_LINK_MS = 600_000;
 
+/** A link counts as transferring for a while after it has received so many bytes of one frame, or more of that frame. */
+const TRANSFER = { bytes: 16_384, lastsMs: 2_000 } as const;
+
 type Traffic = Pick<Connection, 'bufferedBytes' | 'receivedBytes'>;
 
 /** The liveness of one link, across its connections. */
@@ -37,10 +40,25 @@ export class LivenessMonitor {
   /** How many connections were given up while a large frame may have been in transit, and until when they count. */
   #doubtfulDrops = 0;
   #slowUntilMs = 0;
+  /** The bytes that have arrived since the last whole frame; null until the next check has noted where they begin. */
+  #partialBytes: number | null = null;
+  #transferredMs = -Infinity;
 
   onUp(nowMs: number): void {
+    this.#partialBytes = null;
+    this.#transferredMs = -Infinity;
     this.#slowUntilMs = Math.max(this.#slowUntilMs, nowMs + RETRY_WINDOW_MS);
     this.#endSilence(nowMs);
+  }
+
+  onFrame(nowMs: number, bytes: number): void {
+    this.#partialBytes = null;
+    if (bytes >= TRANSFER.bytes) this.#transferredMs = nowMs;
+    this.onReceive(nowMs);
+  }
+
+  isTransferring(nowMs: number): boolean {
+    return nowMs - this.#transferredMs < TRANSFER.lastsMs;
   }
 
   onReceive(nowMs: number): void {
@@ -58,6 +76,9 @@ export class LivenessMonitor {
   check(nowMs: number, traffic: Traffic, askedMs: number | null): 'alive' | 'probe' | 'dead' {
     const { bufferedBytes, receivedBytes } = traffic;
     if (receivedBytes !== this.#receivedBytes) this.onReceive(nowMs);
+    const newBytes = (receivedBytes ?? 0) - (this.#receivedBytes ?? 0);
+    this.#partialBytes = this.#partialBytes === null ? 0 : this.#partialBytes + newBytes;
+    if (newBytes > 0 && this.#partialBytes >= TRANSFER.bytes) this.#transferredMs = nowMs;
     this.#receivedBytes = receivedBytes;
     this.#isBehind ||= bufferedBytes >= LARGE_BYTES;
     // Pings do not end the wait for an answer. If a query was lost, only the answer to a probe shows that the node serves.

@@ -5,12 +5,14 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { limits } from '../../base/limits.ts';
 import type { Hash, NodeId } from '../../consensus/model/ids.ts';
+import { AdmissionWindow, type OutstandingBatch, type WaitingCall } from '../admission.ts';
 import { copyError, type TangaroaError } from '../errors.ts';
 import {
   clientClosedError,
   clientError,
   queueFullError,
   permanentRefusalError,
+  TOO_MANY_CALLS,
   type PlausibleRefusal,
 } from '../error-messages.ts';
 import type { ClientLink } from '../connection/link.ts';
@@ -39,19 +41,29 @@ export interface LocalReadOptions {
   readonly round?: MultiNodeQuery | null;
 }
 
-interface PendingRead {
+/** A query in flight at one node. The client's own queries take no room in a window. */
+interface Attempt {
+  readonly link: ClientLink;
+  readonly batch: OutstandingBatch | null;
+}
+
+interface PendingRead extends WaitingCall {
   readonly query: OpenQuery;
   /** The node to ask; null for any node. */
   readonly target: ClientLink | null;
   readonly isOwn: boolean;
-  /** The node at which the query is in flight. */
-  asked: ClientLink | null;
+  /** The latest attempt; null while the query waits. */
+  asked: Attempt | null;
+  /** C14: the attempts that nobody waits for, but on which nodes may still work. */
+  readonly abandoned: Set<Attempt>;
   readonly refusedBy: Set<NodeId>;
   readonly round: MultiNodeQuery | null;
   /** The value of `target.ended` when the query began. A higher value shows that a connection has failed since. */
   readonly linksEnded: number;
   attempts: number;
   resendAtMs: number;
+  /** Until then, a repeat waits while the node transfers large frames. */
+  patientUntilMs: number;
   readonly caller: WaitingCaller<LocalReadAnswer>;
 }
 
@@ -67,7 +79,8 @@ export class NodeQuerySender {
   readonly #deps: ClientComponentDeps;
   /** The unanswered queries, oldest first. */
   readonly #pending = new Set<PendingRead>();
-  readonly #inFlightCounts = new Map<ClientLink, number>();
+  /** C14: each node has a window of its own, so that a slow node delays no query to another. */
+  readonly #windows = new WeakMap<ClientLink, AdmissionWindow>();
   #turn: number;
   isClosed = false;
 
@@ -101,6 +114,8 @@ export class NodeQuerySender {
       if (!isOwn && this.#pending.size >= PENDING_MAX) throw queueFullError(this.#pending.size);
       const target = this.#deps.links.get(node);
       const read: PendingRead = {
+        type: 'query',
+        bytes: query,
         query: this.#deps.queries.open(query, {
           signer: 'member',
           answered: (link, answer) => this.#answered(read, link, answer),
@@ -111,9 +126,11 @@ export class NodeQuerySender {
         round,
         linksEnded: target?.ended ?? 0,
         asked: null,
+        abandoned: new Set(),
         refusedBy: new Set(),
         attempts: 0,
         resendAtMs: 0,
+        patientUntilMs: 0,
         caller: this.#deps.deadlines.begin(options, {
           resolve,
           reject,
@@ -128,21 +145,27 @@ export class NodeQuerySender {
 
   #answered(read: PendingRead, link: ClientLink, reply: PairedAnswer): void {
     const { applied, resultDigest: digest } = reply.signed.statement;
+    for (const attempt of [read.asked, ...read.abandoned]) {
+      if (attempt?.link !== link || attempt.batch === null) continue;
+      this.#windowOf(link).onAnswer(attempt.batch, [reply.result]);
+      read.abandoned.delete(attempt);
+    }
+    const isPending = this.#pending.has(read);
     this.#end(read);
-    if (read.round !== null) read.round.hasAnswer = true;
-    read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
-    // This answer frees capacity at the node, so the client sends it the oldest waiting query that it may answer.
-    for (const next of this.#pending)
-      if (next.asked === null && next.attempts === 0 && (next.target ?? link) === link)
-        return this.#send(next);
+    if (isPending) {
+      if (read.round !== null) read.round.hasAnswer = true;
+      read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
+    }
+    this.#admitAt(link);
   }
 
   /**
    * A query to a specific node fails if that node refuses it permanently. A query to any node fails if f+1 nodes do.
    */
   #refused(read: PendingRead, link: ClientLink, { code, detail }: PlausibleRefusal): void {
-    if (read.asked !== link) return;
-    if (code === 'overloaded' || code === 'stopping') return this.#release(read);
+    if (read.asked?.link !== link) return;
+    this.#cancel(read);
+    if (code === 'overloaded' || code === 'stopping') return;
     read.refusedBy.add(link.id);
     if (read.target === link || this.#deps.identity.isBlockingSet(read.refusedBy))
       this.#fail(read, permanentRefusalError(code, detail, 'not-applied'));
@@ -155,19 +178,32 @@ export class NodeQuerySender {
   }
 
   linkUp(link: ClientLink): void {
-    for (const read of this.#pending)
-      if (read.asked === null && (read.target ?? link) === link) this.#send(read);
+    for (const read of this.#pending) {
+      if (read.asked !== null || (read.target ?? link) !== link) continue;
+      read.resendAtMs = 0;
+      if (read.isOwn) this.#send(read);
+    }
+    this.#admitAt(link);
   }
 
   linkDown(link: ClientLink): void {
-    for (const read of this.#pending) if (read.asked === link) this.#send(read);
+    this.#windowOf(link).forgetAbandoned();
+    for (const read of this.#pending) {
+      if (read.asked?.link !== link) continue;
+      this.#cancel(read);
+      this.#send(read);
+    }
   }
 
   tick(nowMs: number): void {
     for (const read of this.#pending)
       if (read.round !== null && isOver(read.round))
         read.caller.giveUp({ type: 'timeout', afterMs: 0 });
-      else if (nowMs >= read.resendAtMs) this.#send(read);
+      else if (isRepeatDue(read, nowMs)) this.#send(read);
+    for (const link of this.#deps.links.all) {
+      this.#windows.get(link)?.tick(nowMs);
+      if (this.#pending.size > 0) this.#admitAt(link);
+    }
   }
 
   failAll(error: TangaroaError): void {
@@ -179,36 +215,97 @@ export class NodeQuerySender {
     this.failAll(clientClosedError('not-applied'));
   }
 
-  #send(read: PendingRead): void {
-    const { clock, identity, links, random } = this.#deps;
-    // The client prefers voters, because a joining node may be far behind.
-    const serving = links.serving().filter(({ id }) => identity.configuration.voters.includes(id));
-    const link = read.target ?? serving[this.#turn++ % serving.length];
-    const delayMs = backoffMs(RESEND, read.attempts);
-    read.resendAtMs = clock.monotonicMs() + delayMs + random.below(delayMs >> 2);
-    this.#release(read);
-    if (link?.isUp !== true) return;
-    const asked = this.#inFlightCounts.get(link) ?? 0;
-    if (!read.isOwn && asked >= READS_PER_NODE_MAX) return;
-    if (!read.query.sendTo(link)) return;
-    read.attempts++;
-    read.asked = link;
-    this.#inFlightCounts.set(link, asked + 1);
-    link.expectAnswer();
+  #windowOf(link: ClientLink): AdmissionWindow {
+    const window = this.#windows.get(link) ?? new AdmissionWindow(this.#deps.clock);
+    this.#windows.set(link, window);
+    return window;
   }
 
-  #release(read: PendingRead): void {
-    if (read.asked === null) return;
-    this.#inFlightCounts.set(read.asked, (this.#inFlightCounts.get(read.asked) ?? 0) - 1);
+  #hasRoom(link: ClientLink): boolean {
+    const window = this.#windowOf(link);
+    return link.isUp && window.hasRoom && window.size < READS_PER_NODE_MAX;
+  }
+
+  /** The client prefers voters, because a joining node may be far behind. */
+  #servesAnyQuery({ id, whyMissing }: ClientLink): boolean {
+    return whyMissing === null && this.#deps.identity.configuration.voters.includes(id);
+  }
+
+  /** Sends waiting queries to a node while it has room. */
+  #admitAt(link: ClientLink): void {
+    while (this.#hasRoom(link)) {
+      const [next] = this.#windowOf(link).admit(this.#waitingFor(link));
+      if (next === undefined) return;
+      this.#sendTo(link, next);
+    }
+  }
+
+  *#waitingFor(link: ClientLink): Generator<PendingRead, void, undefined> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const anyNode = this.#servesAnyQuery(link) ? link : null;
+    for (const read of this.#pending)
+      if (read.asked === null && nowMs >= read.resendAtMs && (read.target ?? anyNode) === link)
+        yield read;
+  }
+
+  /** Sends a query to its node, or to the next one in turn. If that has no room, the query stays where it is. */
+  #send(read: PendingRead): void {
+    const { target, isOwn, asked } = read;
+    const links = target
+      ? [target]
+      : this.#deps.links.all.filter((link) => this.#servesAnyQuery(link));
+    const free = links.filter((link) => isOwn || link === asked?.link || this.#hasRoom(link));
+    const link = free[target ? 0 : this.#turn++ % free.length];
+    if (link?.isUp === true) this.#sendTo(link, read);
+    else read.resendAtMs = 0;
+  }
+
+  #sendTo(link: ClientLink, read: PendingRead): void {
+    const { clock, random } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const delayMs = backoffMs(RESEND, read.attempts);
+    read.resendAtMs = nowMs + delayMs + random.below(delayMs >> 2);
+    if (!read.query.sendTo(link)) return;
+    read.attempts++;
+    read.patientUntilMs = (nowMs + read.caller.deadlineMs) / 2;
+    link.expectAnswer();
+    if (read.asked?.link === link) return;
+    this.#abandon(read);
+    read.asked = { link, batch: read.isOwn ? null : this.#windowOf(link).onSend([read]) };
+  }
+
+  /** Ends an attempt that will get no answer. */
+  #cancel(read: PendingRead): void {
+    if (read.asked?.batch) this.#windowOf(read.asked.link).cancel(read.asked.batch);
     read.asked = null;
+  }
+
+  #abandon(read: PendingRead): void {
+    const { asked } = read;
+    read.asked = null;
+    if (!asked?.batch) return;
+    read.abandoned.add(asked);
+    this.#windowOf(asked.link).abandon(asked.batch, () => {
+      read.abandoned.delete(asked);
+      this.#closeIfDone(read);
+    });
   }
 
   #leave(read: PendingRead, why: CancelReason): TangaroaError {
     const { links } = this.#deps;
-    const { target } = read;
+    const { target, attempts, caller } = read;
     this.#end(read);
-    if (why.type === 'aborted' || target === null) return links.explainNoAnswer(why);
-    const fault = target.whyMissing ?? { reason: `no answer within ${why.afterMs} ms` };
+    const wasQueued =
+      attempts === 0 &&
+      (target ? [target] : links.all).some((link) =>
+        this.#windowOf(link).hasAnsweredDuring(caller),
+      );
+    if (why.type === 'aborted' || target === null) return links.explainNoAnswer(why, { wasQueued });
+    const within = `within ${why.afterMs} ms`;
+    const reason = wasQueued
+      ? `not asked ${within}, because ${TOO_MANY_CALLS}`
+      : `no answer ${within}`;
+    const fault = target.whyMissing ?? { reason };
     const missing = [{ node: target.id, address: target.member.address, ...fault }];
     return clientError('unreachable', `${target.id} is unavailable: ${fault.reason}`, {
       retryable: true,
@@ -223,10 +320,26 @@ export class NodeQuerySender {
 
   #end(read: PendingRead): void {
     this.#pending.delete(read);
-    read.query.close();
     read.round?.waiting.delete(read);
-    this.#release(read);
+    this.#abandon(read);
+    this.#closeIfDone(read);
   }
+
+  #closeIfDone(read: PendingRead): void {
+    if (!this.#pending.has(read) && read.abandoned.size === 0) read.query.close();
+  }
+}
+
+/**
+ * C5: a query is repeated when its timer ends, unless its answer may be arriving. A node can trickle bytes, so it gains
+ * only half of the caller's time. A query that is not in flight waits for room instead, except for the client's own.
+ */
+function isRepeatDue(
+  { asked, isOwn, resendAtMs, patientUntilMs }: PendingRead,
+  nowMs: number,
+): boolean {
+  if (nowMs < resendAtMs) return false;
+  return asked === null ? isOwn : nowMs >= patientUntilMs || !asked.link.isTransferring;
 }
 
 /** For a query to a specific node, narrows the error's list of missing nodes to that node. */

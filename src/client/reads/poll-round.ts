@@ -9,7 +9,9 @@ import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
 import { encodeReadIndexQuery } from '../../wire/read-query.ts';
+import type { OutstandingBatch, WaitingCall } from '../admission.ts';
 import type { CommandType } from '../answers.ts';
+import type { WaitingCaller } from '../deadlines.ts';
 import type { QuorumReadAnswers } from '../ports.ts';
 import type { OpenQuery } from './open-queries.ts';
 import {
@@ -53,10 +55,11 @@ export interface EncodedQuorumPoll<T> {
   readonly judge: (results: readonly EncodedVoterResult[], faults: number) => T | null;
 }
 
-export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown> {
-  readonly resolve: (found: unknown) => void;
-  /** When the caller needs the rest of its time for the log. */
-  readonly untilMs: number;
+export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown>, WaitingCall {
+  /** It gets null if the query has to go through the log. */
+  readonly caller: Pick<WaitingCaller<unknown>, 'resolve' | 'timeoutMs' | 'deadlineMs'>;
+  /** C5: after this time the poll joins no further round, so that the log gets half of the time left at its first. */
+  untilMs: number;
 }
 
 export interface QuorumPollRoundOptions {
@@ -82,6 +85,8 @@ export class QuorumPollRound {
   /** The voters that have answered or refused. */
   readonly #responded = new Set<NodeId>();
   readonly #sentMs: number;
+  /** C14: the round's room in the window. A long poll takes none. */
+  batch: OutstandingBatch | null = null;
   retryAtMs: number = Infinity;
   /** When the open polls give up. */
   endMs: number;
@@ -109,6 +114,27 @@ export class QuorumPollRound {
     if (this.isLongPoll || this.#responded.has(voter)) return;
     if (this.#responded.add(voter).size === this.options.answers.faults + 1)
       this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * (nowMs - this.#sentMs);
+  }
+
+  /** Whether an honest voter has certainly responded. */
+  get hasResponses(): boolean {
+    return this.#responded.size > this.options.answers.faults;
+  }
+
+  /** C5: keeps the polls out of the log, which would send the same large answers over the same slow links again. */
+  awaitTransfers(nowMs: number): void {
+    this.endMs = Math.max(this.endMs, nowMs + POLL_TIMEOUT_MS);
+  }
+
+  /** The results of the (f+1)-th largest answer, whose size faulty voters cannot choose. Some may not have fitted. */
+  get typicalResults(): readonly Uint8Array[] {
+    const { answers } = this.options;
+    const all = answers.since(0).map(({ results }) => ({
+      results,
+      bytes: results.reduce((sum, { length }) => sum + length, 0),
+    }));
+    const { results = [] } = all.sort((a, b) => b.bytes - a.bytes)[answers.faults] ?? {};
+    return results.filter((bytes) => !didNotFit({ bytes }));
   }
 
   /** Plain Raft: whether one node answers this round. If that node fails, asking again would not help. */
@@ -153,7 +179,7 @@ export class QuorumPollRound {
       else if (found === null) continue;
       else {
         onCounted?.({ since: poll.since, counted, lowest: answers.lowest });
-        poll.resolve(found);
+        poll.caller.resolve(found);
       }
       this.open.delete(poll);
     }
@@ -190,7 +216,7 @@ function resultAt({ signed, results }: VoterPollAnswer, at: number): EncodedVote
  * Whether a query failed because the queries that were sent with it used up their shared budget, of result bytes
  * (`result-too-large`) or of reads (`busy`). The first query may use all of it.
  */
-function didNotFit({ bytes }: EncodedVoterResult): boolean {
+function didNotFit({ bytes }: Pick<EncodedVoterResult, 'bytes'>): boolean {
   const code = readErrorCode(bytes);
   return code === 'result-too-large' || code === 'busy';
 }

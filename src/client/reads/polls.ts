@@ -10,9 +10,12 @@ import {
   type CustomMachineResult,
 } from '../../machine/custom-encoding.ts';
 import { decodeBuiltInQueryResult } from '../../machine/built-in-query.ts';
+import { AdmissionWindow } from '../admission.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
 import type { Answer } from '../api.ts';
-import type { AbortSignalLike, CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
+import type { CancelReason } from '../deadlines.ts';
+import type { TangaroaError } from '../errors.ts';
+import type { CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
@@ -57,13 +60,6 @@ export interface QuorumPoll<T> extends Pick<EncodedQuorumPoll<T>, 'since'> {
   readonly judge: (results: readonly VoterQueryResult[], faults: number) => T | null;
 }
 
-export interface PollOptions {
-  readonly isPatient?: boolean;
-  readonly signal?: AbortSignalLike | undefined;
-  /** The poll gives up at this time at the latest. */
-  readonly untilMs?: number;
-}
-
 export interface QuorumPollerDeps extends Omit<
   ClientComponentDeps,
   'random' | 'randomBytes' | 'digest'
@@ -77,6 +73,7 @@ export interface QuorumPollerDeps extends Omit<
 
 export class QuorumPoller {
   readonly #deps: QuorumPollerDeps;
+  readonly #window: AdmissionWindow;
   readonly #waiting: CommandQueue<PendingQuorumPoll>;
   /** The rounds in flight. */
   readonly #rounds = new Set<QuorumPollRound>();
@@ -92,7 +89,8 @@ export class QuorumPoller {
 
   constructor(options: ClientOptions, deps: QuorumPollerDeps) {
     this.#deps = deps;
-    this.#waiting = new CommandQueue(options);
+    this.#window = new AdmissionWindow(deps.clock);
+    this.#waiting = new CommandQueue(options, this.#window);
   }
 
   /** The number of polls without an answer. */
@@ -112,48 +110,67 @@ export class QuorumPoller {
 
   /**
    * Polls the voters. Returns null if they do not agree in time, or cannot be asked. The caller may then send the query
-   * through the log with `ordered`.
+   * through the log with `ordered`. A long poll takes no `options`.
+   * @throws TangaroaError if the caller's time ends, or its signal fires
    */
-  ask<T>({ query, since, isPatient = false, judge }: QuorumPoll<T>): Promise<T | null> {
+  ask<T>(
+    { query, since, isPatient = false, judge }: QuorumPoll<T>,
+    options?: CallOptions,
+  ): Promise<T | null> {
     // C6: while a write that this client abandoned may still be applied, the read must go through the log, which
     // settles that write.
     if (since === null && !this.#deps.pipeline.isSettled) return Promise.resolve(null);
     const bytes = encodeCustomMachineCommand('query', query);
     const judgeAll: EncodedQuorumPoll<T>['judge'] = (encoded, faults) =>
       judge(encoded.flatMap(decodeVoterResult), faults);
-    return this.inquire({ type: 'query', bytes, since, judge: judgeAll }, { isPatient });
+    const poll = { type: 'query', bytes, since, judge: judgeAll } as const;
+    return isPatient ? this.#longPoll(poll) : this.inquire(poll, options);
   }
 
-  /** Like `ask`, for a query of any kind. Also returns null when `signal` fires. */
+  /** Like `ask`, for a query of any kind. */
   inquire<T>(
     { type, bytes, since, judge }: EncodedQuorumPoll<T>,
-    { isPatient = false, signal, untilMs = Infinity }: PollOptions = {},
+    options: CallOptions | undefined,
   ): Promise<T | null> {
-    const { identity, tickFaster, deadlines, clock } = this.#deps;
-    // ReadIndex serves only reads of the newest state.
-    if (this.#isClosed || (!identity.trust.verifies && since !== null))
-      return Promise.resolve(null);
-    return new Promise((answer) => {
-      if (!isPatient) this.#waiting.checkCapacity(bytes.length);
-      const stopListening = signal && deadlines.signals.onAbort(signal, () => this.#leave(poll));
-      const resolve = (found: unknown): void => {
-        stopListening?.();
-        answer(found as T | null);
-      };
+    if (!this.#canAsk(since)) return Promise.resolve(null);
+    return new Promise<unknown>((resolve, reject) => {
+      this.#waiting.checkCapacity(bytes.length);
+      const leave = (why: CancelReason): TangaroaError => this.#leave(poll, why);
+      const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
       // The fields are listed one by one, because an object spread here would take half of a read's time.
-      const poll: PendingQuorumPoll = { type, bytes, since, judge, resolve, untilMs };
-      if (isPatient) return this.#begin([poll], clock.monotonicMs() + LONG_POLL_TIMEOUT_MS);
+      const poll: PendingQuorumPoll = { type, bytes, since, judge, caller, untilMs: Infinity };
       this.#waiting.add(poll);
-      tickFaster();
       this.#flushSoon();
-    });
+    }) as Promise<T | null>;
   }
 
-  #leave(poll: PendingQuorumPoll): void {
-    this.#waiting.delete(poll);
-    for (const pollRound of this.#rounds)
-      if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#end(pollRound);
-    poll.resolve(null);
+  #longPoll<T>(poll: EncodedQuorumPoll<T>): Promise<T | null> {
+    if (!this.#canAsk(poll.since)) return Promise.resolve(null);
+    return new Promise<unknown>((resolve) => {
+      const deadlineMs = this.#deps.clock.monotonicMs() + LONG_POLL_TIMEOUT_MS;
+      const caller = { resolve, timeoutMs: LONG_POLL_TIMEOUT_MS, deadlineMs };
+      this.#begin([{ ...poll, caller, untilMs: Infinity }], deadlineMs);
+    }) as Promise<T | null>;
+  }
+
+  /** ReadIndex serves only reads of the newest state. */
+  #canAsk(since: number | null): boolean {
+    return !this.#isClosed && (this.#deps.identity.trust.verifies || since === null);
+  }
+
+  #leave(poll: PendingQuorumPoll, why: CancelReason): TangaroaError {
+    const wasWaiting = this.#waiting.delete(poll);
+    if (!wasWaiting) for (const pollRound of this.#rounds) this.#withdraw(poll, pollRound);
+    const wasQueued = wasWaiting && this.#window.hasAnsweredDuring(poll.caller);
+    return this.#deps.links.explainNoAnswer(why, { wasQueued });
+  }
+
+  /** C14: a round without polls stays in flight, because the voters still answer it. */
+  #withdraw(poll: PendingQuorumPoll, pollRound: QuorumPollRound): void {
+    const { open, batch } = pollRound;
+    if (!open.delete(poll) || open.size > 0) return;
+    if (batch === null || pollRound.options.answers.isQuorum) this.#end(pollRound);
+    else this.#window.abandon(batch, () => this.#end(pollRound));
   }
 
   /** Sends the query through the log. Returns the result that all nodes compute at its index. */
@@ -166,13 +183,18 @@ export class QuorumPoller {
     this.#isFlushDue = true;
     this.#deps.clock.defer(() => {
       this.#isFlushDue = false;
-      while (this.#waiting.size > 0 && this.#inFlight < IN_FLIGHT_MAX)
-        this.#begin(this.#waiting.take(this.#batchSize, Infinity), null);
+      this.#flush();
     });
   }
 
-  get #inFlight(): number {
-    return [...this.#rounds].filter(({ isLongPoll }) => !isLongPoll).length;
+  #flush(): void {
+    while (this.#window.size < IN_FLIGHT_MAX) {
+      const polls = this.#waiting.take(this.#batchSize, Infinity);
+      if (polls.length === 0) return;
+      const nowMs = this.#deps.clock.monotonicMs();
+      for (const poll of polls) poll.untilMs = (nowMs + poll.caller.deadlineMs) / 2;
+      this.#begin(polls, null);
+    }
   }
 
   #begin(polls: readonly PendingQuorumPoll[], longPollEndMs: number | null): void {
@@ -192,7 +214,7 @@ export class QuorumPoller {
     for (const pollRound of [...this.#rounds]) {
       const { open, options } = pollRound;
       this.#forget(pollRound);
-      this.#begin([...open], options.longPollEndMs);
+      if (open.size > 0) this.#begin([...open], options.longPollEndMs);
     }
   }
 
@@ -208,6 +230,7 @@ export class QuorumPoller {
       }),
     );
     this.#rounds.add(pollRound);
+    if (!pollRound.isLongPoll) pollRound.batch = this.#window.onSend(options.polls);
     for (const link of links.all) this.#sendTo(link, pollRound);
     // The round ends at once if too few voters could be asked. A poll without `since` needs a quorum to learn what is
     // committed. Other polls need f+1 voters.
@@ -226,13 +249,18 @@ export class QuorumPoller {
 
   /** Resends the open rounds to a node that has lost them, because it connected or entered the epoch late. */
   repeat(link: ClientLink): void {
-    for (const pollRound of this.#rounds) this.#sendTo(link, pollRound);
+    for (const pollRound of this.#rounds)
+      if (pollRound.open.size > 0) this.#sendTo(link, pollRound);
   }
 
   /** The node may have been upgraded, so the client assumes again that it can wait for an entry. */
   linkUp(link: ClientLink): void {
     this.#cannotWait.delete(link);
     this.repeat(link);
+  }
+
+  linkDown(): void {
+    this.#window.forgetAbandoned();
   }
 
   #answered(pollRound: QuorumPollRound, link: ClientLink, reply: PairedAnswer): void {
@@ -244,6 +272,7 @@ export class QuorumPoller {
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed, results });
     pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
+    if (pollRound.open.size === 0) return answers.isQuorum ? this.#end(pollRound) : undefined;
     const overflowed = pollRound.settle();
     for (const poll of overflowed) this.#waiting.add(poll);
     if (overflowed.length > 0) this.#batchSize = polls.length - overflowed.length;
@@ -265,7 +294,11 @@ export class QuorumPoller {
   #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
     const { answers, round } = options;
-    if (!pollRound.isLongPoll && round >= ROUNDS_MAX) return this.#end(pollRound);
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const poll of open)
+      if (nowMs >= poll.untilMs && open.delete(poll)) poll.caller.resolve(null);
+    if (open.size === 0 || (!pollRound.isLongPoll && round >= ROUNDS_MAX))
+      return this.#end(pollRound);
     this.#forget(pollRound);
     answers.startNextRound();
     this.#send({ ...options, polls: [...open], round: round + 1 });
@@ -274,30 +307,42 @@ export class QuorumPoller {
   #forget(pollRound: QuorumPollRound): void {
     this.#rounds.delete(pollRound);
     pollRound.close();
+    const { batch } = pollRound;
+    if (batch === null) return;
+    const results = pollRound.typicalResults;
+    if (results.length > 0) this.#window.onAnswer(batch, results);
+    else this.#window.cancel(batch);
   }
 
   #end(pollRound: QuorumPollRound): void {
     this.#forget(pollRound);
-    for (const { resolve } of pollRound.open) resolve(null);
+    for (const { caller } of pollRound.open) caller.resolve(null);
     if (this.#waiting.size > 0) this.#flushSoon();
   }
 
   tick(nowMs: number): void {
-    if (this.#waiting.size > 0) this.#expire(this.#waiting.all, nowMs);
-    for (const { open } of this.#rounds) this.#expire(open, nowMs);
-    for (const pollRound of [...this.#rounds])
+    this.#window.tick(nowMs);
+    for (const pollRound of [...this.#rounds]) {
+      if (this.#isInTransfer(pollRound)) pollRound.awaitTransfers(nowMs);
       if (nowMs >= pollRound.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
+    }
+    if (this.#waiting.size > 0) this.#flushSoon();
   }
 
-  #expire(polls: Iterable<PendingQuorumPoll>, nowMs: number): void {
-    for (const poll of polls) if (nowMs >= poll.untilMs) this.#leave(poll);
+  /** C5: whether the first answers may still be arriving. It takes f+1 voters, because a faulty one can trickle bytes. */
+  #isInTransfer({ isLongPoll, hasResponses, asked, options }: QuorumPollRound): boolean {
+    if (isLongPoll || hasResponses) return false;
+    const sending = this.#deps.links.all.filter(
+      (link) => link.isTransferring && asked.has(link.id),
+    );
+    return sending.length > options.answers.faults;
   }
 
   close(): void {
     this.#isClosed = true;
     for (const pollRound of [...this.#rounds]) this.#end(pollRound);
-    for (const { resolve } of this.#waiting.takeAll()) resolve(null);
+    for (const { caller } of this.#waiting.takeAll()) caller.resolve(null);
   }
 }
 

@@ -7,8 +7,8 @@ import { equalBytes } from '../../base/bytes.ts';
 import { minOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { CommandType } from '../answers.ts';
-import type { PollOptions, QuorumPoller } from './polls.ts';
-import type { ClientClock } from '../ports.ts';
+import type { QuorumPoller } from './polls.ts';
+import type { CallOptions, ClientClock } from '../ports.ts';
 import type { EncodedVoterResult } from './poll-round.ts';
 import { findAgreeingAnswers } from './poll-answer-collector.ts';
 
@@ -34,11 +34,14 @@ export class QuorumReader {
     this.#polls = polls;
   }
 
-  /** Returns null if the read has to go through the log, or if `signal` fires. */
+  /**
+   * Returns null if the read has to go through the log.
+   * @throws TangaroaError if the caller's time ends, or its signal fires
+   */
   async ask(
     type: CommandType,
     bytes: Uint8Array,
-    options: Omit<PollOptions, 'isPatient'>,
+    options: CallOptions | undefined,
   ): Promise<QuorumReadResult | null> {
     if (this.#clock.monotonicMs() < this.#notBeforeMs) return null;
     const agreed = await this.#polls.inquire(
@@ -46,7 +49,7 @@ export class QuorumReader {
       options,
     );
     if (agreed !== null) this.#failures = 0;
-    else if (options.signal?.aborted !== true) this.#onFailure(this.#clock.monotonicMs());
+    else this.#onFailure(this.#clock.monotonicMs());
     return agreed;
   }
 

@@ -21,18 +21,25 @@ export class ReadRouter {
   }
 
   /** `query` has the same bytes as the equivalent command that goes through the log. */
-  async ask<K extends CommandType>(
+  ask<K extends CommandType>(
     type: K,
     query: Uint8Array,
     options: ReadOptions | undefined,
   ): Promise<AnswerByCommandType[K]> {
-    const isLocal = options?.consistency === 'local';
-    if (options?.receipt === true) {
-      if (!isLocal) return this.#engine.pipeline.send(type, query, options);
+    if (options?.consistency === 'local') return this.#atOneNode(type, query, options);
+    if (options?.receipt === true) return this.#engine.pipeline.send(type, query, options);
+    return this.#byQuorum(type, query, options);
+  }
+
+  async #atOneNode<K extends CommandType>(
+    type: K,
+    query: Uint8Array,
+    options: ReadOptions,
+  ): Promise<AnswerByCommandType[K]> {
+    if (options.receipt === true) {
       const problem = "a receipt needs a quorum, but consistency 'local' asks one node";
       throw notSentError('invalid-argument', problem);
     }
-    if (!isLocal) return this.#byQuorum(type, query, options);
     const asked = options.node ?? null;
     const { node, index, result } = await this.#engine.reads.ask(
       asked === null ? null : this.nodeOf(asked),
@@ -51,25 +58,15 @@ export class ReadRouter {
     query: Uint8Array,
     options: ReadOptions | undefined,
   ): Promise<AnswerByCommandType[K]> {
-    const { pipeline, quorumReads, deadlines, clock } = this.#engine;
-    const { signal, timeoutMs = deadlines.defaultMs } = options ?? {};
-    const isAborted = (): boolean => signal?.aborted === true;
+    const { pipeline, quorumReads, clock } = this.#engine;
     const beganMs = clock.monotonicMs();
-    // The log gets at least half of the caller's time.
-    const untilMs = beganMs + Math.max(POLL_TIMEOUT_MS, timeoutMs / 2);
     const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > POLL_TIMEOUT_MS;
-    const agreed =
-      isWorthIt && !isAborted() ? await quorumReads.ask(type, query, { signal, untilMs }) : null;
+    const agreed = isWorthIt ? await quorumReads.ask(type, query, options) : null;
     const result = agreed === null ? null : decodeAnyCommandResult(agreed.result);
     // After an error the read is retried through the log, because other reads in the same round may have caused the
-    // error. If the read was aborted, `send` throws.
-    if (agreed === null || result === null || result.type === 'error' || isAborted())
-      return pipeline.send(
-        type,
-        query,
-        options,
-        Math.min(clock.monotonicMs(), beganMs + POLL_TIMEOUT_MS),
-      );
+    // error.
+    if (agreed === null || result === null || result.type === 'error')
+      return pipeline.send(type, query, options, beganMs);
     const { client, trust } = this.#engine.identity;
     const provenance = trust.verifies
       ? { index: BigInt(agreed.index), verified: true, node: null }

@@ -103,7 +103,7 @@ export class SealingLayer {
   }
 
   /** @throws TangaroaError `sealed` if the only value in the answer cannot be unsealed */
-  async read<C extends Machine.GetCommand | Machine.ScanCommand>(
+  read<C extends Machine.GetCommand | Machine.ScanCommand>(
     query: C,
     answer: Promise<AnswerByCommandType[C['type']]>,
   ): Promise<AnswerByCommandType[C['type']]> {

@@ -5,6 +5,7 @@
 import type { Hash, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { RefusalCode } from '../../consensus/model/message.ts';
 import { encodeReceiptQuery } from '../../wire/receipt.ts';
+import type { AdmissionWindow, OutstandingBatch } from '../admission.ts';
 import type { SignedRequest } from '../identity.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
@@ -22,6 +23,7 @@ export interface InFlightRequest extends SignedRequest {
   /** R1: the digest of the receipt query for this request; null if the request cannot have a receipt. */
   readonly receiptQuery: Hash | null;
   readonly tally: ReplyTally;
+  readonly batch: OutstandingBatch;
   readonly firstSentMs: number;
   /** C11: whether the request was broadcast to all voters from the start. */
   readonly isShown: boolean;
@@ -40,13 +42,17 @@ const PACE_MS = 25;
 export class InFlightRequests {
   readonly #deps: ClientComponentDeps;
   readonly #leader: LeaderTracker;
+  readonly #window: AdmissionWindow;
   readonly #roundTrip = new RoundTripEstimator();
   readonly #broadcasts: RequestBroadcastPolicy;
   /** The requests in flight, in the order of their sequence numbers. */
   readonly requests: Set<InFlightRequest> = new Set();
+  /** C14: requests without callers. The client does not resend them, but their answers free their room in the window. */
+  readonly #abandoned = new Set<InFlightRequest>();
   #answeredMs = -Infinity;
 
-  constructor(deps: ClientComponentDeps, leader: LeaderTracker) {
+  constructor(deps: ClientComponentDeps, leader: LeaderTracker, window: AdmissionWindow) {
+    this.#window = window;
     this.#deps = deps;
     this.#leader = leader;
     this.#broadcasts = new RequestBroadcastPolicy({
@@ -61,12 +67,6 @@ export class InFlightRequests {
     for (const { commands } of this.requests)
       waiting += commands.filter((command) => command !== null).length;
     return waiting;
-  }
-
-  get bytes(): number {
-    let bytes = 0;
-    for (const { frame } of this.requests) bytes += frame.length;
-    return bytes;
   }
 
   /**
@@ -96,27 +96,39 @@ export class InFlightRequests {
     return [...this.requests].find(fits) ?? null;
   }
 
-  /** Signs and sends a new request. `isProvable` says whether nodes may answer it with signatures for a receipt. */
+  /** Like `find`, for the request that a reply names, which may be an abandoned one. */
+  findAwaited(fits: (request: InFlightRequest) => boolean): InFlightRequest | null {
+    return this.find(fits) ?? [...this.#abandoned].find(fits) ?? null;
+  }
+
+  /**
+   * Signs and sends a new request. `isProvable` says whether nodes may answer it with signatures for a receipt.
+   * `bundleBytes` is its size with the commands that the window holds back.
+   */
   launch(
     commands: readonly QueuedCommand[],
     numbers: RequestSequenceNumbers,
     isProvable: boolean,
+    bundleBytes: number,
   ): void {
     const { clock, digest, identity, links, random } = this.#deps;
     const bytes = commands.map((command) => command.bytes);
     const request = identity.request(numbers, bytes);
     const nowMs = clock.monotonicMs();
-    const timeoutMs = this.#roundTrip.timeoutMs(random);
+    const batch = this.#window.onSend(commands);
+    const timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs);
     const leader = this.#leader.current;
     const sentTo = leader?.send(request.frame) === true ? leader : null;
     if (sentTo === null) links.sendToAll(request.frame);
-    const isBroadcast = sentTo === null || this.#broadcast(request.frame, sentTo, nowMs);
+    const isBroadcast =
+      sentTo === null || this.#broadcast(request.frame, bundleBytes, sentTo, nowMs);
     this.requests.add({
       ...request,
       commands: [...commands],
       receiptQuery:
         isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
       tally: new Map(),
+      batch,
       firstSentMs: nowMs,
       isShown: isBroadcast,
       isRepeated: false,
@@ -129,12 +141,13 @@ export class InFlightRequests {
   }
 
   /** C11: sends a request to the other voters, too, if they should monitor its latency. Returns whether it did. */
-  #broadcast(frame: Uint8Array, leader: ClientLink, nowMs: number): boolean {
+  #broadcast(frame: Uint8Array, bundleBytes: number, leader: ClientLink, nowMs: number): boolean {
     const { identity, links } = this.#deps;
     // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
     const isBroadcastPending = this.find(({ isShown: isBroadcast }) => isBroadcast) !== null;
-    if (!this.#broadcasts.shouldBroadcast(frame.length, isBroadcastPending, nowMs)) return false;
+    const bytes = Math.max(frame.length, bundleBytes);
+    if (!this.#broadcasts.shouldBroadcast(bytes, isBroadcastPending, nowMs)) return false;
     const { voters } = identity.configuration;
     for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
     return true;
@@ -144,13 +157,28 @@ export class InFlightRequests {
    * Called when the client accepts an answer. A request that was sent only once gives a sample of the round-trip time.
    * `term` is the term in which voters prepared the request, if they name one.
    */
-  onAnswer(request: InFlightRequest, term?: Term): void {
+  onAnswer(request: InFlightRequest, results: readonly Uint8Array[], term?: Term): void {
+    this.#window.onAnswer(request.batch, results);
+    if (this.#abandoned.delete(request)) return;
     this.requests.delete(request);
     this.#leader.onAnswer(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
     this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
     if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
+  }
+
+  /** Called when the last caller of a request has left. */
+  abandon(request: InFlightRequest): void {
+    this.requests.delete(request);
+    this.#abandoned.add(request);
+    this.#window.abandon(request.batch, () => this.#abandoned.delete(request));
+  }
+
+  /** Ends a request that will get no answer. */
+  cancel(request: InFlightRequest): void {
+    this.requests.delete(request);
+    this.#window.cancel(request.batch);
   }
 
   /** Called when `node` refuses the request. Sends the request to all nodes, unless they have it already. */
@@ -164,6 +192,7 @@ export class InFlightRequests {
   }
 
   linkDown(link: ClientLink): void {
+    this.#window.forgetAbandoned();
     for (const request of this.requests) if (request.sentTo === link) this.#resend(request);
   }
 
@@ -204,6 +233,7 @@ export class InFlightRequests {
   }
 
   tick(nowMs: number): void {
+    this.#window.tick(nowMs);
     for (const request of this.requests)
       if (nowMs >= request.resendAtMs) {
         if (!isExecuted(request)) {
@@ -216,6 +246,7 @@ export class InFlightRequests {
   }
 
   sendAgain(): void {
+    this.#window.forgetAbandoned();
     for (const request of this.requests) {
       request.tally.clear();
       request.refusals.clear();
@@ -228,7 +259,7 @@ export class InFlightRequests {
     const { epoch } = identity.configuration;
     request.isRepeated = true;
     request.sentTo = null;
-    request.timeoutMs = this.#roundTrip.timeoutMs(random);
+    request.timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs);
     request.resendAtMs = clock.monotonicMs() + request.timeoutMs;
     for (const link of links.all) {
       const reply = request.tally.get(link.id)?.reply;

@@ -5,7 +5,7 @@
  *
  * A request costs a voter the same however many commands it has. So while the cluster is busy, commands wait for the
  * answer to the last request: batches grow with the load, and need no timer. Further requests follow at once only if
- * answers are fast, if requests are full, or if the network latency is high.
+ * answers are fast, if requests are full, or if the network latency is high. The window (C14) bounds their bytes.
  *
  * Each request acknowledges all sequence numbers below the oldest one in flight, including those of abandoned commands.
  * Once such a request is executed, the session voids the abandoned commands, so none takes effect late. For the same
@@ -29,6 +29,7 @@ import {
   type CommandType,
   type DecodedReply,
 } from '../answers.ts';
+import { AdmissionWindow } from '../admission.ts';
 import type { ReceiptOptions } from '../api.ts';
 import type { ClientOptions } from '../ports.ts';
 import { checkCommand } from '../commands.ts';
@@ -64,11 +65,6 @@ const QUICK_REQUESTS_MAX = 4;
 /** The most requests in flight if each is full, or if the network latency is high. */
 const REQUESTS_MAX = 8;
 /**
- * With this many bytes in flight, the next request waits. This is half of what a node queues for a client before it
- * drops frames.
- */
-const BYTES_MAX: number = limits.clientQueueBytesMax / 2;
-/**
  * R2: the most unacknowledged requests while the client asks for receipts, each of which needs its own request. They
  * are sent in bursts, once at most half this number remain, so that they share log entries. Nodes remember
  * `REQUESTS_MAX` more requests per process, which leaves capacity for requests without receipts.
@@ -78,6 +74,7 @@ const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
 export class RequestPipeline {
   readonly #deps: ClientComponentDeps;
   readonly #sealer: ClientOptions['sealer'];
+  readonly #window: AdmissionWindow;
   readonly #waiting: CommandQueue;
   readonly #inFlight: InFlightRequests;
   readonly #session: ClientProcessSession;
@@ -101,11 +98,16 @@ export class RequestPipeline {
   ) {
     this.#deps = deps;
     this.#sealer = options.sealer;
-    this.#waiting = new CommandQueue(options);
-    this.#inFlight = new InFlightRequests(deps, leader);
+    this.#window = new AdmissionWindow(deps.clock);
+    this.#waiting = new CommandQueue(options, this.#window);
+    this.#inFlight = new InFlightRequests(deps, leader, this.#window);
     this.#session = new ClientProcessSession(deps, reads, leader);
     this.#replyModes = new ReplyModeSelector(deps, leader);
     this.receipts = new ReceiptCollector(deps);
+  }
+
+  get windowBytes(): number {
+    return this.#window.bytes;
   }
 
   get isBusy(): boolean {
@@ -169,7 +171,7 @@ export class RequestPipeline {
 
   received(reply: ClientReply): void {
     const { client, first, requestDigest } = reply.signed.statement;
-    const request = this.#inFlight.find(
+    const request = this.#inFlight.findAwaited(
       ({ digest, statement }) =>
         digest === requestDigest && statement.client === client && statement.first === first,
     );
@@ -180,7 +182,7 @@ export class RequestPipeline {
   /** Handles a result that a voter sends unasked: an early reply (C7), or a signature for a receipt (R2). */
   answered(link: ClientLink, answer: ReadReply): void {
     const early = this.#replyModes.readEarly(link, answer);
-    const request = this.#inFlight.find((each) =>
+    const request = this.#inFlight.findAwaited((each) =>
       early === null ? isReceiptQueryAnswer(answer, each) : each.digest === early.requestDigest,
     );
     if (request === null) return this.receipts.received(link, answer);
@@ -191,7 +193,7 @@ export class RequestPipeline {
 
   /** C10: handles a reply whose signature also covers the results of other requests. */
   shared(reply: SharedReply): void {
-    const request = this.#inFlight.find(({ digest }) => digest === reply.requestDigest);
+    const request = this.#inFlight.findAwaited(({ digest }) => digest === reply.requestDigest);
     if (request === null) return;
     const reported = { index: reply.signed.statement.index, results: reply.results };
     this.#count(request, toNormalizedReply(request, reported, reply, this.#deps.digest));
@@ -206,9 +208,10 @@ export class RequestPipeline {
       this.#inFlight.onReply(request, reply);
       return this.#endIfDiverged(request);
     }
+    const hasCallers = this.#inFlight.requests.has(request);
     if (agreed.answer?.kind === 'shared-reply') this.#replyModes.answered(agreed, request);
-    this.#inFlight.onAnswer(request, term);
-    this.#finish(request, agreed);
+    this.#inFlight.onAnswer(request, agreed.results, term);
+    if (hasCallers) this.#finish(request, agreed);
     this.#flushSoon();
   }
 
@@ -218,7 +221,7 @@ export class RequestPipeline {
     if (request.tally.size < length) return;
     const nodes = this.#disagreeing(request);
     if (nodes.length < length) return;
-    this.#inFlight.onAnswer(request);
+    this.#inFlight.onAnswer(request, []);
     rejectAll(request, ({ type }) =>
       resultsDivergedError(nodes, isReadCommand(type) ? 'not-applied' : 'applied'),
     );
@@ -242,7 +245,7 @@ export class RequestPipeline {
     const agreeing = [...request.refusals].filter(([, other]) => other === code);
     if (code === 'stopping' || !this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id)))
       return this.#inFlight.onRefusal(request, node);
-    this.#inFlight.requests.delete(request);
+    this.#inFlight.cancel(request);
     rejectAll(request, (command) =>
       permanentRefusalError(code, detail, this.#abandon(request, command)),
     );
@@ -287,6 +290,7 @@ export class RequestPipeline {
         clientClosedError(isReadCommand(type) ? 'not-applied' : 'unknown'),
       );
     this.#inFlight.requests.clear();
+    this.#window.forgetAbandoned();
     this.receipts.close();
   }
 
@@ -301,19 +305,21 @@ export class RequestPipeline {
       this.#flushSoon();
       return executed;
     }
-    const request = this.#inFlight.find(({ commands }) => commands.includes(command));
+    const request = this.#waiting.delete(command)
+      ? null
+      : this.#inFlight.find(({ commands }) => commands.includes(command));
     const asked = request === null ? [...this.#inFlight.requests] : [request];
     const error = this.#deps.links.explainNoAnswer(why, {
       outcome: request === null ? 'not-applied' : this.#abandon(request, command),
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
       disagreeing: request === null ? [] : this.#disagreeing(request),
       superseded: command.superseded ?? 0,
+      wasQueued: request === null && this.#window.hasAnsweredDuring(command.caller),
     });
-    this.#waiting.delete(command);
     if (request === null) return error;
     request.commands[request.commands.indexOf(command)] = null;
     if (request.commands.every((each) => each === null)) {
-      this.#inFlight.requests.delete(request);
+      this.#inFlight.abandon(request);
       this.#flushSoon();
     }
     return error;
@@ -351,14 +357,18 @@ export class RequestPipeline {
       return;
     }
     const areReceiptsDue = this.#session.unacknowledged(this.#oldest) <= RECEIPT_REQUESTS_MAX / 2;
-    while (this.#waiting.size > 0 && this.#mayLaunch(areReceiptsDue)) {
+    for (;;) {
+      const { next } = this.#waiting;
+      if (next === undefined || !this.#mayLaunch(next, areReceiptsDue)) return;
       const oldest = this.#oldest;
       const capacity = this.#session.capacity(oldest);
       if (capacity === 0) return;
-      if (this.#waiting.next?.wantsReceipt === true) this.#replyModes.wantReceipts();
+      if (next.wantsReceipt === true) this.#replyModes.wantReceipts();
+      const { bundleBytes } = this.#waiting;
       const commands = this.#waiting.take(Math.min(capacity, limits.commandsPerRequestMax));
+      if (commands.length === 0) return;
       const numbers = this.#session.takeNumbers(commands.length, oldest);
-      this.#inFlight.launch(commands, numbers, this.#replyModes.areReceipts);
+      this.#inFlight.launch(commands, numbers, this.#replyModes.areReceipts, bundleBytes);
     }
   }
 
@@ -366,14 +376,13 @@ export class RequestPipeline {
    * Whether the next request may be sent now. `areReceiptsDue` says whether a new burst of requests with receipts may
    * start (`RECEIPT_REQUESTS_MAX`).
    */
-  #mayLaunch(areReceiptsDue: boolean): boolean {
+  #mayLaunch(next: QueuedCommand, areReceiptsDue: boolean): boolean {
     const { requests } = this.#inFlight;
     const oldest = this.#oldest;
     // C2: the next request waits until it can acknowledge the sequence number of an abandoned write. That voids the
     // write if it was not executed, so a caller that reads afterwards gets a final answer.
     if (oldest !== undefined && oldest <= this.#abandoned) return false;
-    if (this.#inFlight.bytes > BYTES_MAX) return false;
-    if (this.#waiting.next?.wantsReceipt === true)
+    if (next.wantsReceipt === true)
       return areReceiptsDue && this.#session.unacknowledged(oldest) < RECEIPT_REQUESTS_MAX;
     let usual = 0;
     for (const { commands } of requests) if (commands[0]?.wantsReceipt !== true) usual++;

@@ -1,6 +1,7 @@
 /** Commands that wait to be sent in a request. */
 import { limits } from '../../base/limits.ts';
 import { decodeCommand } from '../../key-value/command.ts';
+import type { AdmissionWindow, WaitingCall } from '../admission.ts';
 import type { CommandType, DecodedReply, RetryMode } from '../answers.ts';
 import type { ClientOptions } from '../ports.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
@@ -9,10 +10,8 @@ import type { WaitingCaller } from '../deadlines.ts';
 import { requireSealedValues } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';
 
-export interface QueuedCommand {
-  readonly type: CommandType;
-  readonly bytes: Uint8Array;
-  readonly caller: Pick<WaitingCaller<DecodedReply>, 'resolve' | 'reject'>;
+export interface QueuedCommand extends WaitingCall {
+  readonly caller: WaitingCaller<DecodedReply>;
   /** R2: whether the command needs a request of its own, so that its receipt shows nothing else. */
   readonly wantsReceipt?: boolean;
   /** C2: how often new processes with the same key have voided a request with this command. */
@@ -37,8 +36,9 @@ const READING_TYPES: ReadonlySet<CommandType> = new Set<CommandType>([
 const READS_MAX = 64;
 
 export class CommandQueue<
-  C extends Pick<QueuedCommand, 'type' | 'bytes' | 'wantsReceipt'> = QueuedCommand,
+  C extends WaitingCall & Pick<QueuedCommand, 'wantsReceipt'> = QueuedCommand,
 > {
+  readonly #window: AdmissionWindow;
   readonly #commandsMax: number;
   readonly #bytesMax: number;
   #commands = new Set<C>();
@@ -48,8 +48,11 @@ export class CommandQueue<
   readonly #busy = new Set<C>();
   #busyPerRequestMax: number = limits.commandsPerRequestMax;
   #bytes = 0;
+  /** The error that the calls of an overload share. */
+  #full: { readonly size: number; readonly error: TangaroaError } | null = null;
 
-  constructor({ queueCommandsMax, queueBytesMax }: ClientOptions) {
+  constructor({ queueCommandsMax, queueBytesMax }: ClientOptions, window: AdmissionWindow) {
+    this.#window = window;
     this.#commandsMax = queueCommandsMax ?? COMMANDS_MAX;
     this.#bytesMax = queueBytesMax ?? BYTES_MAX;
   }
@@ -59,19 +62,34 @@ export class CommandQueue<
   }
 
   get fillsRequest(): boolean {
-    return this.size >= limits.commandsPerRequestMax || this.#bytes >= BUNDLE_BYTES_MAX;
+    return (
+      this.size >= limits.commandsPerRequestMax ||
+      this.#bytes >= BUNDLE_BYTES_MAX ||
+      this.#window.fillsBatch(this.size, this.#bytes)
+    );
   }
 
-  /** The first command of the next request. */
+  /** About as many bytes as the next request would have if the window did not limit it. */
+  get bundleBytes(): number {
+    return this.#bytes * Math.min(1, limits.commandsPerRequestMax / this.size);
+  }
+
+  /** The first command of the next request; undefined if the window admits none now (C14). */
   get next(): C | undefined {
-    const [next] = this.#source.commands;
+    const [next] = this.#window.admit(this.#inOrder());
     return next;
   }
 
-  /** Where the next request gets its commands, and how many it may take. */
-  get #source(): { readonly commands: ReadonlySet<C>; readonly countMax: number } {
-    if (this.#alone.size > 0) return { commands: this.#alone, countMax: 1 };
-    if (this.#busy.size > 0) return { commands: this.#busy, countMax: this.#busyPerRequestMax };
+  *#inOrder(): Generator<C, void, undefined> {
+    yield* this.#alone;
+    yield* this.#busy;
+    yield* this.#commands;
+  }
+
+  /** Where a request that begins with `first` gets its commands, and how many it may take. */
+  #sourceOf(first: C): { readonly commands: ReadonlySet<C>; readonly countMax: number } {
+    if (this.#alone.has(first)) return { commands: this.#alone, countMax: 1 };
+    if (this.#busy.has(first)) return { commands: this.#busy, countMax: this.#busyPerRequestMax };
     return { commands: this.#commands, countMax: Infinity };
   }
 
@@ -92,8 +110,10 @@ export class CommandQueue<
         'value-too-large',
         `a command has ${bytes} bytes, but the queue of this client holds at most ${this.#bytesMax} (queueBytesMax)`,
       );
-    if (this.size >= this.#commandsMax || this.#bytes + bytes > this.#bytesMax)
-      throw queueFullError(this.size);
+    const { size } = this;
+    if (size < this.#commandsMax && this.#bytes + bytes <= this.#bytesMax) return;
+    if (this.#full?.size !== size) this.#full = { size, error: queueFullError(size) };
+    throw this.#full.error;
   }
 
   add(command: C, retry?: RetryMode): void {
@@ -102,15 +122,24 @@ export class CommandQueue<
     this.#bytes += command.bytes.length;
   }
 
-  delete(command: C): void {
-    if (this.#commands.delete(command) || this.#alone.delete(command) || this.#busy.delete(command))
-      this.#bytes -= command.bytes.length;
+  /** Returns whether the command was waiting. */
+  delete(command: C): boolean {
+    const wasWaiting =
+      this.#commands.delete(command) || this.#alone.delete(command) || this.#busy.delete(command);
+    if (wasWaiting) this.#bytes -= command.bytes.length;
+    return wasWaiting;
   }
 
-  /** Takes the commands of the next request: at most `countMax`, of which at most `readsMax` may have large results. */
+  /**
+   * Takes the commands of the next request: at most `countMax`, of which at most `readsMax` may have large results.
+   * There are none if the window admits none.
+   */
   take(countMax: number, readsMax: number = READS_MAX): readonly C[] {
-    const source = this.#source;
-    const bundle = this.#bundle(source.commands, Math.min(countMax, source.countMax), readsMax);
+    const { next } = this;
+    if (next === undefined) return [];
+    const source = this.#sourceOf(next);
+    const admitted = this.#window.admit(source.commands);
+    const bundle = this.#bundle(admitted, Math.min(countMax, source.countMax), readsMax);
     for (const command of bundle) this.delete(command);
     // The set is copied, because V8's sets keep removed items until the next full garbage collection, which cost a
     // quarter of a write's time.
@@ -119,7 +148,7 @@ export class CommandQueue<
   }
 
   get all(): readonly C[] {
-    return [...this.#alone, ...this.#busy, ...this.#commands];
+    return [...this.#inOrder()];
   }
 
   takeAll(): readonly C[] {
@@ -128,7 +157,7 @@ export class CommandQueue<
     return all;
   }
 
-  #bundle(commands: ReadonlySet<C>, countMax: number, readsMax: number): C[] {
+  #bundle(commands: Iterable<C>, countMax: number, readsMax: number): C[] {
     const bundle: C[] = [];
     let bytes = 0;
     let reads = 0;

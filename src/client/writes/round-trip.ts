@@ -5,6 +5,8 @@ import type { NodeId } from '../../consensus/model/ids.ts';
 const FIRST_MS = 400;
 const MIN_MS = 250;
 const MAX_MS = 4_000;
+/** The timeout covers the client's own backlog with this margin, up to a bound, because the leader may cause it. */
+const BACKLOG = { factor: 1.5, maxMs: 1_500 } as const;
 
 export class RoundTripEstimator {
   /**
@@ -48,11 +50,12 @@ export class RoundTripEstimator {
     this.#backoffMs = Math.max(this.#backoffMs, 2 * timeoutMs);
   }
 
-  /** Milliseconds to wait for an answer, with jitter. */
-  timeoutMs(random: Random): number {
+  /** Milliseconds to wait for an answer, with jitter. `backlogMs` is the time that the client's outstanding bytes need. */
+  timeoutMs(random: Random, backlogMs: number): number {
     const expectedMs = this.smoothedMs + 4 * this.#deviationMs;
     const base = this.smoothedMs === 0 ? FIRST_MS : Math.max(MIN_MS, expectedMs);
-    const ms = Math.min(MAX_MS, Math.max(base, this.#backoffMs));
+    const leastMs = Math.min(BACKLOG.maxMs, BACKLOG.factor * backlogMs);
+    const ms = Math.min(MAX_MS, Math.max(base, this.#backoffMs, leastMs));
     return ms + random.below(Math.ceil(ms / 4) + 1);
   }
 }

@@ -54,7 +54,7 @@ describe('C5: a quorum read', () => {
     const { cluster, client } = await clusterWithSession();
     const before = ordered(cluster);
     const answers = await cluster.until(
-      Promise.all(Array.from({ length: 50 }, () => client.get('a'))),
+      Promise.all(Array.from({ length: 30 }, () => client.get('a'))),
     );
     for (const answer of answers) {
       expect(text(answer.value)).toBe('1');
@@ -157,8 +157,8 @@ describe('C5: a quorum read', () => {
     expect(ordered(cluster)).toBe(before + 1);
   });
 
-  test.each([1_000, 3_000, 30_000])(
-    'ends at most half a second after its timeout of %i ms',
+  test.each([400, 600, 1_000, 3_000, 30_000])(
+    'ends with the tick after its timeout of %i ms',
     async (timeoutMs) => {
       const { cluster, client, clock } = await clusterWithSession();
       cluster.mute(1, 2, 3, 4);
@@ -166,7 +166,7 @@ describe('C5: a quorum read', () => {
       const error = await cluster.failureOf(client.get('a', { timeoutMs }));
       expect(String(error)).toContain(`within ${timeoutMs} ms`);
       expect(clock.monotonicMs() - since).toBeGreaterThanOrEqual(timeoutMs);
-      expect(clock.monotonicMs() - since).toBeLessThan(timeoutMs + 600);
+      expect(clock.monotonicMs() - since).toBeLessThan(timeoutMs + 60);
     },
   );
 

@@ -251,7 +251,8 @@ describe('C2: window and batches', () => {
       'large commands share a request only as far as it goes',
       (client, i) => client.put(`k${i}`, new Uint8Array(500_000)),
       7,
-      [2, 2, 2, 1],
+      // C14: the first window admits only one.
+      [1, 2, 2, 2],
     ],
   ])('C2: %s', async (_, send, count, bundles) => {
     const { cluster, client } = await clusterWithSession();
@@ -334,9 +335,12 @@ describe('C2: window and batches', () => {
       cluster.orderMs = 200;
       const client = cluster.client();
       await cluster.until(client.put('first', '1', { receipt }));
+      const value = new Uint8Array(500_000);
+      // C14: the window grows to its bound.
+      const growing = Array.from({ length: 40 }, (_, i) => client.put(`k${i}`, value, { receipt }));
+      await cluster.until(Promise.all(growing));
       const before = cluster.leader.requests.length;
       cluster.leader.stalls = true;
-      const value = new Uint8Array(500_000);
       for (let i = 0; i < 30; i++) client.put(`k${i}`, value, { receipt }).catch(() => undefined);
       await cluster.clock.advance(200);
       const sent = cluster.leader.requests.slice(before);

@@ -1,0 +1,237 @@
+/**
+ * C14: decides which waiting calls a client sends. Like TCP's congestion window, the _window_ bounds the bytes that are
+ * outstanding. It follows Little's law: it is the number of bytes that get answered within the target latency. The other
+ * calls wait in the client, where giving up costs the cluster nothing.
+ *
+ * Only accepted answers and the clock change the window, so a node gains nothing by trickling bytes.
+ */
+import { limits } from '../base/limits.ts';
+import { isReadCommand, type CommandType } from './answers.ts';
+import type { WaitingCaller } from './deadlines.ts';
+import type { ClientClock } from './ports.ts';
+
+/**
+ * The window shrinks below this only if calls miss their deadlines. Otherwise the many clients of a busy cluster would
+ * stop batching small calls, and make it busier.
+ */
+const SMALL_WINDOW_BYTES = 8_192;
+const FIRST_WINDOW_BYTES = 65_536;
+/** Half of what a node queues for a client before it drops frames (L2). */
+const WINDOW_BYTES_MAX: number = limits.clientQueueBytesMax / 2;
+/** A read counts for at least this, because its answer may be much larger than the last ones. */
+const READ_BYTES_MIN = 1_024;
+/**
+ * The target latency is the base latency times this factor, plus `QUEUEING_MS`. That is less than the shortest timeout
+ * of a repeat (C4), and the factor lets the window grow quickly over a long distance.
+ */
+const BASE_FACTOR = 1.5;
+const QUEUEING_MS = 150;
+/** Clients that share a link take each other's queues for distance. The bound keeps their targets from rising forever. */
+const TARGET_MS_MAX = 3_000;
+/** A waiting call is sent only while this many usual latencies remain until its deadline. */
+const LATENCIES_NEEDED = 3;
+/** A call that has waited less than this share of its timeout is sent however slow the cluster is. */
+const FRESH_SHARE = 0.1;
+/** The longest time for which a batch counts after its last caller has left. */
+const ABANDONED_MS_MAX = 4_000;
+
+export interface WaitingCall {
+  readonly type: CommandType;
+  readonly bytes: Uint8Array;
+  readonly caller: Pick<WaitingCaller<never>, 'timeoutMs' | 'deadlineMs'>;
+}
+
+/** Calls that were sent together. They occupy the window until they are answered, cancelled or presumed lost. */
+export interface OutstandingBatch {
+  readonly sentBytes: number;
+  /** The sent bytes and the expected results. */
+  readonly bytes: number;
+  readonly resultBytesMin: number;
+  /** The longest timeout and the latest deadline of the calls. */
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  readonly sentMs: number;
+  readonly answeredBytesBefore: number;
+  readonly wasWindowSmall: boolean;
+}
+
+interface AbandonedBatch {
+  readonly untilMs: number;
+  readonly onLost: () => void;
+}
+
+export class AdmissionWindow {
+  readonly #clock: Pick<ClientClock, 'monotonicMs'>;
+  readonly #outstanding = new Set<OutstandingBatch>();
+  readonly #abandoned = new Map<OutstandingBatch, AbandonedBatch>();
+  #windowBytes = FIRST_WINDOW_BYTES;
+  #outstandingBytes = 0;
+  /** The running total, from which each answer derives the throughput since its batch was sent. */
+  #answeredBytes = 0;
+  #answeredMs = -Infinity;
+  #shrunkMs = -Infinity;
+  /** The latency without this client's queue; null before the first answer. */
+  #baseMs: number | null = null;
+  /** Moving averages of the latency, and of the size of a call's result. */
+  #latencyMs = 0;
+  #resultBytes = 0;
+
+  constructor(clock: Pick<ClientClock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** The number of outstanding batches. */
+  get size(): number {
+    return this.#outstanding.size;
+  }
+
+  get bytes(): number {
+    return this.#windowBytes;
+  }
+
+  get hasRoom(): boolean {
+    return this.#outstandingBytes < this.#windowBytes;
+  }
+
+  /** Two batches fill the window, so that one is transferred while the nodes work on the other. */
+  get #batchBytes(): number {
+    return Math.max(this.#smallBytes, this.#windowBytes / 2);
+  }
+
+  get #smallBytes(): number {
+    return Math.min(SMALL_WINDOW_BYTES, this.#windowBytes);
+  }
+
+  get #targetMs(): number {
+    return Math.min(TARGET_MS_MAX, BASE_FACTOR * (this.#baseMs ?? 0) + QUEUEING_MS);
+  }
+
+  /** The time that the outstanding bytes need, judging by the window. */
+  get backlogMs(): number {
+    return (this.#targetMs * this.#outstandingBytes) / this.#windowBytes;
+  }
+
+  /** Whether so many calls of so many bytes make a full batch. */
+  fillsBatch(calls: number, bytes: number): boolean {
+    return bytes + calls * this.#resultBytes >= this.#batchBytes;
+  }
+
+  /** Whether answers have arrived while a caller waited. If not, the cluster has stalled, whatever the load. */
+  hasAnsweredDuring({ deadlineMs, timeoutMs }: WaitingCall['caller']): boolean {
+    return this.#answeredMs > deadlineMs - timeoutMs;
+  }
+
+  /**
+   * Yields the calls of the next batch, oldest first. It skips calls that have too little time left. If that leaves
+   * none and nothing is outstanding, it yields the newest call, whose answer corrects an outdated latency.
+   */
+  *admit<C extends WaitingCall>(waiting: Iterable<C>): Generator<C, void, undefined> {
+    if (!this.hasRoom) return;
+    const nowMs = this.#clock.monotonicMs();
+    const neededMs = LATENCIES_NEEDED * Math.min(this.#latencyMs, this.#targetMs);
+    let bytes = 0;
+    let skipped: C | undefined;
+    for (const call of waiting) {
+      const { deadlineMs, timeoutMs } = call.caller;
+      if (deadlineMs - nowMs < Math.min(neededMs, (1 - FRESH_SHARE) * timeoutMs)) {
+        if (deadlineMs > nowMs) skipped = call;
+        continue;
+      }
+      yield call;
+      bytes += call.bytes.length + Math.max(resultBytesMin(call), this.#resultBytes);
+      if (bytes >= this.#batchBytes) return;
+    }
+    if (bytes === 0 && this.size === 0 && skipped !== undefined) yield skipped;
+  }
+
+  onSend(calls: readonly WaitingCall[]): OutstandingBatch {
+    let [sentBytes, leastBytes, timeoutMs, deadlineMs] = [0, 0, 0, 0];
+    for (const call of calls) {
+      sentBytes += call.bytes.length;
+      leastBytes += resultBytesMin(call);
+      timeoutMs = Math.max(timeoutMs, call.caller.timeoutMs);
+      deadlineMs = Math.max(deadlineMs, call.caller.deadlineMs);
+    }
+    const bytes = sentBytes + Math.max(leastBytes, Math.ceil(calls.length * this.#resultBytes));
+    this.#outstandingBytes += bytes;
+    const batch: OutstandingBatch = {
+      sentBytes,
+      bytes,
+      resultBytesMin: leastBytes,
+      timeoutMs,
+      deadlineMs,
+      sentMs: this.#clock.monotonicMs(),
+      answeredBytesBefore: this.#answeredBytes,
+      wasWindowSmall: this.#windowBytes <= SMALL_WINDOW_BYTES,
+    };
+    this.#outstanding.add(batch);
+    return batch;
+  }
+
+  onAnswer(batch: OutstandingBatch, results: readonly Uint8Array[]): void {
+    if (!this.cancel(batch)) return;
+    const resultBytes = results.reduce((sum, { length }) => sum + length, 0);
+    const nowMs = this.#clock.monotonicMs();
+    const tookMs = Math.max(1, nowMs - batch.sentMs);
+    if (results.length > 0)
+      this.#resultBytes += (resultBytes / results.length - this.#resultBytes) / 2;
+    this.#answeredBytes += batch.sentBytes + Math.max(batch.resultBytesMin, resultBytes);
+    this.#answeredMs = nowMs;
+    this.#latencyMs += (tookMs - this.#latencyMs) / (this.#baseMs === null ? 1 : 4);
+    const answeredBytes = this.#answeredBytes - batch.answeredBytesBefore;
+    // Routes, leaders and disks change, so the base latency rises if this client's own load cannot explain the delay.
+    const isUnqueued = batch.wasWindowSmall || answeredBytes <= SMALL_WINDOW_BYTES;
+    this.#baseMs = isUnqueued ? tookMs : Math.min(this.#baseMs ?? Infinity, tookMs);
+    const ratio = Math.min(this.#targetMs, batch.timeoutMs / 2) / tookMs;
+    if (ratio < 1) return this.#shrink(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
+    const bytes = Math.max(this.#windowBytes, ratio * answeredBytes);
+    this.#windowBytes = Math.min(WINDOW_BYTES_MAX, bytes);
+  }
+
+  /** Frees the room of a batch that will get no answer. Returns whether it was outstanding. */
+  cancel(batch: OutstandingBatch): boolean {
+    if (!this.#outstanding.delete(batch)) return false;
+    this.#abandoned.delete(batch);
+    this.#outstandingBytes -= batch.bytes;
+    return true;
+  }
+
+  /**
+   * Called when the last caller of a batch has left. The nodes and the network still work on it, so it keeps its room
+   * until its answer. After as long again as it has taken, it counts as lost, and the window calls `onLost`.
+   */
+  abandon(batch: OutstandingBatch, onLost: () => void): void {
+    if (!this.#outstanding.has(batch)) return onLost();
+    const nowMs = this.#clock.monotonicMs();
+    const holdMs = Math.max(nowMs - batch.sentMs, LATENCIES_NEEDED * this.#targetMs);
+    this.#abandoned.set(batch, { untilMs: nowMs + Math.min(holdMs, ABANDONED_MS_MAX), onLost });
+  }
+
+  /** Gives up all abandoned batches, because a lost connection or a new epoch may have ended the work on them. */
+  forgetAbandoned(): void {
+    for (const [batch, { onLost }] of this.#abandoned) {
+      this.cancel(batch);
+      onLost();
+    }
+  }
+
+  tick(nowMs: number): void {
+    for (const [batch, { untilMs, onLost }] of this.#abandoned) {
+      if (nowMs < untilMs) continue;
+      this.cancel(batch);
+      this.#shrink(batch, 0);
+      onLost();
+    }
+  }
+
+  /** Shrinks once for each round trip, because batches that were sent earlier show only the old window. */
+  #shrink(batch: OutstandingBatch, bytes: number): void {
+    if (batch.sentMs < this.#shrunkMs) return;
+    this.#shrunkMs = this.#clock.monotonicMs();
+    this.#windowBytes = Math.max(this.#shrunkMs > batch.deadlineMs ? 1 : this.#smallBytes, bytes);
+  }
+}
+
+function resultBytesMin({ type }: WaitingCall): number {
+  return isReadCommand(type) ? READ_BYTES_MIN : 0;
+}

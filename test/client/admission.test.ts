@@ -1,0 +1,219 @@
+/** C14: what a program sees of the window, and what faulty nodes can do to it. `test/sim/overload` has the loads. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { AdmissionWindow, type WaitingCall } from '../../src/client/admission.ts';
+import type { TangaroaError } from '../../src/client/errors.ts';
+import { clusterWithSession, type FakeCluster } from './fake-cluster.ts';
+
+const LARGE = new Uint8Array(100_000);
+const LOCAL = { consistency: 'local' } as const;
+
+function windowAt() {
+  const time = { nowMs: 0 };
+  const window = new AdmissionWindow({ monotonicMs: () => time.nowMs });
+  const call = (bytes: number, waitedMs = 0, timeoutMs = 3_000): WaitingCall => ({
+    type: 'put',
+    bytes: new Uint8Array(bytes),
+    caller: { timeoutMs, deadlineMs: time.nowMs + timeoutMs - waitedMs },
+  });
+  /** Fills the window with calls of 1,000 bytes, and has them answered. Returns their number. */
+  const roundTrip = (tookMs: number): number => {
+    const one = call(1_000, 0, 30_000);
+    const batches = [];
+    while (window.hasRoom) batches.push(window.onSend([one]));
+    time.nowMs += tookMs;
+    for (const batch of batches.reverse()) window.onAnswer(batch, []);
+    return batches.length;
+  };
+  return { time, window, call, roundTrip };
+}
+
+/** Makes a node's links receive bytes without end, which never complete a frame. */
+function trickle(cluster: FakeCluster, ...numbers: readonly number[]): void {
+  for (const number of numbers)
+    cluster.node(number).traffic = () => ({
+      bufferedBytes: 0,
+      receivedBytes: 100 * cluster.clock.monotonicMs(),
+    });
+}
+
+describe('C14: the window', () => {
+  test('skips calls with too little time left, and tries the newest if it is idle', () => {
+    const { time, window, call } = windowAt();
+    const first = window.onSend([call(10)]);
+    time.nowMs += 200;
+    window.onAnswer(first, []);
+    const [older, newer, timely] = [call(10, 2_900), call(11, 2_500), call(12, 2_300)];
+    expect([...window.admit([older, newer, timely])]).toEqual([timely]);
+    expect([...window.admit([older, newer])]).toEqual([newer]);
+    window.onSend([timely]);
+    expect([...window.admit([older, newer])]).toEqual([]);
+    const impatient = call(10, 0, 100);
+    expect([...window.admit([impatient])]).toEqual([impatient]);
+  });
+
+  test('admits a call of any size when idle, whatever the latencies were', () => {
+    const latencies = fc.array(fc.integer({ min: 0, max: 60_000 }), { maxLength: 6 });
+    fc.assert(
+      fc.property(latencies, fc.integer({ min: 1, max: 1_000_000 }), (tookMs, bytes) => {
+        const { window, call, roundTrip } = windowAt();
+        for (const ms of tookMs) roundTrip(ms);
+        expect([...window.admit([call(bytes, 2_999)])]).toHaveLength(1);
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  test('keeps the room of an abandoned batch for a bounded time', () => {
+    const { time, window, call } = windowAt();
+    let isLost = false;
+    const batch = window.onSend([call(100_000, 0, 30_000)]);
+    time.nowMs = 30_000;
+    window.abandon(batch, () => (isLost = true));
+    window.tick((time.nowMs = 33_999));
+    expect([window.hasRoom, isLost]).toEqual([false, false]);
+    window.tick((time.nowMs = 34_000));
+    expect([window.hasRoom, isLost]).toEqual([true, true]);
+  });
+
+  test('shrinks below 8 KiB only for commands that take so long that they miss their deadlines', () => {
+    const callsAfter = (tookMs: (calls: number) => number): number => {
+      const { time, window, call } = windowAt();
+      let calls: readonly WaitingCall[] = [];
+      for (let round = 0; round < 6; round++) {
+        calls = [...window.admit(Array.from({ length: 1_000 }, () => call(32)))];
+        const batch = window.onSend(calls);
+        time.nowMs += tookMs(calls.length);
+        window.onAnswer(batch, []);
+      }
+      return calls.length;
+    };
+    expect(callsAfter(() => 2_000)).toBe(256);
+    expect(callsAfter((calls) => 100 * calls)).toBe(15);
+  });
+
+  test('is large again two round trips after a stall', () => {
+    const { roundTrip } = windowAt();
+    roundTrip(10);
+    expect(roundTrip(20_000)).toBeGreaterThan(500);
+    expect(roundTrip(10)).toBeLessThan(10);
+    roundTrip(10);
+    expect(roundTrip(10)).toBeGreaterThan(500);
+  });
+});
+
+describe('C14: a client', () => {
+  test.each([
+    ['put', 'timeout'],
+    ['get', 'timeout'],
+    ['local get', 'timeout'],
+    ['get at a named node', 'unreachable'],
+  ])('says that a %s was never sent because calls came too fast', async (kind, code) => {
+    const { cluster, client } = await clusterWithSession();
+    await cluster.until(client.put('large', LARGE));
+    cluster.plan = (frame) => [1 + frame.length / 500];
+    const timeoutMs = 1_000;
+    const call = (): Promise<unknown> => {
+      if (kind === 'put') return client.put('large', LARGE, { timeoutMs });
+      if (kind === 'get') return client.get('large', { timeoutMs });
+      return client.get('large', {
+        timeoutMs,
+        ...LOCAL,
+        node: kind === 'local get' ? undefined : 'n1',
+      });
+    };
+    await cluster.until(call());
+    const ordered = cluster.machine.bundles.length;
+    const ends = await cluster.until(Promise.allSettled(Array.from({ length: 400 }, call)));
+    const errors = ends.flatMap((end) =>
+      end.status === 'rejected' ? [end.reason as TangaroaError] : [],
+    );
+    const unsent = errors.filter(({ message }) =>
+      message.includes('came faster than they were answered'),
+    );
+    expect(ends[0]?.status).toBe('fulfilled');
+    expect(unsent.length).toBeGreaterThan(0.9 * errors.length);
+    for (const error of unsent)
+      expect(error).toMatchObject({ code, outcome: 'not-applied', retryable: true });
+    if (kind !== 'put') expect(cluster.machine.bundles).toHaveLength(ordered);
+  });
+
+  test('blames a stalled cluster, not the program, for calls that waited', async () => {
+    const { cluster, client } = await clusterWithSession();
+    await cluster.clock.advance(10);
+    cluster.leader.stalls = true;
+    const puts = [1, 2].map(() =>
+      client.put('k', LARGE, { timeoutMs: 1_000 }).catch((error: unknown) => error),
+    );
+    const [sent, waiting] = await cluster.until(Promise.all(puts));
+    expect(sent).toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    expect(waiting).toMatchObject({ code: 'timeout', outcome: 'not-applied' });
+    expect(String(waiting)).toContain('too few nodes answered');
+  });
+
+  test('sends nothing behind an abandoned request until that is answered', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    cluster.leader.stalls = true;
+    await cluster.failureOf(client.put('k', LARGE, { timeoutMs: 1_000 }));
+    cluster.forgetRequests();
+    const next = client.put('k', 'small');
+    await clock.advance(300);
+    expect(cluster.asked).toEqual([0, 0, 0, 0]);
+    cluster.leader.stalls = false;
+    cluster.goOn();
+    await cluster.until(next, 50);
+  });
+
+  test('reads while writes fill their window, and while many watches wait', async () => {
+    const { cluster, client } = await clusterWithSession();
+    const watches = Array.from({ length: 100 }, (_, i) => client.watch(`w${i}`));
+    await cluster.until(Promise.all(watches.map((watch) => watch.next())));
+    for (const watch of watches) watch.next().catch(() => undefined);
+    cluster.leader.stalls = true;
+    for (let i = 0; i < 10; i++) client.put('k', LARGE).catch(() => undefined);
+    await cluster.until(Promise.all([client.get('a'), client.get('a', LOCAL)]), 50);
+    await client.close();
+  });
+
+  test('C4: repeats a large request within two seconds, although the leader trickles bytes', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    trickle(cluster, 1);
+    cluster.mute(1);
+    cluster.leader.stalls = true;
+    client.put('k', new Uint8Array(1_000_000)).catch(() => undefined);
+    await clock.advance(2_000);
+    expect(Math.min(...cluster.asked.slice(1))).toBeGreaterThan(0);
+    await client.close();
+  });
+});
+
+describe('C5: while bytes of large frames arrive', () => {
+  test('a local read is not repeated during the first half of its time, and then it is', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    const node = cluster.node(2);
+    await clock.advance(100);
+    trickle(cluster, 2);
+    cluster.plan = () => [1];
+    cluster.mute(2);
+    const before = node.reads.length;
+    client.get('a', { ...LOCAL, node: 'n2', timeoutMs: 10_000 }).catch(() => undefined);
+    await clock.advance(4_900);
+    expect(node.reads.length - before).toBe(1);
+    await clock.advance(200);
+    expect(node.reads.length - before).toBe(2);
+    await client.close();
+  });
+
+  test.each([
+    [[1], 'goes through the log'],
+    [[1, 2], 'keeps waiting'],
+  ])('from the voters %j, an unanswered poll %s', async (numbers, what) => {
+    const { cluster, client, clock } = await clusterWithSession();
+    trickle(cluster, ...numbers);
+    cluster.mute(1, 2, 3, 4);
+    client.get('a').catch(() => undefined);
+    await clock.advance(5_000);
+    expect(Math.max(...cluster.asked) === 0).toBe(what === 'keeps waiting');
+    await client.close();
+  });
+});
