@@ -1,4 +1,4 @@
-/** A simulated cluster with real clients in a closed loop, in which a test decides how long each frame takes. */
+/** A simulated cluster with real clients, in which a test decides how long each frame takes. */
 import { Random } from '../../src/base/random.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { tickIntervalMs } from '../../src/consensus/model/configuration.ts';
@@ -62,13 +62,19 @@ export class TimedCluster implements LatencyModel {
     this.world.network.shaper = this;
   }
 
-  /** Starts the nodes, and then the clients. Each has one put of `valueBytes` in flight. */
-  async start(valueBytes = 5, settledMs = SETTLED_MS): Promise<this> {
+  /** Starts the nodes, and returns their idle clients. */
+  async open(settledMs = SETTLED_MS): Promise<readonly TangaroaClient[]> {
     const { world } = this;
     for (const node of world.nodes) node.start();
     this.#ping();
     this.#libraries = this.clientIds.map((id) => openClientInSimulator(id as never, world));
     await this.run(settledMs);
+    return this.#libraries;
+  }
+
+  /** Starts the nodes, and then the clients. Each has one put of `valueBytes` in flight. */
+  async start(valueBytes = 5, settledMs = SETTLED_MS): Promise<this> {
+    await this.open(settledMs);
     const value = 'x'.repeat(valueBytes);
     for (const [client, library] of this.#libraries.entries())
       void (async () => {
@@ -107,6 +113,7 @@ export class TimedCluster implements LatencyModel {
   }
 
   get states(): readonly TangaroaState[] {
+    if (this.world.plan.protocol === 'raft') return [];
     return this.world.honestNodes.flatMap(({ core }) =>
       core ? [core.core.state as TangaroaState] : [],
     );

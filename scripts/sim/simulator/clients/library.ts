@@ -47,8 +47,9 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
   const carry = (link: DirectedLink, frame: Uint8Array, deliver: DeliverFrame): void =>
     soon(() => world.tamperer.pass(link, frame, deliver));
   const send = (to: NodeId, frame: Uint8Array): void => {
-    const sent = decodeClientMessage(frame, context);
-    if (sent.ok && sent.value.kind === 'read') world.checkers.countedReads.asked(sent.value);
+    const sent = world.isChecked ? decodeClientMessage(frame, context) : null;
+    if (sent?.ok === true && sent.value.kind === 'read')
+      world.checkers.countedReads.asked(sent.value);
     world.clients.send(id, to, frame);
   };
   const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
@@ -111,8 +112,10 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
       randomBytes,
       digest: context.digest,
       ed25519,
-      onCounted: (counted) =>
-        world.checkers.guard(() => world.checkers.countedReads.served(counted, world)),
+      onCounted: (counted) => {
+        if (world.isChecked)
+          world.checkers.guard(() => world.checkers.countedReads.served(counted, world));
+      },
     },
   );
 }

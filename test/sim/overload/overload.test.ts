@@ -1,0 +1,121 @@
+/** C14: a cluster under more calls than it can answer keeps serving, and recovers at once. */
+import { describe, expect, test } from 'vitest';
+import {
+  get,
+  LoadedCluster,
+  localGet,
+  mix,
+  put,
+  scan,
+  TIMEOUT_MS,
+  type Call,
+  type Setting,
+} from './open-loop.ts';
+
+/** 8 Mbit/s carry 100 values a second, and a get has the answers of four voters. */
+const NARROW: Setting = { valueBytes: 10_000, bytesPerMs: 1_000 };
+const BUSY: Setting = { valueBytes: 200, work: { frameMs: 2, byteMs: 0.016 } };
+const TICK_MS = 25;
+
+/** A setting, its call, the calls in flight that fill it, and the capacity that this closed loop must reach. */
+type Load = readonly [name: string, Setting, Call, inFlight: number, perSecond: number];
+
+async function expectToServeThroughPeak(...[, setting, call, inFlight, perSecond]: Load) {
+  const report = await (await LoadedCluster.start(setting)).peak(call, inFlight);
+  expect(report.capacity).toBeGreaterThan(perSecond);
+  expect(report.share).toBeGreaterThan(0.8);
+  expect(report.bytes).toBeLessThan(1.2);
+  expect(report.frames).toBeLessThan(2);
+  expect(report.recoveryMs).toBeLessThan(TIMEOUT_MS);
+  expect(report.unknown).toBeLessThan(0.05);
+  expect(report.longestMs).toBeLessThanOrEqual(TIMEOUT_MS + 2 * TICK_MS);
+  expect(report.elections).toBe(0);
+}
+
+describe('C14: at twice the capacity, most of the capacity serves calls that succeed', () => {
+  test.each<Load>([
+    ['gets over a narrow link', NARROW, get, 4, 22],
+    ['puts over a narrow link', { ...NARROW, bytesPerMs: 500 }, put(10_000), 16, 45],
+  ])('%s', expectToServeThroughPeak);
+
+  test.each<Load>([
+    ['large puts', { ...NARROW, valueBytes: 300_000 }, put(300_000), 1, 3],
+    ['large gets', { ...NARROW, valueBytes: 100_000 }, get, 1, 2],
+    ['scans', NARROW, scan, 2, 4],
+    ['local reads', NARROW, localGet, 8, 90],
+    ['gets and puts', NARROW, mix(get, put(10_000)), 8, 44],
+    ['gets of plain Raft', { ...NARROW, protocol: 'raft' }, get, 8, 90],
+    ['puts over a long link', { ...NARROW, distanceMs: 100 }, put(10_000), 40, 90],
+    ['16 clients on one link', { ...NARROW, clients: 16 }, get, 4, 22],
+    ['32 clients on one link', { ...NARROW, clients: 32 }, get, 4, 22],
+    ['small puts at busy nodes', BUSY, put(200), 64, 100],
+    ['small gets at busy nodes', BUSY, get, 64, 200],
+    ['16 clients that get at busy nodes', { ...BUSY, clients: 16 }, get, 64, 70],
+    ['16 clients that put at busy nodes', { ...BUSY, clients: 16 }, put(200), 64, 20],
+  ])('%s', { tags: 'long' }, expectToServeThroughPeak);
+});
+
+test(
+  'the report shows a collapse: one call of each client takes longer than the timeout',
+  { tags: 'long' },
+  async () => {
+    const cluster = await LoadedCluster.start({ ...NARROW, bytesPerMs: 200, clients: 48 });
+    expect((await cluster.peak(get, 2, 24_000)).share).toBeLessThan(0.2);
+  },
+);
+
+describe('C14: a burst succeeds', { tags: 'long' }, () => {
+  const failuresOf = async (cluster: LoadedCluster, call: Call, count: number) => {
+    const burst = Array.from({ length: count }, () => cluster.begin(call, 30_000));
+    await cluster.until(Promise.all(burst));
+    return cluster.ended.flatMap(({ error }) => error?.message ?? []);
+  };
+
+  test('1,000 gets after a small one, which stay out of the log', async () => {
+    const cluster = await LoadedCluster.start({ ...NARROW, bytesPerMs: 2_500 });
+    await cluster.until(cluster.client.get('ready'));
+    const { entries } = cluster;
+    expect(await failuresOf(cluster, get, 1_000)).toEqual([]);
+    expect(cluster.entries).toBe(entries);
+  });
+
+  test('1,000 gets of a process that has not written yet, and so orders them in the log (C6)', async () => {
+    const cluster = await LoadedCluster.start({ ...NARROW, bytesPerMs: 2_500, clients: 2 }, 1);
+    cluster.clients = cluster.clients.slice(1);
+    expect(await failuresOf(cluster, get, 1_000)).toEqual([]);
+  });
+
+  test('30,000 small puts over a long link', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1, distanceMs: 100 });
+    expect(await failuresOf(cluster, put(10), 30_000)).toEqual([]);
+  });
+
+  test('the largest values over a slow link', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1, bytesPerMs: 1_000 });
+    expect(await failuresOf(cluster, put(1_048_576), 5)).toEqual([]);
+    expect(await failuresOf(cluster, get, 5)).toEqual([]);
+  });
+});
+
+test('C14: calls that wait through an election succeed', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1_000, bytesPerMs: 2_000 });
+  const { timed } = cluster;
+  await cluster.offer(put(1_000), 200, 500);
+  timed.kill(timed.leader as never);
+  await cluster.offer(put(1_000), 200, 3_000);
+  await timed.run(TIMEOUT_MS);
+  expect(timed.elections).toBe(1);
+  expect(cluster.ended.filter(({ error }) => error === null)).toHaveLength(700);
+});
+
+test(
+  'C14: the throughput returns after the route has become longer',
+  { tags: 'long' },
+  async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 10_000 });
+    await cluster.closedLoop(get, 64, 100);
+    cluster.limit({ distanceMs: 150 });
+    const { perSecond } = await cluster.closedLoop(get, 64, 5_000);
+    expect(perSecond).toBeGreaterThan((0.9 * 64) / 0.3);
+  },
+);
