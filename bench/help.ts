@@ -20,7 +20,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       ],
       before: ['DIR', 'a built clone of Tangaroa, which the subject before runs'],
       'in-flight': ['LIST', 'operations in flight, closed loop'],
-      rates: ['LIST', 'operations due each second, open loop'],
+      rates: ['LIST', 'operations due each second, open loop; each has 3 s to succeed'],
       clients: [
         'N',
         'clients, each with its own connections and, where possible, its own key (default: one for each 256 in flight)',

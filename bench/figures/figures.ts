@@ -83,9 +83,9 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
   {
     key: 'perSecond',
     title: 'ops/s',
-    meaning: 'operations acknowledged per second',
+    meaning: 'operations acknowledged per second; in an open loop, within their timeout',
     better: 'higher',
-    of: ({ operations, perSecond }) => (operations === 0 ? null : perSecond),
+    of: ({ operations, perSecond, open }) => (operations === 0 && open === null ? null : perSecond),
   },
   ...PERCENTILES.map(([key, percent]) => ({
     key: `${key}Ms`,

@@ -1,6 +1,8 @@
 /**
  * An open loop: operations become due at a fixed rate, whether or not earlier ones were answered. Latency counts from
  * then on, so a system that stalls is charged for every operation that had to wait (no coordinated omission).
+ * An operation succeeds only if it is answered within its timeout, so beyond the capacity the loop shows the useful
+ * throughput.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DriverClient } from '../contract.ts';
@@ -9,8 +11,10 @@ import type { WindowMeasurement } from './measurement.ts';
 import type { OperationSource } from './sources.ts';
 import type { MeasurementWindow } from './window.ts';
 
+/** About as long as a web server waits for its store. */
+export const OPEN_LOOP_TIMEOUT_MS = 3_000;
 /** The most operations in memory. Further ones are sent later, but their latency counts from when they were due. */
-const OUTSTANDING_MAX = 16_384;
+const OUTSTANDING_MAX = 65_536;
 /** How often the generator wakes up. The report includes its own lateness. */
 const WAKE_MS = 1;
 /** How long to wait for answers after the end. */
@@ -20,6 +24,7 @@ interface OpenLoad {
   perSecond: number;
   clients: readonly DriverClient[];
   source: OperationSource;
+  timeoutMs?: number;
 }
 
 /** When operation number `at` is due, in ms since the start. The first operation has number 0. */
@@ -38,7 +43,7 @@ export function countOperationsDue(perSecond: number, elapsedMs: number): number
 
 /** Runs until the window is over and its operations are answered, or `DRAIN_MS` after. */
 export async function runOpenLoop(
-  { perSecond, clients, source }: OpenLoad,
+  { perSecond, clients, source, timeoutMs = OPEN_LOOP_TIMEOUT_MS }: OpenLoad,
   window: MeasurementWindow,
 ): Promise<WindowMeasurement['open']> {
   const startMs = performance.now();
@@ -49,6 +54,8 @@ export async function runOpenLoop(
   let inTime = 0;
 
   const answered = (dueMs: number) => {
+    if (performance.now() - dueMs > timeoutMs)
+      return window.failed(`answered later than ${timeoutMs} ms after it was due`);
     window.acknowledged();
     if (window.isOpen && isWithin(dueMs, window)) inTime++;
   };

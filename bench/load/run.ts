@@ -5,7 +5,7 @@ import { closedLoopWorkload } from '../workloads.ts';
 import { runClosedLoop } from './closed.ts';
 import { readDataFile } from './data-file.ts';
 import type { WindowMeasurement } from './measurement.ts';
-import { runOpenLoop } from './open.ts';
+import { OPEN_LOOP_TIMEOUT_MS, runOpenLoop } from './open.ts';
 import {
   makeOperationSource,
   writeEveryKey,
@@ -85,15 +85,17 @@ export async function warmUpRow(driver: LoadDriver, task: RowTask): Promise<bool
 }
 
 /**
- * Begins and ends the window at an acknowledgement. Operations are acknowledged in batches, and a short window with
+ * Begins and ends the window of a closed loop at an acknowledgement. Operations are acknowledged in batches, and a short window with
  * fixed ends would count one batch more or less by chance.
  */
 async function timeWindow({ workload, seconds }: RowTask, window: MeasurementWindow) {
   const wait = async (ms: number) => {
     await sleep(ms);
-    if (workload.loop.type !== 'rest') await window.nextAcknowledgement(EXTENSION_MS_MAX);
+    if (workload.loop.type === 'closed') await window.nextAcknowledgement(EXTENSION_MS_MAX);
   };
-  await wait(LEAD_IN_SHARE * seconds * 1000);
+  // At twice the capacity, the queue of an open loop needs two timeouts until its first operations fail.
+  const queueMs = Math.min(2 * OPEN_LOOP_TIMEOUT_MS, seconds * 1000);
+  await wait(workload.loop.type === 'open' ? queueMs : LEAD_IN_SHARE * seconds * 1000);
   window.begin();
   await wait(seconds * 1000);
   window.end();
@@ -121,7 +123,7 @@ export async function measureWorkload(
     clientsBefore,
     clientsAfter: driver.clientCounts?.(),
   };
-  return { ...window.result(counts, workload.loop.type === 'rest'), open };
+  return { ...window.result(counts, workload.loop.type !== 'closed'), open };
 }
 
 async function runLoop(
@@ -130,7 +132,9 @@ async function runLoop(
   window: MeasurementWindow,
 ): Promise<WindowMeasurement['open']> {
   const { loop } = workload;
-  const clients = driver.clients.slice(0, workload.clients);
+  const impatient =
+    loop.type === 'open' ? driver.clientsWithTimeout?.(OPEN_LOOP_TIMEOUT_MS) : undefined;
+  const clients = (impatient ?? driver.clients).slice(0, workload.clients);
   const key = JSON.stringify(workload);
   const source = sources.get(key) ?? makeOperationSource(workload);
   sources.set(key, source);

@@ -142,23 +142,23 @@ export class MeasurementWindow {
     return { samples, idleCpuUs, machine: sampleMachineCpu(), atMs: performance.now() };
   }
 
-  /** Throws if no operation was acknowledged, unless the cluster was at rest. */
+  /** Throws if no operation was acknowledged, unless that is a result: at rest, or under overload. */
   result(
     { before, after, external, clientsBefore, clientsAfter }: CountsAround = {
       before: {},
       after: {},
       external: [],
     },
-    isAtRest = false,
+    mayBeEmpty = false,
   ): WindowMeasurement {
     const [from, to] = [this.#from, this.#to];
     if (from === null || to === null) throw new Error('the window was not opened and closed');
     const seconds = (to.atMs - from.atMs) / 1000;
-    if (this.#operations === 0 && !isAtRest) {
+    if (this.#operations === 0 && !mayBeEmpty) {
       const why = this.#failure === null ? '' : `: ${this.#failure}`;
       throw new Error(`nothing was acknowledged within ${seconds.toFixed(1)} s${why}`);
     }
-    const share = isAtRest ? 1 : this.#operations / this.#allOperations;
+    const share = this.#allOperations === 0 ? 1 : this.#operations / this.#allOperations;
     const names = [...external, ...from.samples.keys()];
     const processes: ProcessUse[] = names.map((name) => ({
       name,

@@ -45,10 +45,14 @@ export function chartPoints(
     .sort((a, b) => a.x - b.x);
 }
 
-function seriesBySubject(rows: readonly MeasuredRow[], key: string): ChartSeries[] {
+function seriesBySubject(
+  rows: readonly MeasuredRow[],
+  key: string,
+  xOf = closedLoopInFlight,
+): ChartSeries[] {
   return distinctSubjects(rows).map(({ id, label, color }) => {
     const own = rows.filter(({ subject }) => subject.id === id);
-    return { name: label, color, points: chartPoints(own, closedLoopInFlight, key) };
+    return { name: label, color, points: chartPoints(own, xOf, key) };
   });
 }
 
@@ -81,6 +85,15 @@ export function latencyPlot(rows: readonly MeasuredRow[]): string {
     series.map((one) => ({ ...one, name: p50.length === 1 ? name : `${one.name}, ${name}` }));
   const series = p50.length > 2 ? p50 : [...named(p50, 'p50'), ...named(p99, 'p99')];
   return byLoad(rows, { title: 'latency, ms', log: true }, series);
+}
+
+export function openLoopThroughputPlot(rows: readonly MeasuredRow[]): string {
+  return lineChart({
+    title: 'successful operations by operations due each second',
+    x: { title: 'operations due each second', ticks: [0, ...distinctXValues(rows, openLoopRate)] },
+    y: { title: 'successful operations per second' },
+    series: seriesBySubject(rows, 'perSecond', openLoopRate),
+  });
 }
 
 export function openLoopLatencyPlot(rows: readonly MeasuredRow[]): string {

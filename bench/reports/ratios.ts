@@ -129,7 +129,8 @@ export function describeRatioRange(matches: readonly RowPair[], key: string): st
 }
 
 /** Below saturation, the throughput of an open loop is the rate that was asked for. So conclusions give its latency. */
-const isOpenLoop = ({ workload }: MeasuredRow): boolean => workload.loop.type === 'open';
+const keepsUp = ({ workload, rounds }: MeasuredRow): boolean =>
+  workload.loop.type === 'open' && rounds.every(({ failed }) => failed === 0);
 
 /** Names the highest throughput of each subject. */
 export function summarizeRates(rows: readonly MeasuredRow[]): string {
@@ -142,7 +143,7 @@ export function summarizeRates(rows: readonly MeasuredRow[]): string {
     const rate = `${formatNumber(rateOf(best))} operations a second`;
     const { p50Ms } = best.figures;
     const figures =
-      isOpenLoop(best) && p50Ms !== undefined
+      keepsUp(best) && p50Ms !== undefined
         ? `${rate}, with a median latency of ${formatFigure(p50Ms)} ms`
         : `up to ${rate}`;
     return [`${label}: ${figures} (${best.workload.label}).`];
@@ -159,10 +160,10 @@ export function summarizeComparison(
 ): string {
   const sentences = pairs.flatMap((pair) => {
     const matches = subjectMatches(rows, pair);
-    const closed = matches.filter(([base]) => !isOpenLoop(base));
+    const saturated = matches.filter((rowPair) => !rowPair.every(keepsUp));
     const [figure, range] =
-      closed.length > 0
-        ? [what, describeRatioRange(closed, key)]
+      saturated.length > 0
+        ? [what, describeRatioRange(saturated, key)]
         : ['median latency', describeRatioRange(matches, 'p50Ms')];
     const [first] = matches;
     return range === null || first === undefined ? [] : [`${pairName(first)}: ${figure} ${range}.`];

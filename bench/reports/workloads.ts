@@ -4,6 +4,7 @@ import { pluralize } from '../../src/cli/output/text.ts';
 import type { BenchOptions } from '../arguments.ts';
 import type { Workload } from '../contract.ts';
 import { readDataFile } from '../load/data-file.ts';
+import { OPEN_LOOP_TIMEOUT_MS } from '../load/open.ts';
 import { rowName, type MeasuredRow } from '../run/result.ts';
 import {
   closedLoopWorkload,
@@ -30,6 +31,7 @@ import {
   latencyPlot,
   openLoopLatencyPlot,
   openLoopRate,
+  openLoopThroughputPlot,
   throughputBarChart,
   throughputPlot,
 } from './plots.ts';
@@ -119,6 +121,11 @@ function sections(rows: readonly MeasuredRow[]): ReportSection[] {
   const middle = others.filter((row) => closedLoopInFlight(row) === MIDDLE);
   return omitAbsentSections([
     ...putSections(puts),
+    opens.length > distinctSubjects(opens).length && {
+      title: 'Successful operations per second, by how many are due',
+      text: `An operation succeeds if it is answered within ${OPEN_LOOP_TIMEOUT_MS / 1_000} s. Beyond the capacity, the line should stay level.`,
+      plot: () => openLoopThroughputPlot(opens),
+    },
     isOneSubject &&
       opens.length > 1 && {
         title: 'How long an operation takes, by how many are due each second',

@@ -1,6 +1,7 @@
 /** Tests the loops with clients that answer on command. It checks counts, never times. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
+import { FIGURE_KINDS } from '../../bench/figures/figures.ts';
 import { runClosedLoop } from '../../bench/load/closed.ts';
 import { mergeWindows } from '../../bench/load/measurement.ts';
 import { measureWorkload } from '../../bench/load/run.ts';
@@ -54,6 +55,16 @@ test('an open loop that never sends some operations gives no latency', async () 
   const load = { perSecond: 1e9, clients: [clientOf(() => Promise.resolve())], source };
   await Promise.all([openFor(20, window), runOpenLoop(load, window)]);
   expect(mergeWindows([window.result()]).latency).toBeNull();
+});
+
+test('an open loop shows the collapse of a system that answers everything, but too late', async () => {
+  const window = new MeasurementWindow();
+  const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
+  const load = { perSecond: 1_000, clients: [clientOf(() => sleep(20))], source, timeoutMs: 10 };
+  const [, open] = await Promise.all([openFor(60, window), runOpenLoop(load, window)]);
+  const round = mergeWindows([{ ...window.result(undefined, true), open }]);
+  expect(round.failed).toBeGreaterThanOrEqual(open?.due ?? Infinity);
+  expect(FIGURE_KINDS.find(({ key }) => key === 'perSecond')?.of(round)).toBe(0);
 });
 
 test('a window gets its share of the counters, and lists a node that does not answer', async () => {

@@ -31,23 +31,27 @@ function driverClient(
   client: TangaroaClient,
   prefix: string,
   { counts }: GetCounter,
+  options?: { readonly timeoutMs: number },
 ): DriverClient {
   const prefixed = (key: string | Uint8Array) =>
     typeof key === 'string' ? prefix + key : Buffer.concat([Buffer.from(prefix), key]);
   return {
-    put: (key, value) => client.put(prefixed(key), value),
-    putWithReceipt: (key, value) => client.put(prefixed(key), value, { receipt: true }),
+    put: (key, value) => client.put(prefixed(key), value, options),
+    putWithReceipt: (key, value) => client.put(prefixed(key), value, { ...options, receipt: true }),
     get: async (key) => {
       counts.gets++;
-      return lengthOf((await client.get(prefixed(key))).value);
+      return lengthOf((await client.get(prefixed(key), options)).value);
     },
     getOrdered: async (key) => {
-      const { results } = await client.transaction({ then: [{ type: 'get', key: prefixed(key) }] });
+      const { results } = await client.transaction(
+        { then: [{ type: 'get', key: prefixed(key) }] },
+        options,
+      );
       const [result] = results;
       return result?.type === 'get' ? lengthOf(result.value) : null;
     },
     getLocal: async (key) =>
-      lengthOf((await client.get(prefixed(key), { consistency: 'local' })).value),
+      lengthOf((await client.get(prefixed(key), { ...options, consistency: 'local' })).value),
   };
 }
 
@@ -90,6 +94,8 @@ export async function connectWith(
   if (first === undefined) throw new Error('no client key');
   return {
     clients: clients.map((client) => driverClient(client, prefix, counter)),
+    clientsWithTimeout: (timeoutMs) =>
+      clients.map((client) => driverClient(client, prefix, counter, { timeoutMs })),
     clientCounts: () => ({ ...counter.counts }),
     nodes: first.nodes,
     counts: async (timeoutMs = COUNTS_MS) => {
