@@ -95,7 +95,7 @@ export class OwnerMismatchError extends LogError {
 }
 
 const ADVICE_BY_HALT_CODE: Readonly<Record<string, string>> = {
-  'restored-copy': 'remove the directory, and let the node rejoin with a new key',
+  'restored-copy': 'move the directory away, and let the node rejoin with a new key',
 };
 
 /**

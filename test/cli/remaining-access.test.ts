@@ -68,7 +68,7 @@ test('W1: the key of a client stays when its node gets another key', () => {
   expect(text).toContain('client n03 keeps its key. If that is lost, or may be stolen');
   expect(text).toContain('tangaroa client replace n03 n03-client.json');
   // The running node still has the key that the last command revokes.
-  expect(text).toMatch(/copy DIRECTORY\/clients\/n03.key into .* n03, and restart it: .*$/u);
+  expect(text).toMatch(/copy DIRECTORY\/clients\/n03.key into .* owner, and restart n03: .*$/u);
   expect(said({ type: 'rotate-key', id: 'n02', publicKey: keyOf(8) })).toBe('');
 });
 

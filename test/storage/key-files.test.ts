@@ -125,7 +125,7 @@ describe('key files', () => {
     expect(await codeOf(readKeyFile(path, 'node'))).toBe('key-owner');
     // The message must not tell root to remove access that a service needs.
     await expect(readKeyFile(path, 'node')).rejects.toThrow(
-      'run it as user 65534, or chown the file to',
+      /user 0; run the command as that user: begin it with runuser -u "\$\(id -nu 65534\)" --$/u,
     );
   });
 
@@ -142,6 +142,22 @@ describe('key files', () => {
       await chmod(path, mode);
       vi.spyOn(process, 'geteuid').mockReturnValue(1_000);
       expect(await codeOf(readKeyFile(path, 'node'))).toBe(code);
+    },
+  );
+
+  test.for([
+    [[0], /run as root: chmod 640 \S+$/u],
+    [[1_000], /run as root: chown 1000 \S+ && chmod 600 \S+$/u],
+  ] as const)(
+    'the advice on a public file of root leaves it readable to a user with the groups %j',
+    async ([groups, advice], { skip }) => {
+      skipWithout(skip, 'root');
+      await writeKeyFile(path, key);
+      await chown(path, 0, 0);
+      await chmod(path, 0o644);
+      vi.spyOn(process, 'geteuid').mockReturnValue(1_000);
+      vi.spyOn(process, 'getgroups').mockReturnValue([...groups]);
+      await expect(readKeyFile(path, 'node')).rejects.toThrow(advice);
     },
   );
 

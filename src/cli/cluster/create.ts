@@ -72,7 +72,9 @@ export async function createClusterFiles(
       const what = isCluster ? 'already holds a cluster' : 'is not empty';
       throw new CliError('environment', `${shown} ${what}; nothing is overwritten`, {
         code: 'directory-exists',
-        hint: 'name another directory, or remove this one yourself',
+        hint: isCluster
+          ? "name another directory. This one may hold the only copies of that cluster's keys"
+          : 'name a directory that is empty, or does not exist',
         cause: error,
       });
     }

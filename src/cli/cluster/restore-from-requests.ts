@@ -162,7 +162,7 @@ function printSteps({ err }: CliContext, steps: readonly string[]): Promise<void
 }
 
 function startStep({ program }: CliContext, { shown }: ParticipantKeyDirectory): string {
-  return `${COMPARE_FINGERPRINT_STEP}. Once all match: ${program} start ${shellQuote(shown)}`;
+  return `${COMPARE_FINGERPRINT_STEP}. Once all match, stop your old node if it still runs, and run: ${program} start ${shellQuote(shown)}`;
 }
 
 /**

@@ -5,6 +5,7 @@ import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
+import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
 import { parseAddressArgument } from '../cluster/plan.ts';
 import { nodeTlsFromFlags } from '../cluster/tls.ts';
 import {
@@ -93,9 +94,13 @@ function formatFinding(
 
 async function doctor(cli: CliContext, directory: string): Promise<void> {
   const shown = displayPath(directory, cli.cwd);
+  const nested = findNestedDataDirectories(directory, cli.cwd);
   try {
     const node = await readNodeForDiagnosis(path.resolve(cli.cwd, directory));
-    const findings = await examine(node, cli);
+    const findings = [
+      ...nested.map(({ text, advice }) => warningFinding('directory', text, advice)),
+      ...(await examine(node, cli)),
+    ];
     const width = maxOf(findings.map(({ check }) => check.length));
     const text = joinLines(findings.map((finding) => formatFinding(finding, width, cli)));
     const checks = findings.map((each) => ({
@@ -104,10 +109,15 @@ async function doctor(cli: CliContext, directory: string): Promise<void> {
       advice: each.advice && formatHint(each.advice),
     }));
     await printResult(cli, { directory: shown, node: node.self, checks }, text);
-    if (findings.some(({ verdict }) => verdict === 'fault')) throw new CliError('environment');
+    if (findings.every(({ verdict }) => verdict !== 'fault')) return;
   } catch (error) {
-    throw toNodeCommandError(error, `examine ${shown}`);
+    const known = toNodeCommandError(error, `examine ${shown}`);
+    // The files that the node lacks may be in the inner directory.
+    const [first] = nested;
+    if (first === undefined || !(known instanceof CliError)) throw known;
+    throw known.withDetails({ hint: `${first.text}; ${first.advice}` });
   }
+  throw new CliError('environment');
 }
 
 export function registerCliCommands(program: CliCommand): void {

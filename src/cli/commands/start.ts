@@ -4,6 +4,7 @@ import { errorCodes } from '../../platform/error-code.ts';
 import { tuneV8 } from '../../platform/v8.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
+import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
 import { nodeTlsFromFlags } from '../cluster/tls.ts';
 import type { SupervisedNodeMessage } from '../dev/supervisor.ts';
 import { START_FLAGS } from '../flags.ts';
@@ -49,6 +50,8 @@ async function start(cli: CliContext, directory: string): Promise<void> {
     const { admin, etcd, logLevel: level } = flags;
     const listen = flags.listen === undefined ? {} : { listen: flags.listen };
     const log = makeLog({ level });
+    for (const { text, advice } of findNestedDataDirectories(directory, cwd))
+      log('warn', 'nested-directory', `${text}; ${advice}`);
     const options = { directory: shown, ...listen, admin, etcd, tls: nodeTlsFromFlags(cli) };
     const node = await startNode(options, { log, stop });
     notifyParent('ready');
