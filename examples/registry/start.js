@@ -5,7 +5,7 @@
 import { startNode } from 'tangaroa';
 import { makeCluster } from '../make-cluster.js';
 
-const [folder = 'data/registry', port = '7301'] = process.argv.slice(2);
+const [folder = 'data/registry', port = '7501'] = process.argv.slice(2);
 const COMPANIES = ['acme', 'beta', 'gamma'];
 
 makeCluster(folder, [

@@ -9,7 +9,7 @@ import { makeCluster } from '../make-cluster.js';
 import { sessions } from './machine.js';
 import { Web } from './web.js';
 
-const [folder = 'data/sessions', port = '8101'] = process.argv.slice(2);
+const [folder = 'data/sessions', port = '8401'] = process.argv.slice(2);
 const NODES = [1, 2, 3, 4];
 const KEYS_MS = 60_000;
 
