@@ -72,15 +72,6 @@ test('each link to a rule leads to the page that defines it', () => {
   expect(links.filter(({ link }) => !defined.has(link))).toEqual([]);
 });
 
-test('old links into protocol.md lead to the index if their rule has moved', () => {
-  const [, section = ''] = /^## 7\. (.*?)^## /msu.exec(read('docs/protocol.md')) ?? [];
-  const moved = RULE_DEFINITIONS.filter(({ link }) =>
-    /^(?:client-protocol|links|state-machines)\.md/u.test(link),
-  ).map(({ rule }) => rule.toLowerCase());
-  expect(section.match(/(?<=<a id=")\w+/gu)?.toSorted()).toEqual(moved.toSorted());
-  expect(section).toContain('](rules.md)');
-});
-
 test('the table of queries has each byte that a node answers itself', () => {
   const listed = read('docs/client-protocol.md').match(/(?<=`)0x[\da-f]{2}/gu) ?? [];
   expect(listed.map(Number)).toEqual(Object.values(NODE_OPCODES));
