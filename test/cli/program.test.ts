@@ -365,3 +365,21 @@ describe('keys', () => {
     expect(err).toContain('k.key: ');
   });
 });
+
+test('restore reads its target from TANGAROA_TO', async () => {
+  expect((await run(['restore', 'none'], { cwd })).err).toContain('with --to');
+  const withVariable = await run(['restore', 'none'], { cwd, env: { TANGAROA_TO: 'new' } });
+  expect(withVariable).toEqual(await run(['restore', 'none', '--to', 'new'], { cwd }));
+});
+
+test.each([
+  ['10.0.0.1', true],
+  ['example.com.', true],
+  ['a..b', true],
+  ['10.example.com', false],
+])('init with the trust domain %s warns of Go: %s', async (domain, isRefused) => {
+  const args = ['init', `of-${domain}-domain`, '--nodes=1', '--tls', '--trust-domain', domain];
+  const { code, err } = await run(args, { cwd });
+  expect(code).toBe(0);
+  expect(err.includes('programs written in Go')).toBe(isRefused);
+});

@@ -2,6 +2,7 @@
  * Builds the plan of a new cluster from the flags of `init` and `restore`. The plan is checked before any file is
  * written.
  */
+import { isIPv4 } from 'node:net';
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import { BASIC_CLIENT_ROLES } from '../../base/role.ts';
@@ -42,6 +43,14 @@ export const DEFAULT_NODE_PORT = 7101;
 /** Converts a cluster's name to a SPIFFE trust domain, for the names in its certificates. */
 export function trustDomainOf(name: string): string {
   return name.toLowerCase().replaceAll(/[^a-z0-9._-]/gu, '-');
+}
+
+/** Warns of a trust domain that Go's X.509 library refuses in a URI or a name constraint. */
+export function trustDomainWarnings(domain: string | undefined): readonly string[] {
+  if (domain === undefined || !(isIPv4(domain) || domain.split('.').includes(''))) return [];
+  return [
+    `programs written in Go, such as etcdctl, refuse certificates of the trust domain '${domain}'; give --trust-domain a name that is no IP address, and has no dot at its start or end or beside another`,
+  ];
 }
 
 export interface ClusterSetupPlan extends NewClusterPlan {

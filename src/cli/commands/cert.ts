@@ -29,7 +29,7 @@ import {
 import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import { readJoinRequest } from '../cluster/join-request.ts';
 import { listConfigurations } from '../cluster/members.ts';
-import { parseHostArgument, trustDomainOf } from '../cluster/plan.ts';
+import { parseHostArgument, trustDomainOf, trustDomainWarnings } from '../cluster/plan.ts';
 import { CLUSTER_FLAG, JSON_FLAG, TRUST_DOMAIN_FLAG } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { collectFlagValues } from '../input/values.ts';
@@ -76,6 +76,7 @@ async function create(cli: CliContext): Promise<void> {
       : [
           `made certificates in ${shown}: copy <node>/tls into each node's data directory, and`,
           'clients/<name>.pem and ca.pem to those who have the keys of clients. Keep ca.key offline.',
+          ...trustDomainWarnings(cli.flags.trustDomain).map((text) => `warning: ${text}`),
         ];
   await printResult(cli, { directory: shown, made }, joinLines(made), notes);
 }

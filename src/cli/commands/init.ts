@@ -37,6 +37,7 @@ import {
   plainLinkWarnings,
   flagsForNewCluster,
   trustDomainOf,
+  trustDomainWarnings,
 } from '../cluster/plan.ts';
 import { JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
@@ -109,7 +110,11 @@ async function init(
   const shown = displayPath(target, cwd);
   const genesis = await createClusterFiles(cli, target, plan);
   const { clusterId, document } = genesis;
-  for (const warning of [...addressWarnings(voters), ...plainLinkWarnings(plan)])
+  for (const warning of [
+    ...addressWarnings(voters),
+    ...plainLinkWarnings(plan),
+    ...trustDomainWarnings(trustDomain),
+  ])
     await cli.err.write(`warning: ${warning}. To correct it, remove ${shown} and run init again\n`);
   const { voters: nodes, clients: listed } = document;
   const fields = { directory: shown, clusterId, protocol, voters: nodes, clients: listed };
