@@ -48,7 +48,7 @@ export async function auditNode(
 ): Promise<NodeAuditResult> {
   await removeStaleTemporaries(scratch);
   try {
-    await mkdir(scratch);
+    await mkdir(scratch, { mode: 0o700 });
     await using node = await openStoppedNode(path, scratch);
     const verifier = backupVerifyContextFor([node]);
     const log = await readUndamaged(node, verifier);

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import {
+  chmodSync,
   cpSync,
   mkdtempSync,
   readdirSync,
@@ -26,6 +27,7 @@ import { openNodeLog } from '../../src/storage/level-log.ts';
 import { createWireContext } from '../../src/wire/context.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
 import { TestCertificates } from '../network/certificates.ts';
+import { skipWithout } from '../support/capabilities.ts';
 import { run } from './fake-world.ts';
 
 let cwd: string;
@@ -273,4 +275,30 @@ test('encrypted links are called encrypted, and a peer of another cluster leads 
   const { out } = await run(['doctor', 'c/node1'], { cwd });
   expect(out).toMatch(/differs from that of node2.*fingerprint of the local cluster is \w{64}/u);
   expect(out).toMatch(/certificate +none is needed: links are encrypted/u);
+});
+
+test('a node creates its databases private, and doctor warns of ones that are not', async ({
+  skip,
+}) => {
+  skipWithout(skip, 'a POSIX system');
+  await init('c');
+  const modeOf = (name: string): number => statSync(path.join(cwd, 'c/node1', name)).mode & 0o777;
+  const restart = async (): Promise<void> => {
+    await start('c/node1');
+    await nodes.pop()?.stop();
+  };
+  chmodSync(path.join(cwd, 'c/node1'), 0o755);
+  await restart();
+  expect(['log', 'state'].map(modeOf)).toEqual([0o700, 0o700]);
+  expect((await doctor('c/node1')).found).not.toHaveProperty('permissions');
+  chmodSync(path.join(cwd, 'c/node1/log'), 0o755);
+  await restart();
+  expect(modeOf('log')).toBe(0o755);
+  const { code, found } = await doctor('c/node1');
+  expect(found['permissions']).toBe(
+    'warning: other users of this machine can read the values in log',
+  );
+  expect(code).toBe(0);
+  chmodSync(path.join(cwd, 'c/node1'), 0o700);
+  expect((await doctor('c/node1')).found).not.toHaveProperty('permissions');
 });

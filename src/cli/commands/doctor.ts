@@ -12,6 +12,7 @@ import {
   checkCertificate,
   checkNodeFiles,
   checkNodeSuspended,
+  checkPermissions,
   isNodeRunning,
   readNodeForDiagnosis,
   type NodeUnderDiagnosis,
@@ -59,6 +60,7 @@ async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<Docto
   const found = [
     files,
     ...logTime,
+    ...(await checkPermissions(node)),
     ...checkNodeSuspended(node),
     ...checkSealingKeys(node),
     disk,

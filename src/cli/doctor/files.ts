@@ -1,8 +1,9 @@
 /** Checks a node's data directory: its identity, log, state and certificates. */
 import { existsSync } from 'node:fs';
-import { cp, mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { cp, mkdir, realpath, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import process from 'node:process';
+import { formatList, shellQuote } from '../../base/text.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { readOwnClientOptions, whyClientLacksTlsCert } from '../../network/cluster-directory.ts';
@@ -10,6 +11,7 @@ import { dryRunStartup, type StartupDryRunResult } from '../../server/startup/dr
 import {
   GENESIS_FILE_NAME,
   readKeysAndGenesis,
+  SNAPSHOTS_DIRECTORY,
   type NodeKeysAndGenesis,
 } from '../../storage/data-directory.ts';
 import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
@@ -80,6 +82,30 @@ async function judgeFiles(
             `${self}, of a cluster of ${known.configuration.members.length} nodes`,
           );
   }
+}
+
+/** Warns if all local users can read the stored values. A node never changes the mode of an existing directory. */
+export async function checkPermissions({
+  directory,
+}: NodeUnderDiagnosis): Promise<readonly DoctorFinding[]> {
+  // Windows has access lists instead of modes.
+  if (process.platform === 'win32') return [];
+  const mayOthersEnter = async (folder: string): Promise<boolean> =>
+    ((await stat(folder)).mode & 0o001) !== 0;
+  const open: string[] = [];
+  for (const name of ['log', 'state', SNAPSHOTS_DIRECTORY]) {
+    const folder = await realpath(join(directory, name)).catch(() => null);
+    if (
+      folder !== null &&
+      (await mayOthersEnter(folder)) &&
+      (await mayOthersEnter(dirname(folder)))
+    )
+      open.push(name);
+  }
+  if (open.length === 0) return [];
+  const text = `other users of this machine can read the values in ${formatList(open)}`;
+  const folders = open.map((name) => shellQuote(join(directory, name)));
+  return [warningFinding('permissions', text, `run chmod 700 ${folders.join(' ')}`)];
 }
 
 /** G10: warns if the node was suspended because of evidence against it. */

@@ -147,7 +147,7 @@ export async function copyDatabaseFiles(from: string, to: string): Promise<void>
     ...COMMITTED_REPLACEMENTS.filter((each) => existsSync(join(from, each))),
   ]) {
     const { names } = await listDatabaseFiles(join(from, folder));
-    await mkdir(join(to, folder), { recursive: true });
+    await mkdir(join(to, folder), { recursive: true, mode: 0o700 });
     for (const name of names) {
       const [file, copy] = [await realpath(join(from, folder, name)), join(to, folder, name)];
       if (!(await stat(file)).isFile()) continue;
