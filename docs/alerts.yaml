@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} does not answer
           description: Its log says why it ended. A node that lost its disk returns under a new key.
+      - alert: TangaroaDiskStalled
+        expr: tangaroa_disk_stall_seconds > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The disk of {{ $labels.node }} in {{ $labels.job }} does not finish a write
+          description: The node cannot help a quorum, so stop no other voter. It recovers when its disk does.
       - alert: TangaroaHasNoReserve
         expr: >-
           quantile by (job, cluster) (0.5,
@@ -45,7 +52,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: If one more voter of {{ $labels.job }} stops, nothing can be written
-          description: '`tangaroa status` names the voters that are down or faulty.'
+          description: '`tangaroa status` names the voters that are down, stuck or faulty.'
       - alert: TangaroaNearlyFull
         expr: >-
           quantile by (job, cluster, prefix) (0.5, tangaroa_state_used_bytes / tangaroa_state_limit_bytes) > 0.8

@@ -24,6 +24,7 @@ const TOOLS = {
   unshare: { debianPackage: 'util-linux', isLinuxOnly: true },
   ip: { debianPackage: 'iproute2', isLinuxOnly: true },
   curl: { debianPackage: 'curl' },
+  cc: { debianPackage: 'gcc', isLinuxOnly: true },
   bash: { debianPackage: 'bash' },
 };
 

@@ -28,6 +28,8 @@ export interface PeerMessageCodec<M> {
   readonly signatures: (message: M) => number;
   /** How many signatures were verified so far, not counting cache hits (M6). */
   readonly checked: () => number;
+  /** The index that a Response names as accepted; null for other messages. Absent if the core counts every answer. */
+  readonly acceptedIndex?: (message: M, from: NodeId) => number | null;
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
   /** Whether a verified message contains entries or requests that a node in this term needs. */

@@ -20,6 +20,7 @@ import type { NodeMetrics } from './node-metrics.ts';
 import { PeerOutbox } from './peers/outbox.ts';
 import { PeerRateLimiter } from './peers/peer-rate-limiter.ts';
 import { PeerHandler } from './peers/peer-handler.ts';
+import { StuckVoterDetector } from './peers/stuck-voters.ts';
 import type { AnyPeerMessage } from './protocol.ts';
 import { ReceiptHandler, type ReceiptHandlerDeps } from './clients/receipt-handler.ts';
 import type { ReplicaComponentDeps, ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
@@ -47,6 +48,7 @@ interface PeerSide<M extends AnyPeerMessage> {
   readonly outbox: PeerOutbox<M>;
   readonly fetches: FetchServer;
   readonly peers: PeerHandler<M>;
+  readonly stuckVoters: StuckVoterDetector;
 }
 
 interface ClientSide {
@@ -142,8 +144,14 @@ function createPeerSide<M extends AnyPeerMessage>(
     onFailure: (error) => onFailure('store-failed', error),
   });
   const shareBytes = parameters.capacityBytes / members.length;
-  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent });
-  return { outbox, fetches, peers };
+  const stuckVoters = new StuckVoterDetector({
+    ...deps,
+    status: () => deps.core.status(),
+    wallMs: () => deps.clock.now().wallMs,
+  });
+  const onAccepted = (peer: NodeId, index: number): void => stuckVoters.accepted(peer, index);
+  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent, onAccepted });
+  return { outbox, fetches, peers, stuckVoters };
 }
 
 function createClientSide<M extends AnyPeerMessage>(

@@ -21,6 +21,10 @@ export function tangaroaMessageCodec(deps: {
     arrange: newestResponsesFirst,
     signatures: (message) => countMessageSignatures(message, context.digest),
     checked: () => verifier.checked,
+    acceptedIndex: (message, from) =>
+      message.kind === 'append-entries-response' && message.signed.signer === from
+        ? message.signed.statement.accepted.index
+        : null,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isUseful,
     // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other

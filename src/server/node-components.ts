@@ -26,6 +26,7 @@ import type { NodeStorage } from '../storage/node-storage.ts';
 import { openNodeFiles, type NodeFilesDeps, type OpenedNodeFiles } from './startup/node-files.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { DiskUsageMonitor } from '../storage/disk-use.ts';
+import { DiskWatchdog } from '../storage/disk-watchdog.ts';
 import { NodeProgressFeed } from './progress.ts';
 import { createCatchUpResponder } from './catch-up/catch-up-responder.ts';
 import { NodeSnapshots } from './snapshots.ts';
@@ -51,6 +52,7 @@ export interface NodeComponents {
   readonly host: ReplicaHost;
   readonly links: NodeLinks;
   readonly disk: DiskUsageMonitor;
+  readonly watchdog: DiskWatchdog;
   readonly progress: NodeProgressFeed;
   /** Sets the addresses of this node's etcd API, for its status report. */
   readonly serveAt: (addresses: readonly string[]) => void;
@@ -83,6 +85,7 @@ export async function openNodeComponents(
     return data.measureDisk();
   };
   const disk = new DiskUsageMonitor({ measureDisk }, clock);
+  const watchdog = new DiskWatchdog(data, deps);
   let etcd: readonly string[] = [];
   let ownClient: OwnClientStatus | null = null;
   const status = (): ProcessStatus => ({
@@ -90,6 +93,7 @@ export async function openNodeComponents(
     ...(etcd.length === 0 ? {} : { etcd }),
     ...(ownClient === null ? {} : { ownClient }),
     ...(disk.use === null ? {} : { disk: disk.use }),
+    ...(watchdog.stall === null ? {} : { diskStall: watchdog.stall }),
   });
   const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
   const useClient = (client: OwnClientStatus): void => void (ownClient = client);
@@ -105,9 +109,11 @@ export async function openNodeComponents(
     const text = `node ${data.self} listens on ${address}${slow === null ? '' : `. It ${slow}`}`;
     log('info', 'listening', text, { address });
     const { epochs } = files.loaded;
-    return { data, epochs, context, machine, host, links, disk, progress, tls, serveAt, useClient };
+    const monitors = { disk, watchdog, progress, serveAt, useClient };
+    return { data, epochs, context, machine, host, links, tls, ...monitors };
   } catch (error) {
     disk.stop();
+    watchdog.stop();
     await links.stop();
     throw error;
   }

@@ -5,6 +5,7 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import type { DiskUsage } from '../wire/report.ts';
 import type { Genesis } from '../wire/genesis.ts';
+import type { DatabaseName } from './disk-error.ts';
 import type { LogDatabase } from './log-database.ts';
 import type { LogWriteCounter } from './write-counter.ts';
 import type { NodeKeys } from './node-keys.ts';
@@ -25,6 +26,8 @@ export interface NodeStorage extends AsyncDisposable {
   openParts(): Promise<SnapshotPartStore>;
   /** Returns null for a node in memory. */
   measureDisk(): Promise<DiskUsage | null>;
+  /** Identifies the write that a database is waiting for; null if there is none. A node in memory never waits. */
+  pendingWrite?(database: DatabaseName): number | null;
   /** The damage that was found in the files of the log and of the state, or null for each. */
   readonly damage: { readonly log: string | null; readonly state: string | null };
   /**

@@ -16,6 +16,7 @@ const JSON_SHAPES = {
   key: 'string',
   state: 'string',
   kind: 'string',
+  database: 'string',
   slowCause: 'string',
   node: 'string',
   position: { index: 'number', hash: 'word' },

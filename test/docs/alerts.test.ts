@@ -23,6 +23,8 @@ type State =
   | 'opening'
   | 'sees a liar'
   | 'has a log ahead'
+  | 'has a hanging disk'
+  | 'sees a stuck voter'
   | 'sees a replaced liar'
   | readonly string[];
 
@@ -60,13 +62,17 @@ async function said(state: State, at: number): Promise<ReadonlyMap<string, strin
     node.replaced = { node3: 'node5' };
   }
   if (state === 'has a log ahead') node.said = { timeMs: Date.now() + 86_400_000 };
+  else if (state === 'has a hanging disk')
+    node.said = { rest: { diskStall: { database: 'log', forMs: 60_000 } } };
+  else if (state === 'sees a stuck voter')
+    node.said = { rest: { stuckVoters: [{ node: 'node4', forMs: 60_000 }] } };
   else
     node.said =
       typeof state === 'string'
         ? { evidence: [{ ...CONTRADICTION, culprit: 'node3' }] }
         : { missing: Object.fromEntries(state.map((id) => [id, { forMs: 60_000 }])) };
   const lines = (await scrape(node, NODES[at])).matchAll(
-    /^(tangaroa_(?:ready|voters|evidence|has_leader|member_suspended|log_ahead_seconds)\{.*\}) (\S+)$/gmu,
+    /^(tangaroa_(?:ready|voters|evidence|has_leader|member_suspended|log_ahead_seconds|disk_stall_seconds)\{.*\}) (\S+)$/gmu,
   );
   return new Map([...lines].map(([, series = '', value = '']) => [series, value]));
 }
@@ -89,6 +95,11 @@ const CASES: readonly (readonly [string, readonly State[], readonly string[]])[]
     'a standby votes in the place of a node that lied',
     ['sees a replaced liar', 'sees a replaced liar', 'sees a replaced liar', 'sees a liar'],
     ['NodeReplaced'],
+  ],
+  [
+    'a disk hangs',
+    [...Array<State>(3).fill('sees a stuck voter'), 'has a hanging disk'],
+    ['DiskStalled', 'HasNoReserve'],
   ],
   ['the log is ahead', Array<State>(4).fill('has a log ahead'), ['LogAhead']],
   ['one clock is behind', ['has a log ahead', [], [], []], []],

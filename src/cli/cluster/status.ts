@@ -9,7 +9,7 @@ import { isQuorum } from '../../consensus/model/quorum.ts';
 import {
   confirmedCommitIndex,
   nodeHealth,
-  isNodeRepairing,
+  canHelpQuorum,
   lastContactAgoMs,
   confirmedLeaderAndTerm,
   type ClusterView,
@@ -48,7 +48,7 @@ export interface ClusterStatus extends ClusterView {
   /** The highest commit index that f+1 nodes report. */
   readonly committed: number;
   readonly leader: NodeId | null;
-  /** Whether a quorum of voters has answered, not counting those that are repairing their logs. */
+  /** Whether a quorum of voters has answered, not counting those that are stuck or are repairing their logs. */
   readonly hasQuorum: boolean;
   /** Clocks that differ by more than the allowed drift (N2). */
   readonly clocks: readonly ClockDifference[];
@@ -91,7 +91,7 @@ export function buildClusterStatus(
       health: nodeHealth(view, id),
     };
   });
-  const serving = reports.map(([id]) => id).filter((id) => !isNodeRepairing(view, id));
+  const serving = reports.map(([id]) => id).filter((id) => canHelpQuorum(view, id));
   // Each node read its clock at an unknown moment during the query, so each reading becomes a range. Nodes of earlier
   // versions report no clock, and are skipped.
   const clocks = reports.flatMap(([id, { clockMs }]) =>

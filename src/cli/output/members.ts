@@ -3,7 +3,11 @@ import { formatHint, type Invocation } from '../../base/hint.ts';
 import { formatAge, formatList, groupDigits } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { whyCannotSuspendVoter } from '../../consensus/model/voter-replacement.ts';
-import { evidenceAgainst, describeNodeFaults } from '../../monitoring/health/cluster-view.ts';
+import {
+  describeExhaustedTolerance,
+  describeNodeFaults,
+  evidenceAgainst,
+} from '../../monitoring/health/cluster-view.ts';
 import { shortHex } from '../cluster/members.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
@@ -72,7 +76,8 @@ export function memberListNotes(cluster: ClusterStatus, run: Invocation): readon
         ? `${id} still votes. Find out why it signed contradictory statements, then give it another key: ${run.asAdmin('member rotate-key')} ${id}`
         : `${id} cannot replace a voter, because it is proven faulty. To fix that, remove it, and let it join again: ${run.asAdmin('member remove')} ${id}`,
     );
-  return [...describeNodeFaults(cluster, ids, run), ...convicted, ...kept, ...ready];
+  const faults = [...describeNodeFaults(cluster, ids, run), ...describeExhaustedTolerance(cluster)];
+  return [...faults, ...convicted, ...kept, ...ready];
 }
 
 const CLIENTS: readonly ColumnWithFormatter<ClientRecord>[] = [

@@ -75,7 +75,7 @@ function formatLastHeard({ heardAgoMs, fault }: MemberOverview): string {
 /** A marker for each voter, working ones first, and the size of a quorum. */
 export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement {
   const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
-  const order = ['up', 'silent', 'faulty'];
+  const order = ['up', 'stuck', 'silent', 'faulty'];
   const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
   const marks = sorted.map(({ id, state }) =>
     htmlElement('li', { class: `mark ${state}`, title: `${id} is ${state}` }),

@@ -45,9 +45,9 @@ export interface NoAnswerReason {
 
 /**
  * A node is `faulty` if evidence convicts it (V1), or a quorum has declared it dead (G9). It is `silent` if it is down
- * or cut off.
+ * or cut off. It is `stuck` if it answers, but cannot help a quorum.
  */
-export type NodeHealthState = 'up' | 'silent' | 'faulty';
+export type NodeHealthState = 'up' | 'stuck' | 'silent' | 'faulty';
 
 export interface NodeHealth {
   readonly state: NodeHealthState;
@@ -83,10 +83,37 @@ export function nodeHealth(view: ClusterView, id: NodeId): NodeHealth {
   if (isDead && !hasRecentContact(view, id))
     return { state: 'faulty', fault: `is dead: it has been silent for ${formatAge(deadAfterMs)}` };
   if (!isNodeUp(view, id)) return { state: 'silent', fault: describeSilence(view, id) };
+  const stuck = whyStuck(view, id);
+  if (stuck !== null) return { state: 'stuck', fault: stuck };
   if (isNodeRepairing(view, id)) return { state: 'up', fault: 'is repairing its log' };
   if (!view.unanswered.has(id)) return { state: 'up', fault: null };
   const fault = `does not answer this client${because(whyMissing(view, id))}, though other nodes reach it`;
   return { state: 'up', fault };
+}
+
+/** A node counts as cut off from its peers after this time, which is long enough for it to start and dial them. */
+const CUT_OFF_MS = 10_000;
+
+/** Why a node that is up cannot help a quorum; null if it can. A node may accuse itself, but not acquit itself. */
+function whyStuck(view: ClusterView, id: NodeId): string | null {
+  const stall = view.reports.get(id)?.diskStall;
+  if (stall !== undefined)
+    return `has waited ${formatAge(stall.forMs)} for its disk to finish a write to the ${stall.database}`;
+  if (isNodeRepairing(view, id)) return null;
+  const isCutOff = (report: StatusReport): boolean =>
+    (linkOutageTo(report, id)?.forMs ?? 0) >= CUT_OFF_MS;
+  if (!hasRecentContact(view, id) && isConfirmedByEnoughNodes(view, id, isCutOff))
+    return 'is cut off from the other nodes';
+  const stuckMs = ({ stuckVoters = [] }: StatusReport): number =>
+    stuckVoters.find(({ node }) => node === id)?.forMs ?? 0;
+  if (!isConfirmedByEnoughNodes(view, id, (report) => stuckMs(report) > 0)) return null;
+  const forMs = minOf([...view.reports.values()].map(stuckMs).filter((ms) => ms > 0));
+  return `has accepted no entry for ${formatAge(forMs)}, although others commit`;
+}
+
+/** Whether a node is up and takes part in the protocol. It may still be faulty. */
+export function canHelpQuorum(view: ClusterView, id: NodeId): boolean {
+  return isNodeUp(view, id) && !isNodeRepairing(view, id) && whyStuck(view, id) === null;
 }
 
 /** Describes the faults of these nodes, such as `node3 is convicted (7f3a)`. G10: adds advice for a suspended node. */
@@ -229,7 +256,7 @@ function because(reason: string): string {
 export interface RemainingFaultTolerance {
   readonly voters: number;
   readonly quorum: number;
-  /** How many voters run, are not repairing their logs, and are not known to be faulty. */
+  /** How many voters can help a quorum, and are not known to be faulty. */
   readonly healthy: number;
   /** How many more voters may stop. A negative number says how many are missing for a quorum. */
   readonly mayStop: number;
@@ -241,7 +268,7 @@ export function remainingFaultTolerance(view: ClusterView): RemainingFaultTolera
   const { voters } = view.configuration;
   const quorum = observedQuorumSize(view);
   const healthy = voters.filter(
-    (id) => nodeHealth(view, id).state === 'up' && !isNodeRepairing(view, id),
+    (id) => nodeHealth(view, id).state === 'up' && canHelpQuorum(view, id),
   ).length;
   const faulty = voters.filter((id) => evidenceAgainst(view, id).length > 0).length;
   const mayStop = healthy - quorum;

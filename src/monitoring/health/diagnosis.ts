@@ -1,7 +1,7 @@
 /** The causes that `tangaroa why` reports, by code. `why refused` can also report the code of a refusal. */
 export const DIAGNOSIS_CODES = {
   'no-answer': 'no node answers this command',
-  'no-quorum': 'fewer voters are up than a quorum needs',
+  'no-quorum': 'fewer voters are up and working than a quorum needs',
   'no-leader': 'enough voters are up, but have not elected a leader yet',
   'not-signed':
     'an entry or a request is stuck, although enough voters are up; the text names each missing signature and the reason',

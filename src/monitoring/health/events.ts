@@ -6,7 +6,7 @@ import type { ClusterOverview } from './overview.ts';
 /**
  * The kinds of events:
  * - `term`, `leader`: a term has begun, or the leader has changed. There may be no leader.
- * - `member`: a node is up again, silent or faulty.
+ * - `member`: a node is up again, stuck, silent or faulty.
  * - `exchange`: a standby has replaced a voter (G9, G10).
  * - `writes`: writes have stalled, or succeed again.
  */

@@ -235,6 +235,9 @@ function notReadyReasons(
   const { leader } = confirmedLeaderAndTerm(view);
   return [
     ...(state === 'running' ? [] : [`the node is ${state}`]),
+    ...(report.diskStall === undefined
+      ? []
+      : [`the disk of the ${report.diskStall.database} hangs`]),
     ...(stalled === null ? [] : [stalled.text]),
     ...(stalled !== null || leader === null || isNodeUp(view, leader)
       ? []

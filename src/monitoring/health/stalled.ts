@@ -12,9 +12,8 @@ import {
   confirmedEpoch,
   describeNodeFaults,
   nodeHealth,
-  isNodeRepairing,
+  canHelpQuorum,
   isConfirmedByEnoughNodes,
-  isNodeUp,
   confirmedLeaderAndTerm,
   linkOutageTo,
   observedQuorumSize,
@@ -53,7 +52,7 @@ export function diagnoseStall(
   const committed = confirmedCommitIndex(view);
   if (confirmedCommitIndex(earlier) < committed) return null;
   const needed = observedQuorumSize(view);
-  if (voters.filter((id) => isNodeUp(view, id) && !isNodeRepairing(view, id)).length < needed)
+  if (voters.filter((id) => canHelpQuorum(view, id)).length < needed)
     return { code: 'no-quorum', ...describeMissingSignatures(view, committed) };
   const { term, leader } = confirmedLeaderAndTerm(view);
   if (leader === null) {

@@ -56,7 +56,7 @@ const GAUGES: Readonly<
       ]),
   ],
   voters: [
-    'Voters: all, the size of a quorum, and those that are up and not known to be faulty',
+    'Voters: all, the size of a quorum, and those that can help a quorum and are not known to be faulty',
     ({ overview: { reserve } }) => [
       [{ kind: 'all' }, reserve.voters],
       [{ kind: 'quorum' }, reserve.quorum],
@@ -64,7 +64,7 @@ const GAUGES: Readonly<
     ],
   ],
   member_up: [
-    'Whether a member is reachable, and not known to be faulty: 1 or 0',
+    'Whether a member is reachable, not stuck, and not known to be faulty: 1 or 0',
     ({ overview }) =>
       overview.members.map(({ id, state }) => [{ member: id }, Number(state === 'up')]),
   ],
@@ -129,6 +129,10 @@ const GAUGES: Readonly<
     'Bytes on the disk: of the log, the state, and its snapshots',
     ({ overview: { disk } }) =>
       Object.entries(disk ?? {}).map(([part, bytes]) => [{ part }, Number(bytes)]),
+  ],
+  disk_stall_seconds: [
+    'For how long a write to the log or the state has been pending; 0 below ten seconds',
+    ({ report: { diskStall } }) => unlabeledSample((diskStall?.forMs ?? 0) / 1_000),
   ],
   state_used_bytes: [
     'Bytes used under a key prefix that has a space limit; an empty prefix means all keys',

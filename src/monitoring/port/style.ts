@@ -57,6 +57,7 @@ section{border-top:1px solid var(--line);padding:14px 0 22px}
 
 .mark{display:inline-block;width:11px;height:11px;border-radius:50%;background:var(--well);flex:none}
 .mark.silent{background:none;box-shadow:inset 0 0 0 2.5px var(--worn)}
+.mark.stuck{background:var(--worn)}
 .mark.faulty{border-radius:1px;background:var(--lost);transform:rotate(45deg) scale(.85)}
 
 table{border-collapse:collapse;width:100%}

@@ -22,6 +22,8 @@ export interface PeerHandlerDeps<M> {
   readonly nowMs: () => number;
   readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
   readonly onEvent: (event: CoreEvent<M>) => void;
+  /** Called for each Response, also for those that the core does not want. */
+  readonly onAccepted?: (peer: NodeId, index: number) => void;
 }
 
 /** A decoded message from a peer. `us` is the cost of decoding it, in microseconds. */
@@ -129,7 +131,9 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   #verifyAndDeliver({ from, message, bytes, us }: DecodedArrival<M>, nowMs: number): void {
-    const { rateLimiter, core, counters, wire, onEvent } = this.#deps;
+    const { rateLimiter, core, counters, wire, onEvent, onAccepted } = this.#deps;
+    const accepted = wire.acceptedIndex?.(message, from) ?? null;
+    if (accepted !== null) onAccepted?.(from, accepted);
     if (!core.wants(message, from)) {
       counters.unwanted++;
       const isWithinQuota = message.kind === 'forward' && this.#isWithinQuota(from, message, bytes);

@@ -162,6 +162,8 @@ export class SafeLevelDb extends SafeLevelDbReader {
   #isJournalListed = false;
   /** Writes, and the starts of flushes, run one after another. */
   #queue: Promise<unknown> = Promise.resolve();
+  #enqueued = 0;
+  #ended = 0;
 
   /** The memtable is flushed when it reaches `tableBytes`. */
   constructor(level: RawLevelDb, tableBytes: number) {
@@ -171,6 +173,11 @@ export class SafeLevelDb extends SafeLevelDbReader {
     this.#readers = new Set([own]);
     this.#tableBytes = tableBytes;
     this.#flushAtBytes = tableBytes;
+  }
+
+  /** A number that identifies the write in progress; null if there is none. */
+  get pendingWrite(): number | null {
+    return this.#ended < this.#enqueued ? this.#ended : null;
   }
 
   /** Prepares for another thread that reads the database. Call `remove` when that thread has ended. */
@@ -244,7 +251,9 @@ export class SafeLevelDb extends SafeLevelDbReader {
 
   #enqueue<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#queue.then(work);
-    this.#queue = done.catch(() => undefined);
+    const onEnded = (): void => void this.#ended++;
+    this.#enqueued++;
+    this.#queue = done.then(onEnded, onEnded);
     return done;
   }
 

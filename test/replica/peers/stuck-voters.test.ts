@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest';
+import { tickIntervalMs } from '../../../src/consensus/model/configuration.ts';
+import { ZERO_HASH, type LogIndex, type NodeId } from '../../../src/consensus/model/ids.ts';
+import { StuckVoterDetector } from '../../../src/replica/peers/stuck-voters.ts';
+import { CONFIGURATION, NODES } from '../../monitoring/health/reports.ts';
+
+const [SELF, SECOND, THIRD, LAST] = NODES as [NodeId, NodeId, NodeId, NodeId];
+
+/** The first of four voters. Like a real core, its core has counted no Response of the others. */
+function observer() {
+  const now = { ms: 1_000, index: 0, entryMs: 0, isRaftFollower: false };
+  const none = 0 as LogIndex;
+  const detector = new StuckVoterDetector({
+    self: SELF,
+    configuration: CONFIGURATION,
+    wallMs: () => now.ms,
+    status: () => ({
+      committed: { index: now.index as LogIndex, hash: ZERO_HASH },
+      timeMs: now.entryMs,
+      progress: now.isRaftFollower
+        ? []
+        : NODES.map((node) => ({ node, accepted: none, prepared: none })),
+    }),
+  });
+  return {
+    now,
+    detector,
+    commit: (index: number, responders = [SECOND, THIRD]): void => {
+      Object.assign(now, { index, entryMs: ++now.ms });
+      for (const id of responders) detector.accepted(id, index);
+    },
+    /** Lets time pass, and returns the stuck voters. */
+    after: (seconds: number): readonly NodeId[] => {
+      const tickMs = tickIntervalMs(CONFIGURATION.parameters);
+      for (const endMs = now.ms + 1_000 * seconds; now.ms < endMs; now.ms += tickMs)
+        detector.tick();
+      return (detector.status().stuckVoters ?? []).map(({ node }) => node);
+    },
+  };
+}
+
+test('a voter that does not accept a committed entry is stuck until it advances', () => {
+  const { detector, commit, after } = observer();
+  commit(5, [SECOND, THIRD, LAST]);
+  expect(after(60)).toEqual([]);
+  commit(6);
+  expect(after(10)).toEqual([]);
+  detector.accepted(LAST, 5);
+  expect(after(10)).toEqual([LAST]);
+  detector.accepted(LAST, 6);
+  expect(after(0)).toEqual([]);
+  expect(after(60)).toEqual([]);
+});
+
+test('a voter that falls ever further behind is not stuck while it advances', () => {
+  const { detector, commit, after } = observer();
+  for (let round = 1; round < 20; round++) {
+    commit(1_000 * round);
+    detector.accepted(LAST, round);
+    expect(after(10)).toEqual([]);
+  }
+});
+
+test('a voter gains nothing by claiming an entry far ahead', () => {
+  const { detector, commit, after } = observer();
+  detector.accepted(LAST, 2 ** 40);
+  commit(6);
+  expect(after(20)).toEqual([LAST]);
+});
+
+test('a node that misses the Responses of a quorum blames nobody', () => {
+  const { commit, after } = observer();
+  commit(6, [SECOND]);
+  expect(after(60)).toEqual([]);
+});
+
+test('a voter owes no Response to entries from before its link', () => {
+  const { detector, commit, after } = observer();
+  commit(6);
+  after(60);
+  detector.connected(LAST);
+  expect(after(60)).toEqual([]);
+  commit(7);
+  expect(after(20)).toEqual([LAST]);
+});
+
+test('a former leader of plain Raft forgets its verdict', () => {
+  const { now, commit, after } = observer();
+  commit(6);
+  expect(after(20)).toEqual([LAST]);
+  now.isRaftFollower = true;
+  expect(after(2)).toEqual([]);
+});
