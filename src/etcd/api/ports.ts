@@ -63,7 +63,7 @@ export interface EtcdBackend {
 export interface ClusterClient {
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer>;
   read(query: Uint8Array, options?: CallOptions): Promise<Answer>;
-  /** How many bytes of commands and results the client keeps outstanding now; default: the most that it ever does. */
+  /** C14: how many bytes of commands and results the client keeps outstanding now; default: the most that it ever does. */
   readonly windowBytes?: number;
   /** The newest configuration that the client knows, with the prefixes that accept only sealed values (Q4). */
   readonly known?: { readonly sealed: readonly string[]; readonly epoch?: number };

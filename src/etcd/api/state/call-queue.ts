@@ -6,6 +6,7 @@
  * callers give up, the newest call goes first ("adaptive LIFO"). The queue learns from them how long callers wait,
  * because many name no deadline.
  */
+import { assert } from '../../../base/assert.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { CALL_CANCELLED, etcdError, type EtcdError } from '../errors.ts';
 import type { ServerClock } from './clock.ts';
@@ -88,18 +89,25 @@ export class CallQueue {
     }
   }
 
-  /** Takes the next waiter of the first lane that has a promising one, or else of any lane. */
+  /** Takes the next waiter of the first lane that has a promising one, or else the newest waiter. */
   #take(nowMs: number): Waiter {
     const isOverloaded = nowMs - this.#gaveUp.atMs < OVERLOAD_MS;
-    for (let skipsLeft = this.#lanes.size - 1; ; skipsLeft--) {
-      const [connection, lane] = this.#lanes.entries().next().value as [object | undefined, Lane];
-      const waiter = isOverloaded
-        ? (this.#takePromising(lane, nowMs) ?? (skipsLeft === 0 ? lane.fresh.pop() : undefined))
-        : takeOldest(lane);
-      this.#lanes.delete(connection);
-      if (lane.begun.length + lane.fresh.length > 0) this.#lanes.set(connection, lane);
-      if (waiter !== undefined) return waiter;
+    let newest: Lane | undefined;
+    for (const lane of this.#lanes.values()) {
+      const waiter = isOverloaded ? this.#takePromising(lane, nowMs) : takeOldest(lane);
+      if (waiter !== undefined) return this.#endTurn(lane, waiter);
+      if (newest === undefined || lastArrivalMs(lane) > lastArrivalMs(newest)) newest = lane;
     }
+    const waiter = newest?.fresh.pop();
+    assert(newest !== undefined && waiter !== undefined, 'no lane is empty');
+    return this.#endTurn(newest, waiter);
+  }
+
+  #endTurn(lane: Lane, taken: Waiter): Waiter {
+    const { connection } = taken.caller;
+    this.#lanes.delete(connection);
+    if (lane.begun.length + lane.fresh.length > 0) this.#lanes.set(connection, lane);
+    return taken;
   }
 
   /** Takes a waiter whose caller will probably stay for the answer. One that has outlasted the others is patient. */
@@ -133,6 +141,10 @@ export class CallQueue {
     this.#stopSweeping?.();
     this.#stopSweeping = null;
   }
+}
+
+function lastArrivalMs({ fresh }: Lane): number {
+  return fresh.at(-1)?.sinceMs ?? -Infinity;
 }
 
 function takeOldest({ begun, fresh }: Lane): Waiter | undefined {

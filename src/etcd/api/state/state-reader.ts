@@ -34,9 +34,10 @@ function refusalOf(error: unknown): unknown {
 const KEY_QUERIES_MAX = 32;
 /**
  * The maximum number of queries in flight that return lists. It is low, because each answer may be a megabyte long, and
- * would delay single-key queries.
+ * would delay single-key queries. A node computes its answers in this thread. With more of them at once, each turn of
+ * the event loop takes so long that finished answers reach their callers too late.
  */
-const LIST_QUERIES_MAX = 8;
+const LIST_QUERIES_MAX = { node: 2, gateway: 8 } as const;
 /** A start key after all keys of a lease, for queries that need only the lease itself. */
 export const NO_LEASE_KEYS: Uint8Array = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
@@ -90,7 +91,8 @@ export class EtcdStateReader {
     this.#time = time;
     this.sealing = sealing;
     this.#keyQueries = new CallQueue(() => KEY_QUERIES_MAX, time);
-    this.#listQueries = new CallQueue(() => LIST_QUERIES_MAX, time);
+    const lists = LIST_QUERIES_MAX[node.newest === undefined ? 'node' : 'gateway'];
+    this.#listQueries = new CallQueue(() => lists, time);
     this.#stop = node.watch(({ applied }) => this.#wake(applied));
   }
 
