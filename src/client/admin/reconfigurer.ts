@@ -19,7 +19,7 @@ import { findErasedKeyOwner } from './erased-keys.ts';
 import { TangaroaError } from '../errors.ts';
 import { clientError, commandNotExecutedError, unconfirmedChangeError } from '../error-messages.ts';
 import { progressOfJoiningNodes, type Joining } from './joining.ts';
-import { requireWorkingLinks, type LinkCheckDeps } from './link-check.ts';
+import { movedOnlyVoter, requireWorkingLinks, type LinkCheckDeps } from './link-check.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
@@ -299,7 +299,7 @@ export class Reconfigurer {
       if (target !== null) yield* this.#join(begun, until);
       // An administrator that has removed its own key cannot ask any more.
       const isListed = identity.configuration.clients.some(({ id }) => id === identity.client.id);
-      if (isListed) await this.newest(this.#remaining(until));
+      if (isListed && !this.#movesOnlyVoter(begun)) await this.newest(this.#remaining(until));
     } catch (error) {
       if (!(error instanceof TangaroaError) || error.outcome !== 'not-applied') throw error;
       const isOver = target === null || this.#outcomeOf(begun) === 'voting';
@@ -308,6 +308,13 @@ export class Reconfigurer {
     if (target !== null && this.#outcomeOf(begun) === 'cancelled')
       throw clientError('aborted', 'another change cancelled this one');
     yield { type: 'done', epoch: identity.configuration.epoch };
+  }
+
+  /** Such a voter answers at its new address only after a restart, which the caller makes when the change is done. */
+  #movesOnlyVoter(next: Configuration): boolean {
+    if (next.epoch === 0 || next.target !== null) return false;
+    const before = this.#deps.identity.configurationOf((next.epoch - 1) as Epoch);
+    return movedOnlyVoter(before, next) !== null;
   }
 
   async *#join(joint: Configuration, until: ChangeDeadline): AsyncGenerator<ChangeStep, void> {
