@@ -128,7 +128,11 @@ export function filterTestClusterLog(log: Logger, nowMs: () => number): Logger {
   return (level, code, text, detail) => {
     if (MACHINE_FAULT_CODES.includes(code)) {
       const now = nowMs();
-      if (now - (loggedAtMs.get(text) ?? -Infinity) < REPEAT_MS) return;
+      for (const [earlier, atMs] of loggedAtMs) {
+        if (now - atMs < REPEAT_MS) break;
+        loggedAtMs.delete(earlier);
+      }
+      if (loggedAtMs.has(text)) return;
       loggedAtMs.set(text, now);
     } else if (level !== 'error') return;
     log(level, code, text, detail);

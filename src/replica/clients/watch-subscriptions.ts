@@ -18,6 +18,9 @@ import type { QueuedRead } from './read-queue.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 import { WORK_COST_US } from '../work.ts';
 
+/** The memory that a watched query takes besides its bytes, so that the bound on bytes also holds for short queries. */
+const WATCHER_BYTES = 768;
+
 /** A client's watch request. `open` holds its queries that have not yet been reported as changed. */
 interface Subscription {
   readonly read: ReceivedRead;
@@ -76,7 +79,7 @@ export class WatchSubscriptions {
     if (earlier !== undefined) this.#remove(client, earlier);
     const { subscriptionsPerClientMax, watchedBytesMax, watchedMs } = limits;
     if (ofClient.size >= subscriptionsPerClientMax) return false;
-    if (this.#bytes + read.query.length > watchedBytesMax) return false;
+    if (this.#bytes + costOf(read, watched) > watchedBytesMax) return false;
     const open = new Map(watched.entries());
     const untilMs = this.#deps.nowMs() + watchedMs;
     const due = new Set(open.keys());
@@ -92,7 +95,7 @@ export class WatchSubscriptions {
       isEvaluating: false,
     };
     this.#subscriptions.set(client, ofClient.set(key, subscription));
-    this.#bytes += read.query.length;
+    this.#bytes += costOf(read, watched);
     for (const [queryIndex, one] of watched.entries()) {
       const watchers = this.#register(subscription, queryIndex, one);
       if (isUnchanged(one, subscription, watchers)) due.delete(queryIndex);
@@ -182,7 +185,7 @@ export class WatchSubscriptions {
     for (const watched of subscription.watched) this.#unregister(subscription, watched);
     subscription.open.clear();
     this.#due.delete(subscription);
-    this.#bytes -= subscription.read.query.length;
+    this.#bytes -= costOf(subscription.read, subscription.watched);
   }
 
   readonly #mark = (watchers: Watchers | undefined): void => {
@@ -246,6 +249,10 @@ export class WatchSubscriptions {
     const { machine, responder } = this.#deps;
     responder.readReply(read, machine.applied.index as LogIndex, encodeWatchNotification(changed));
   }
+}
+
+function costOf({ query }: ReceivedRead, watched: readonly WatchedRead[]): number {
+  return query.length + watched.length * WATCHER_BYTES;
 }
 
 /**

@@ -236,6 +236,23 @@ test('C9: subscriptions expire, and beyond the limit a voter reports that it can
   expect(voter.told).toEqual([[]]);
 });
 
+test(
+  'C9: short queries count with the memory that watching them takes',
+  { tags: 'long' },
+  async () => {
+    const voter = new Voter();
+    const { watchedPerSubscriptionMax: length, watchedBytesMax } = limits;
+    const seenFrom = (first: number): Record<string, string> =>
+      Object.fromEntries(Array.from({ length }, (_, at) => [`k${first + at}`, '']));
+    let held = 0;
+    // The voter has not applied entry 9, so it evaluates nothing.
+    for (; voter.told.length === 0 && held * 512 < watchedBytesMax; held += length)
+      await voter.ask(seenFrom(held), 9, `n${held}`);
+    expect(voter.told).toEqual([[]]);
+    expect(held).toBeGreaterThan(150_000);
+  },
+);
+
 test('C9: a client that repeats its subscription is notified again of what has changed', async () => {
   const voter = new Voter();
   const seen = { a: 'a,1', 'p/': '' };
