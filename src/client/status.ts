@@ -29,6 +29,11 @@ export type NodeReport<Fields = JsonFields> =
   | { readonly node: NodeId; readonly ok: true; readonly status: NodeStatus<Fields> }
   | { readonly node: NodeId; readonly ok: false; readonly error: TangaroaError };
 
+/** The timeout of a status query within a longer call, which keeps half of its time even if a node hangs. */
+export function statusTimeoutMs(remainingMs: number): number {
+  return Math.max(1, Math.min(STATUS_TIMEOUT_MS, remainingMs / 2));
+}
+
 export async function fetchStatus(
   reads: NodeQuerySender,
   node: NodeId,

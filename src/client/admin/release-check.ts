@@ -6,7 +6,7 @@ import { clientError } from '../error-messages.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CallOptions } from '../ports.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
-import { fetchAllStatuses, buildClusterView } from '../status.ts';
+import { fetchAllStatuses, buildClusterView, statusTimeoutMs } from '../status.ts';
 
 /**
  * Features that older releases lack. Each has the field of the status report that says whether a node supports it, and
@@ -23,10 +23,11 @@ const GATED_FEATURES = {
 } as const;
 
 interface FeatureSupportOptions extends Pick<CallOptions, 'signal'> {
+  readonly deadlineMs: number;
   readonly ignoreOldNodes?: boolean | undefined;
 }
 
-interface FeatureSupportDeps extends Pick<ClientComponentDeps, 'identity' | 'links'> {
+interface FeatureSupportDeps extends Pick<ClientComponentDeps, 'identity' | 'links' | 'clock'> {
   readonly reads: NodeQuerySender;
 }
 
@@ -36,14 +37,15 @@ interface FeatureSupportDeps extends Pick<ClientComponentDeps, 'identity' | 'lin
  */
 export async function requireFeatureSupport(
   next: Configuration,
-  { signal, ignoreOldNodes }: FeatureSupportOptions,
-  { identity, links, reads }: FeatureSupportDeps,
+  { signal, deadlineMs, ignoreOldNodes }: FeatureSupportOptions,
+  { identity, links, reads, clock }: FeatureSupportDeps,
 ): Promise<void> {
   const features = addedGatedFeatures(identity.configuration, next);
   if (features.length === 0) return;
   const ids = links.all.map(({ id }) => id);
   // An unreachable node must not use up the caller's timeout.
-  const reports = await fetchAllStatuses(reads, ids, { signal, waitForAll: false });
+  const timeoutMs = statusTimeoutMs(deadlineMs - clock.monotonicMs());
+  const reports = await fetchAllStatuses(reads, ids, { signal, timeoutMs, waitForAll: false });
   const view = buildClusterView(identity, reports);
   for (const [field, what] of features.map((feature) => GATED_FEATURES[feature])) {
     // A node that is still starting does not report what it supports.

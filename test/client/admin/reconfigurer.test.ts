@@ -155,6 +155,15 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
+  test('P1: is made within a short timeout although a node hangs', async () => {
+    const stage = new Stage();
+    await stage.until(stage.client.put('a', '1'));
+    stage.cluster.mute(4);
+    const change = stage.client.change({ ...ANNA, role: 'writer:anna/' }, { timeoutMs: 1_000 });
+    await stage.cluster.until(stage.follow(change), 1_050);
+    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
+  });
+
   test('Q4: is not sent if some nodes lack one of several new features', async () => {
     const stage = new Stage();
     stage.cluster.nodes[1]!.knowsSealing = false;
