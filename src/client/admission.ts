@@ -28,12 +28,20 @@ const BASE_FACTOR = 1.5;
 const QUEUEING_MS = 150;
 /** Clients that share a link take each other's queues for distance. The bound keeps their targets from rising forever. */
 const TARGET_MS_MAX = 3_000;
-/** A waiting call is sent only while this many usual latencies remain until its deadline. */
-const LATENCIES_NEEDED = 3;
+/**
+ * The target is at most the `usual` share of the calls' timeout. Over a long distance it may take up to `max`, because
+ * the window grows only if the target exceeds the least latency.
+ */
+const TIMEOUT_SHARE = { usual: 0.5, max: 0.8, leastFactor: 1.25 } as const;
+/**
+ * A waiting call is sent only while the usual latency and four deviations remain until its deadline, but at least 1.5
+ * latencies. Three targets always suffice, because a longer latency is a stall.
+ */
+const NEEDED = { deviations: 4, latenciesMin: 1.5, targetsMax: 3 } as const;
 /** A call that has waited less than this share of its timeout is sent however slow the cluster is. */
 const FRESH_SHARE = 0.1;
-/** The longest time for which a batch counts after its last caller has left. */
-const ABANDONED_MS_MAX = 4_000;
+/** The bounds of the time for which a batch counts after its last caller has left. */
+const ABANDONED = { targetsMin: 3, maxMs: 4_000 } as const;
 
 export interface WaitingCall {
   readonly type: CommandType;
@@ -53,6 +61,7 @@ export interface OutstandingBatch {
   readonly sentMs: number;
   readonly answeredBytesBefore: number;
   readonly wasWindowSmall: boolean;
+  readonly filledWindow: boolean;
 }
 
 interface AbandonedBatch {
@@ -72,8 +81,11 @@ export class AdmissionWindow {
   #shrunkMs = -Infinity;
   /** The latency without this client's queue; null before the first answer. */
   #baseMs: number | null = null;
-  /** Moving averages of the latency, and of the size of a call's result. */
+  /** Like the base latency, but it does not rise with the queues of clients that fill a shared link. */
+  #leastMs = Infinity;
+  /** Moving averages of the latency and its deviation, and of the size of a call's result. */
   #latencyMs = 0;
+  #deviationMs = 0;
   #resultBytes = 0;
 
   constructor(clock: Pick<ClientClock, 'monotonicMs'>) {
@@ -106,9 +118,10 @@ export class AdmissionWindow {
     return Math.min(TARGET_MS_MAX, BASE_FACTOR * (this.#baseMs ?? 0) + QUEUEING_MS);
   }
 
-  /** The time that the outstanding bytes need, judging by the window. */
-  get backlogMs(): number {
-    return (this.#targetMs * this.#outstandingBytes) / this.#windowBytes;
+  /** The time that the outstanding bytes need, judging by the window, but at most a quarter of what the batch has left. */
+  backlogMs({ deadlineMs }: OutstandingBatch): number {
+    const neededMs = (this.#targetMs * this.#outstandingBytes) / this.#windowBytes;
+    return Math.min(neededMs, (deadlineMs - this.#clock.monotonicMs()) / 4);
   }
 
   /** Whether so many calls of so many bytes make a full batch. */
@@ -121,27 +134,40 @@ export class AdmissionWindow {
     return this.#answeredMs > deadlineMs - timeoutMs;
   }
 
-  /**
-   * Yields the calls of the next batch, oldest first. It skips calls that have too little time left. If that leaves
-   * none and nothing is outstanding, it yields the newest call, whose answer corrects an outdated latency.
-   */
+  /** Yields the calls of the next batch. */
   *admit<C extends WaitingCall>(waiting: Iterable<C>): Generator<C, void, undefined> {
     if (!this.hasRoom) return;
-    const nowMs = this.#clock.monotonicMs();
-    const neededMs = LATENCIES_NEEDED * Math.min(this.#latencyMs, this.#targetMs);
     let bytes = 0;
-    let skipped: C | undefined;
-    for (const call of waiting) {
-      const { deadlineMs, timeoutMs } = call.caller;
-      if (deadlineMs - nowMs < Math.min(neededMs, (1 - FRESH_SHARE) * timeoutMs)) {
-        if (deadlineMs > nowMs) skipped = call;
-        continue;
-      }
+    for (const call of this.#inTime(waiting)) {
       yield call;
       bytes += call.bytes.length + Math.max(resultBytesMin(call), this.#resultBytes);
       if (bytes >= this.#batchBytes) return;
     }
-    if (bytes === 0 && this.size === 0 && skipped !== undefined) yield skipped;
+  }
+
+  /**
+   * Yields the calls with enough time left, oldest first. If there are none and nothing is outstanding, it yields the
+   * newest call, whose answer corrects an outdated latency, and then the others that have a chance.
+   */
+  *#inTime<C extends WaitingCall>(waiting: Iterable<C>): Generator<C, void, undefined> {
+    const nowMs = this.#clock.monotonicMs();
+    const usualMs = this.#latencyMs + NEEDED.deviations * this.#deviationMs;
+    const neededMs = Math.min(
+      Math.max(usualMs, NEEDED.latenciesMin * this.#latencyMs),
+      NEEDED.targetsMax * this.#targetMs,
+    );
+    let isIdle = this.size === 0;
+    const skipped: C[] = [];
+    for (const call of waiting) {
+      const { deadlineMs, timeoutMs } = call.caller;
+      if (deadlineMs - nowMs >= Math.min(neededMs, (1 - FRESH_SHARE) * timeoutMs)) {
+        isIdle = false;
+        yield call;
+      } else if (isIdle && deadlineMs > nowMs) skipped.push(call);
+    }
+    if (!isIdle) return;
+    for (const [at, call] of skipped.toReversed().entries())
+      if (at === 0 || call.caller.deadlineMs - nowMs > this.#leastMs) yield call;
   }
 
   onSend(calls: readonly WaitingCall[]): OutstandingBatch {
@@ -163,6 +189,7 @@ export class AdmissionWindow {
       sentMs: this.#clock.monotonicMs(),
       answeredBytesBefore: this.#answeredBytes,
       wasWindowSmall: this.#windowBytes <= SMALL_WINDOW_BYTES,
+      filledWindow: !this.hasRoom,
     };
     this.#outstanding.add(batch);
     return batch;
@@ -177,15 +204,33 @@ export class AdmissionWindow {
       this.#resultBytes += (resultBytes / results.length - this.#resultBytes) / 2;
     this.#answeredBytes += batch.sentBytes + Math.max(batch.resultBytesMin, resultBytes);
     this.#answeredMs = nowMs;
-    this.#latencyMs += (tookMs - this.#latencyMs) / (this.#baseMs === null ? 1 : 4);
+    this.#averageLatency(tookMs);
     const answeredBytes = this.#answeredBytes - batch.answeredBytesBefore;
-    // Routes, leaders and disks change, so the base latency rises if this client's own load cannot explain the delay.
-    const isUnqueued = batch.wasWindowSmall || answeredBytes <= SMALL_WINDOW_BYTES;
-    this.#baseMs = isUnqueued ? tookMs : Math.min(this.#baseMs ?? Infinity, tookMs);
-    const ratio = Math.min(this.#targetMs, batch.timeoutMs / 2) / tookMs;
-    if (ratio < 1) return this.#shrink(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
+    // Routes, leaders and disks change, so both latencies rise if this client's own load cannot explain the delay.
+    const isLight = answeredBytes <= SMALL_WINDOW_BYTES && !batch.filledWindow;
+    this.#leastMs = isLight ? tookMs : Math.min(this.#leastMs, tookMs);
+    this.#baseMs =
+      isLight || batch.wasWindowSmall ? tookMs : Math.min(this.#baseMs ?? Infinity, tookMs);
+    const ratio = this.#targetFor(batch) / tookMs;
+    if (ratio < 1 && !isLight)
+      return this.#shrink(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
     const bytes = Math.max(this.#windowBytes, ratio * answeredBytes);
     this.#windowBytes = Math.min(WINDOW_BYTES_MAX, bytes);
+  }
+
+  #targetFor({ timeoutMs }: OutstandingBatch): number {
+    const { usual, max, leastFactor } = TIMEOUT_SHARE;
+    const allowedMs = Math.max(usual * timeoutMs, leastFactor * this.#leastMs);
+    return Math.min(this.#targetMs, allowedMs, max * timeoutMs);
+  }
+
+  #averageLatency(tookMs: number): void {
+    if (this.#baseMs === null) this.#latencyMs = tookMs;
+    // An answer that has waited through an election says nothing about the next one.
+    if (tookMs > NEEDED.targetsMax * this.#targetMs) return;
+    const errorMs = tookMs - this.#latencyMs;
+    this.#latencyMs += errorMs / 4;
+    this.#deviationMs += (Math.abs(errorMs) - this.#deviationMs) / 8;
   }
 
   /** Frees the room of a batch that will get no answer. Returns whether it was outstanding. */
@@ -203,8 +248,8 @@ export class AdmissionWindow {
   abandon(batch: OutstandingBatch, onLost: () => void): void {
     if (!this.#outstanding.has(batch)) return onLost();
     const nowMs = this.#clock.monotonicMs();
-    const holdMs = Math.max(nowMs - batch.sentMs, LATENCIES_NEEDED * this.#targetMs);
-    this.#abandoned.set(batch, { untilMs: nowMs + Math.min(holdMs, ABANDONED_MS_MAX), onLost });
+    const holdMs = Math.max(nowMs - batch.sentMs, ABANDONED.targetsMin * this.#targetMs);
+    this.#abandoned.set(batch, { untilMs: nowMs + Math.min(holdMs, ABANDONED.maxMs), onLost });
   }
 
   /** Gives up all abandoned batches, because a lost connection or a new epoch may have ended the work on them. */
@@ -219,7 +264,7 @@ export class AdmissionWindow {
     for (const [batch, { untilMs, onLost }] of this.#abandoned) {
       if (nowMs < untilMs) continue;
       this.cancel(batch);
-      this.#shrink(batch, 0);
+      this.#shrink(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
       onLost();
     }
   }
@@ -228,7 +273,9 @@ export class AdmissionWindow {
   #shrink(batch: OutstandingBatch, bytes: number): void {
     if (batch.sentMs < this.#shrunkMs) return;
     this.#shrunkMs = this.#clock.monotonicMs();
-    this.#windowBytes = Math.max(this.#shrunkMs > batch.deadlineMs ? 1 : this.#smallBytes, bytes);
+    const wasTooLarge =
+      batch.wasWindowSmall && batch.filledWindow && this.#shrunkMs > batch.deadlineMs;
+    this.#windowBytes = Math.max(wasTooLarge ? 1 : this.#smallBytes, bytes);
   }
 }
 

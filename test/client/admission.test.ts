@@ -38,14 +38,16 @@ function trickle(cluster: FakeCluster, ...numbers: readonly number[]): void {
 }
 
 describe('C14: the window', () => {
-  test('skips calls with too little time left, and tries the newest if it is idle', () => {
+  test('skips calls with too little time left, and tries the newest ones if it is idle', () => {
     const { time, window, call } = windowAt();
     const first = window.onSend([call(10)]);
     time.nowMs += 200;
     window.onAnswer(first, []);
-    const [older, newer, timely] = [call(10, 2_900), call(11, 2_500), call(12, 2_300)];
+    const [hopeless, older, newer] = [call(9, 2_900), call(10, 2_780), call(11, 2_750)];
+    const timely = call(12, 2_700);
     expect([...window.admit([older, newer, timely])]).toEqual([timely]);
-    expect([...window.admit([older, newer])]).toEqual([newer]);
+    expect([...window.admit([hopeless, older, newer])]).toEqual([newer, older]);
+    expect([...window.admit([hopeless])]).toEqual([hopeless]);
     window.onSend([timely]);
     expect([...window.admit([older, newer])]).toEqual([]);
     const impatient = call(10, 0, 100);
@@ -88,8 +90,8 @@ describe('C14: the window', () => {
       }
       return calls.length;
     };
-    expect(callsAfter(() => 2_000)).toBe(256);
-    expect(callsAfter((calls) => 100 * calls)).toBe(15);
+    expect(callsAfter(() => 2_500)).toBe(256);
+    expect(callsAfter((calls) => 100 * calls)).toBe(24);
   });
 
   test('is large again two round trips after a stall', () => {
@@ -124,7 +126,9 @@ describe('C14: a client', () => {
     };
     await cluster.until(call());
     const ordered = cluster.machine.bundles.length;
-    const ends = await cluster.until(Promise.allSettled(Array.from({ length: 400 }, call)));
+    const ends = await cluster.until(
+      Promise.allSettled(Array.from({ length: kind === 'put' ? 400 : 2_000 }, call)),
+    );
     const errors = ends.flatMap((end) =>
       end.status === 'rejected' ? [end.reason as TangaroaError] : [],
     );
@@ -173,6 +177,66 @@ describe('C14: a client', () => {
     for (let i = 0; i < 10; i++) client.put('k', LARGE).catch(() => undefined);
     await cluster.until(Promise.all([client.get('a'), client.get('a', LOCAL)]), 50);
     await client.close();
+  });
+
+  test('C4: gets past a censoring leader within a short timeout', async () => {
+    const { cluster, client } = await clusterWithSession(undefined, { timeoutMs: 1_000 });
+    const order = cluster.order.bind(cluster);
+    cluster.order = (request) => {
+      if (cluster.node(2).requests.some(({ digest }) => digest === request.digest)) order(request);
+    };
+    await expect(cluster.until(client.put('k', new Uint8Array(400_000)))).resolves.toBeDefined();
+  });
+
+  test('writes as soon as the nodes are back, although it has abandoned a large request', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    for (const node of cluster.nodes) node.stop();
+    await cluster.failureOf(client.put('k', LARGE, { timeoutMs: 4_000 }));
+    for (const node of cluster.nodes) node.start();
+    await clock.advance(1_500);
+    await expect(cluster.until(client.put('k', '1'), 50)).resolves.toBeDefined();
+  });
+
+  test.each([
+    ['rounds of gets whose latency is over half of their timeout', 150, 500, 30, 6],
+    ['a burst of gets over a long distance', 100, 1_000, 1_000, 1],
+  ])('serves %s', async (_, delayMs, timeoutMs, count, rounds) => {
+    const { cluster, client } = await clusterWithSession();
+    cluster.plan = () => [delayMs];
+    await cluster.until(client.put('a', '1'));
+    for (let round = 0; round < rounds; round++) {
+      const gets = Array.from({ length: count }, () => client.get('a', { timeoutMs }));
+      expect(await cluster.until(Promise.all(gets))).toHaveLength(count);
+    }
+  });
+
+  test('keeps its window after one impatient call', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    const { windowBytes } = client;
+    cluster.plan = () => [100];
+    await cluster.failureOf(client.put('a', '1', { timeoutMs: 100 }));
+    await clock.advance(5_000);
+    expect(client.windowBytes).toBe(windowBytes);
+  });
+
+  test('sends the calls that have waited through a long election', async () => {
+    const { cluster, client, clock } = await clusterWithSession(undefined, { timeoutMs: 3_000 });
+    cluster.plan = () => [50];
+    const puts = [];
+    for (let atMs = 0; atMs < 4_000; atMs += 20) {
+      cluster.leader.stalls = atMs >= 600 && atMs < 3_000;
+      if (atMs === 3_000) cluster.goOn();
+      for (let i = 0; i < 4; i++) puts.push(client.put('k', new Uint8Array(1_000)));
+      await clock.advance(20);
+    }
+    expect(await cluster.until(Promise.all(puts))).toHaveLength(800);
+  });
+
+  test('C5: leaves the log enough time for a get that two voters ignore', async () => {
+    const { cluster, client } = await clusterWithSession(undefined, { timeoutMs: 1_000 });
+    cluster.plan = () => [100];
+    cluster.mute(3, 4);
+    expect((await cluster.until(client.get('a'))).text()).toBe('1');
   });
 
   test('C4: repeats a large request within two seconds, although the leader trickles bytes', async () => {

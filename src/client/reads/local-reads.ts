@@ -248,13 +248,13 @@ export class NodeQuerySender {
         yield read;
   }
 
-  /** Sends a query to its node, or to the next one in turn. If that has no room, the query stays where it is. */
+  /** Sends a query to its node, or to the next one in turn. A repeat needs no room, so it can leave a silent node. */
   #send(read: PendingRead): void {
     const { target, isOwn, asked } = read;
     const links = target
       ? [target]
       : this.#deps.links.all.filter((link) => this.#servesAnyQuery(link));
-    const free = links.filter((link) => isOwn || link === asked?.link || this.#hasRoom(link));
+    const free = links.filter((link) => isOwn || asked !== null || this.#hasRoom(link));
     const link = free[target ? 0 : this.#turn++ % free.length];
     if (link?.isUp === true) this.#sendTo(link, read);
     else read.resendAtMs = 0;

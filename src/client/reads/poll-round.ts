@@ -58,7 +58,7 @@ export interface EncodedQuorumPoll<T> {
 export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown>, WaitingCall {
   /** It gets null if the query has to go through the log. */
   readonly caller: Pick<WaitingCaller<unknown>, 'resolve' | 'timeoutMs' | 'deadlineMs'>;
-  /** C5: after this time the poll joins no further round, so that the log gets half of the time left at its first. */
+  /** C5: after this time the poll awaits no further round and no overdue voter, so that the log gets the rest. */
   untilMs: number;
 }
 
@@ -88,6 +88,8 @@ export class QuorumPollRound {
   /** C14: the round's room in the window. A long poll takes none. */
   batch: OutstandingBatch | null = null;
   retryAtMs: number = Infinity;
+  /** When the other voters have taken twice as long as the first f+1. */
+  overdueMs: number = Infinity;
   /** When the open polls give up. */
   endMs: number;
 
@@ -112,8 +114,10 @@ export class QuorumPollRound {
   /** C5: one of the first f+1 voters is honest, so its time shows how slow the cluster is. */
   onResponse(voter: NodeId, nowMs: number): void {
     if (this.isLongPoll || this.#responded.has(voter)) return;
-    if (this.#responded.add(voter).size === this.options.answers.faults + 1)
-      this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * (nowMs - this.#sentMs);
+    if (this.#responded.add(voter).size !== this.options.answers.faults + 1) return;
+    const tookMs = nowMs - this.#sentMs;
+    this.overdueMs = nowMs + tookMs;
+    this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * tookMs;
   }
 
   /** Whether an honest voter has certainly responded. */

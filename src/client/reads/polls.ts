@@ -294,14 +294,21 @@ export class QuorumPoller {
   #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
     const { answers, round } = options;
-    const nowMs = this.#deps.clock.monotonicMs();
-    for (const poll of open)
-      if (nowMs >= poll.untilMs && open.delete(poll)) poll.caller.resolve(null);
+    this.#expire(pollRound, this.#deps.clock.monotonicMs());
     if (open.size === 0 || (!pollRound.isLongPoll && round >= ROUNDS_MAX))
       return this.#end(pollRound);
     this.#forget(pollRound);
     answers.startNextRound();
     this.#send({ ...options, polls: [...open], round: round + 1 });
+  }
+
+  /** Sends the polls whose time is over to the log. */
+  #expire(pollRound: QuorumPollRound, nowMs: number): void {
+    for (const poll of pollRound.open) {
+      if (nowMs < poll.untilMs) continue;
+      poll.caller.resolve(null);
+      this.#withdraw(poll, pollRound);
+    }
   }
 
   #forget(pollRound: QuorumPollRound): void {
@@ -326,6 +333,7 @@ export class QuorumPoller {
       if (this.#isInTransfer(pollRound)) pollRound.awaitTransfers(nowMs);
       if (nowMs >= pollRound.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
+      else if (nowMs >= pollRound.overdueMs) this.#expire(pollRound, nowMs);
     }
     if (this.#waiting.size > 0) this.#flushSoon();
   }

@@ -116,7 +116,7 @@ export class InFlightRequests {
     const request = identity.request(numbers, bytes);
     const nowMs = clock.monotonicMs();
     const batch = this.#window.onSend(commands);
-    const timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs);
+    const timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs(batch));
     const leader = this.#leader.current;
     const sentTo = leader?.send(request.frame) === true ? leader : null;
     if (sentTo === null) links.sendToAll(request.frame);
@@ -188,6 +188,7 @@ export class InFlightRequests {
   }
 
   linkUp(link: ClientLink): void {
+    this.#window.forgetAbandoned();
     for (const { sentTo, frame } of this.requests) if (sentTo === null) link.send(frame);
   }
 
@@ -259,7 +260,7 @@ export class InFlightRequests {
     const { epoch } = identity.configuration;
     request.isRepeated = true;
     request.sentTo = null;
-    request.timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs);
+    request.timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs(request.batch));
     request.resendAtMs = clock.monotonicMs() + request.timeoutMs;
     for (const link of links.all) {
       const reply = request.tally.get(link.id)?.reply;
