@@ -25,7 +25,6 @@ const CAPABILITIES = {
   'a user other than root': () => (process.geteuid?.() ?? 0) !== 0,
   bash: () => findTool('bash') !== null,
   'Linux and a C compiler': () => process.platform === 'linux' && findTool('cc') !== null,
-  'GNU ln': () => spawnSync('ln', ['--version']).status === 0,
   'systemd-analyze 250 or newer': () => findTool('systemd-analyze') !== null,
   'a Git clone': () => spawnSync('git', ['ls-files', '--error-unmatch', 'README.md']).status === 0,
 } satisfies Record<string, () => boolean>;
