@@ -4,7 +4,6 @@
  *
  * @module-tag long
  */
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -158,8 +157,8 @@ const WITHOUT_QUORUM: Record<string, Operation> = {
   'a stranger that connects': {
     run: async () => {
       const { address } = cluster.files.genesis.configuration.members[0]!;
+      // The node resets a connection that exceeds the budget.
       const socket = connect(parseAddress(address)!).on('error', () => undefined);
-      await once(socket, 'connect');
       await new Promise((closed) =>
         socket.end('GET / HTTP/1.1\r\n').resume().once('close', closed),
       );
