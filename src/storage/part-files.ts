@@ -4,15 +4,19 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hash } from '../consensus/model/ids.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
+import { errorCode } from '../platform/error-code.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import { toDiskError, readFileIfExists } from './disk-error.ts';
 
 const NAME = /^[0-9a-f]{64}$/u;
 const UNFINISHED = '.new';
+/** How many parts each check reads. A node so verifies about a gigabyte in an hour, at no noticeable cost. */
+const PARTS_PER_CHECK = 2;
 
 export class FileSnapshotPartStore implements SnapshotPartStore {
   readonly #path: string;
+  /** The parts that are known to be stored. The one that was verified longest ago comes first. */
   readonly #names: Set<string>;
   /**
    * The writes in progress. A second write of the same part joins the first, because a part may be built and downloaded
@@ -24,6 +28,9 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
    * deleted.
    */
   #deleting: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
+  /** Whether a part was found damaged since all parts were last verified. */
+  #hasSeenDamage = false;
 
   private constructor(path: string, names: Iterable<string>) {
     this.#path = path;
@@ -32,7 +39,7 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
 
   static async open(path: string): Promise<FileSnapshotPartStore> {
     try {
-      if (!existsSync(path)) await mkdir(path, { mode: 0o700 });
+      await createIfMissing(path);
       const names = await readdir(path);
       for (const name of names.filter((each) => each.endsWith(UNFINISHED)))
         await rm(join(path, name), { force: true });
@@ -61,7 +68,38 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
     if (bytes !== null && nativeDigest(bytes) === digest) return bytes;
     // The part is missing or damaged. Forget it, so that it is downloaded or built again.
     this.#names.delete(digest);
+    this.#hasSeenDamage ||= bytes !== null;
     return null;
+  }
+
+  check(): Promise<void> {
+    const checked = this.#checking.then(() => this.#check());
+    this.#checking = checked.catch(() => undefined);
+    return checked;
+  }
+
+  async #check(): Promise<void> {
+    // A part that is written while the directory is read may be missing from the list.
+    const expected = [...this.#names];
+    const listed = await readdir(this.#path).catch((error: unknown) => {
+      if (errorCode(error) !== 'ENOENT') throw toDiskError(this.#path, error);
+      return [];
+    });
+    const found = new Set(listed);
+    for (const name of expected) if (!found.has(name)) this.#names.delete(name);
+    await this.#verify([...this.#names].slice(0, PARTS_PER_CHECK));
+    // What has damaged one part has probably damaged others.
+    if (!this.#hasSeenDamage) return;
+    await this.#verify([...this.#names]);
+    this.#hasSeenDamage = false;
+  }
+
+  async #verify(names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      // An unreadable part counts as lost, so that it is replaced.
+      const isIntact = (await this.read(name as Hash).catch(() => null)) !== null;
+      if (this.#names.delete(name) && isIntact) this.#names.add(name);
+    }
   }
 
   write(digest: Hash, bytes: Uint8Array): Promise<void> {
@@ -74,6 +112,7 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
 
   async #write(digest: Hash, bytes: Uint8Array): Promise<void> {
     await this.#deleting;
+    await createIfMissing(this.#path);
     const path = join(this.#path, digest);
     await writeFile(`${path}${UNFINISHED}`, bytes, { flush: true }).catch(
       async (error: unknown) => {
@@ -97,4 +136,13 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
     this.#deleting = deleted.catch(() => undefined);
     return deleted;
   }
+}
+
+/** A cleanup job may delete the whole directory, also while the node runs. */
+async function createIfMissing(path: string): Promise<void> {
+  if (existsSync(path)) return;
+  await mkdir(path, { mode: 0o700 }).catch((error: unknown) => {
+    // Several parts are written at once.
+    if (errorCode(error) !== 'EEXIST') throw error;
+  });
 }

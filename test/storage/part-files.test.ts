@@ -1,5 +1,5 @@
 /** K1: tests parts in files. */
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -45,4 +45,33 @@ test('other files stay unchanged', async () => {
   const files = await FileSnapshotPartStore.open(directory);
   await files.keep(new Set());
   expect(readdirSync(directory)).toEqual(['notes.txt']);
+});
+
+async function filled(path: string): Promise<FileSnapshotPartStore> {
+  const files = await FileSnapshotPartStore.open(path);
+  for (const [i, part] of parts.slice(0, 10).entries()) await files.write(names[i]!, part);
+  return files;
+}
+
+test('K8: a check forgets deleted parts, and a write brings back their directory', async () => {
+  const path = join(directory, 'snapshots');
+  const files = await filled(path);
+  rmSync(join(path, names[9]!));
+  await files.check();
+  expect(names.filter((name) => files.has(name))).toEqual(names.slice(0, 9));
+  rmSync(path, { recursive: true });
+  await files.check();
+  expect(names.filter((name) => files.has(name))).toEqual([]);
+  await Promise.all([0, 1].map((i) => files.write(names[i]!, parts[i]!)));
+  expect(readdirSync(path)).toHaveLength(2);
+});
+
+test('K8: checks read all parts in turn, and all at once after they have met damage', async () => {
+  const files = await filled(directory);
+  for (const i of [5, 9]) writeFileSync(join(directory, names[i]!), 'part ?');
+  const known = async (): Promise<number> => {
+    await files.check();
+    return names.filter((name) => files.has(name)).length;
+  };
+  expect([await known(), await known(), await known(), await known()]).toEqual([10, 10, 8, 8]);
 });

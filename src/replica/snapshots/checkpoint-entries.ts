@@ -49,6 +49,8 @@ export class CheckpointEntryTracker {
   #lastWrite: number | null = null;
   /** The backup orders since the last checkpoint entry. */
   #orders = 0;
+  /** K8: the index of the last snapshot that this node took to replace a lost one. */
+  #replacement = 0;
   #isAllowed = false;
   /** The newest stable snapshot whose certificate a peer has forwarded. */
   #forwarded: CertifiedSnapshot | null = null;
@@ -84,6 +86,11 @@ export class CheckpointEntryTracker {
   /** False while the first checkpoint entry waits for nodes of earlier releases. */
   get isAllowed(): boolean {
     return this.#isAllowed;
+  }
+
+  /** K8: the snapshot at this index gets its entry without a later write. */
+  onReplacementDue(index: LogIndex): void {
+    this.#replacement = index;
   }
 
   onTaken(index: LogIndex): void {
@@ -183,7 +190,9 @@ export class CheckpointEntryTracker {
     // B2: a snapshot gets its checkpoint entry only after a later write, so that the log of an idle cluster still ends
     // at the entry of its last backup.
     const lastWrite = this.#lastWrite ?? applied();
-    const all = this.#checkpoints.stable.filter(({ index }) => index < lastWrite);
+    const all = this.#checkpoints.stable.filter(
+      ({ index }) => index < lastWrite || index === this.#replacement,
+    );
     if (this.#forwarded !== null) all.push(this.#forwarded);
     const { epoch } = epochs.configuration;
     return all

@@ -6,7 +6,11 @@ import type { Position } from '../../consensus/model/position.ts';
 import type { CheckpointedSnapshot } from './checkpoint-entries.ts';
 import type { CertifiedSnapshot } from './checkpoints.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
-import { snapshotFileDigests, type RetainedSnapshots } from './retained-snapshots.ts';
+import {
+  isSnapshotWhole,
+  snapshotFileDigests,
+  type RetainedSnapshots,
+} from './retained-snapshots.ts';
 import type { LocalSnapshot } from './snapshot-builder.ts';
 
 interface TruncationOwner {
@@ -45,6 +49,7 @@ export class LogTruncator {
     );
     const snapshot = next === undefined ? this.#namedIfOverdue() : own.at(next.index);
     if (snapshot === undefined || this.#truncating !== null) return;
+    if (!isSnapshotWhole(snapshot, this.#deps.parts)) return;
     this.#truncating = snapshot;
     void (next === undefined ? this.#truncateToNamed(snapshot) : this.#truncate(next, snapshot))
       .catch(onFailure)
@@ -63,9 +68,11 @@ export class LogTruncator {
   }
 
   async #truncateToNamed(named: LocalSnapshot): Promise<void> {
-    const { store } = this.#deps;
+    const { store, parts } = this.#deps;
     const { own, isStopped, onTruncated } = this.#owner;
+    if (parts.check !== undefined) await parts.check();
     await store.idle();
+    if (!isSnapshotWhole(named, parts)) return;
     if (isStopped() || store.base === null || this.#namedIfOverdue() !== named) return;
     const base = { ...store.base, header: named.manifest.header };
     await store.compact(base);
@@ -89,14 +96,16 @@ export class LogTruncator {
    * until a proof is stored that the snapshot's checkpoint entry is committed.
    */
   async #truncate(next: CheckpointedSnapshot, snapshot: LocalSnapshot): Promise<void> {
-    const { store, epochs, epoch } = this.#deps;
+    const { store, parts, epochs, epoch } = this.#deps;
     const { own, isStopped, onTruncated } = this.#owner;
     const { checkpoints, entryIndex: index } = next;
     const certificate = await store.readCertificate(index);
     const hasEnded = checkpointOf(checkpoints).epoch < epoch();
     if (certificate === null && !hasEnded) return;
     const before = await this.#headerBefore(snapshot);
+    if (parts.check !== undefined) await parts.check();
     await store.idle();
+    if (!isSnapshotWhole(snapshot, parts)) return;
     // K6: check again, because the node may have installed another snapshot during the waits above.
     if (isStopped() || own.at(next.index) !== snapshot || !this.isNewer(next)) return;
     const deleted = store.base?.header ?? epochs.beginningOf(0 as Epoch).header;

@@ -3,6 +3,7 @@
  * snapshot, and those that may still replace it.
  */
 import type { Hash, LogIndex } from '../../consensus/model/ids.ts';
+import type { SnapshotPartStore } from './ports.ts';
 import type { LocalSnapshot } from './snapshot-builder.ts';
 import { limits } from '../../base/limits.ts';
 
@@ -66,4 +67,12 @@ export class RetainedSnapshots {
 
 export function snapshotFileDigests(own: LocalSnapshot | null): readonly Hash[] {
   return own === null ? [] : [own.snapshot, ...own.manifest.parts];
+}
+
+/** K8: whether no file of the snapshot is known to be lost. */
+export function isSnapshotWhole(
+  own: LocalSnapshot,
+  parts: Pick<SnapshotPartStore, 'has'>,
+): boolean {
+  return parts.has(own.snapshot) && own.manifest.parts.every((part) => parts.has(part));
 }

@@ -16,8 +16,8 @@ import {
 } from './ports.ts';
 
 export interface DueSnapshot {
-  /** An `aligned` snapshot is the fallback for nodes whose origins differ. */
-  readonly cause: 'mark' | 'backup' | 'aligned';
+  /** An `aligned` snapshot is the fallback for nodes whose origins differ. A `replacement` is for a lost one (K8). */
+  readonly cause: 'mark' | 'backup' | 'aligned' | 'replacement';
   /** False once the node knows that the state is too large for this mark. */
   readonly isWorthwhile: () => boolean;
 }

@@ -195,7 +195,10 @@ export class SnapshotBuilder {
     ranges: readonly SnapshotKeyRange[],
     writer: SnapshotPartWriter,
   ): Promise<boolean> {
+    const { parts } = this.#deps;
     try {
+      // K8: the writer skips the parts that the store has.
+      if (parts.check !== undefined) await parts.check();
       for (const range of ranges) {
         if (writer.reuse(range)) continue;
         if (!(await this.#read(state.iterator(range), writer))) return false;
