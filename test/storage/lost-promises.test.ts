@@ -1,5 +1,15 @@
 /** D1: tests that a node that may have forgotten a promise does not start, whatever its log has lost. */
-import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import {
+  cp,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -119,4 +129,37 @@ test('the content of a table: the repair finds that a promise is missing', async
 test('the file that names the other files', async () => {
   await rm(await file(/^CURRENT$/u));
   expect((await live(path)).accepted).toEqual(acceptedRecord(tip).record);
+});
+
+test('a log whose disk is not mounted: the node asks for the mount, and writes nothing there', async () => {
+  const [log, disk] = [join(path, 'log'), join(path, 'disk')];
+  await rename(log, disk);
+  await mkdir(log);
+  const refusal = {
+    code: 'data-missing',
+    message: expect.stringContaining('mount its disk') as string,
+  };
+  await expect(live(path)).rejects.toMatchObject(refusal);
+  expect(await readdir(log)).toEqual([]);
+  await rename(disk, log);
+  expect((await live(path)).accepted).toEqual(acceptedRecord(tip).record);
+});
+
+/** Deletes files of a running node between two writes, and expects the second to fail. */
+async function deleteWhileRunning(target: () => Promise<string>): Promise<void> {
+  await using data = await openDataDirectory(path);
+  const { store } = await openWhole(data.log, { ...LOG_OPTIONS, mark: data.mark });
+  await store.write([termRecord(2)]);
+  await rm(await target(), { recursive: true });
+  await expect(store.write([termRecord(2)])).rejects.toThrow('while the node ran');
+}
+
+test('the directory of a running node: its next write fails', async () => {
+  expect.hasAssertions();
+  await deleteWhileRunning(() => Promise.resolve(path));
+});
+
+test('the journal of a running node: its next write fails, and no promise is lost', async () => {
+  await deleteWhileRunning(() => file(JOURNAL));
+  expect((await live(path)).term).toEqual(termRecord(2).record);
 });

@@ -14,11 +14,14 @@
  *
  * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
  */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import { maxOf } from '../../base/collections.ts';
 import type { DatabaseSnapshot, DatabaseKeyRange } from '../../machine/database.ts';
 import { syncDirectory } from '../../platform/replace-file.ts';
+import { DiskError } from '../disk-error.ts';
 import { CheckedIterator, FailureLatch } from './checked-iterator.ts';
 import { listDatabaseFiles } from './files.ts';
 import type { LogBatch, DatabaseScanRange } from '../log-database.ts';
@@ -158,8 +161,8 @@ export class SafeLevelDb extends SafeLevelDbReader {
    * libuv thread.
    */
   #flushing: Promise<void> | null = null;
-  /** Whether the directory was synced since the current journal was created. LevelDB does not do that itself. */
-  #isJournalListed = false;
+  /** The path of the current journal, once the directory was synced after its creation. LevelDB does not do that itself. */
+  #journal: string | null = null;
   /** Writes, and the starts of flushes, run one after another. */
   #queue: Promise<unknown> = Promise.resolve();
   #enqueued = 0;
@@ -211,15 +214,14 @@ export class SafeLevelDb extends SafeLevelDbReader {
       write: ({ sync } = { sync: false }) =>
         this.#enqueue(async () => {
           if (this.#memtableBytes >= this.#flushAtBytes) await this.#flushIfPossible();
-          if (sync && !this.#isJournalListed) {
-            await syncDirectory(this.#level.location);
-            this.#isJournalListed = true;
-          }
+          if (sync) this.#journal ??= await this.#listJournal();
           this.#memtableBytes += bytes;
           this.failure.throwIfSet();
           // LevelDB would append later writes to a torn one, where it cannot read them again.
           await batch.write({ sync }).catch((error: unknown) => this.failure.raise(error));
           for (const reader of this.#readers) reader.countWrite();
+          // D1: writes to a deleted file succeed, but are gone at the next start.
+          if (sync && !existsSync(this.#journal ?? '')) await this.#failForDeletedJournal();
         }),
     };
   }
@@ -247,6 +249,24 @@ export class SafeLevelDb extends SafeLevelDbReader {
       if (compaction !== null) return compaction.ended;
       await this.#awaitSnapshots(RETRY_MS);
     }
+  }
+
+  /** Makes the directory entry of the newest journal durable, and returns its path; null if there is none. */
+  async #listJournal(): Promise<string | null> {
+    const { location } = this.#level;
+    await syncDirectory(location);
+    const newest = (await listDatabaseFiles(location)).journals.at(-1);
+    return newest === undefined ? null : resolve(location, newest.name);
+  }
+
+  /** The memtable still has the journal's writes. Flushing it saves them, unless other files are gone, too. */
+  async #failForDeletedJournal(): Promise<never> {
+    await this.#startCompaction(BEYOND_ALL_KEYS, BEYOND_ALL_KEYS, RETRY_MS)
+      .then((flush) => flush?.ended)
+      .catch(() => undefined);
+    const reason =
+      'was deleted, moved or emptied while the node ran. Its files that end in .log hold data: exclude them from cleanup jobs. Then start the node again';
+    return this.failure.raise(new DiskError('data-missing', this.#level.location, reason));
   }
 
   #enqueue<T>(work: () => Promise<T>): Promise<T> {
@@ -282,7 +302,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
   ): Promise<{ readonly ended: Promise<void> } | null> {
     if (!(await this.#awaitSnapshots(waitMs))) return null;
     const journal = maxOf(await this.#journals());
-    this.#isJournalListed = false;
+    this.#journal = null;
     const ended = this.#level.compactRange(start, end).then(() => this.#checkFlushed(journal));
     const progress = { hasEnded: false };
     const onEnded = (): void => void (progress.hasEnded = true);
