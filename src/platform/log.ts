@@ -1,4 +1,5 @@
 /** Log lines for operators: JSON by pino, by default to standard error. */
+import process from 'node:process';
 import { destination, pino } from 'pino';
 import { escapeControls } from '../base/text.ts';
 import type { CoreLogLevel } from '../consensus/core.ts';
@@ -10,16 +11,31 @@ const STANDARD_ERROR = 2;
 const BUFFER_BYTES_MAX = 1_048_576;
 const RETRY_MS = 50;
 
+interface StreamHandle {
+  readonly setBlocking?: (isBlocking: boolean) => void;
+}
+
+/**
+ * Makes standard error non-blocking again, if it is a pipe or socket. All processes that inherited it share this flag,
+ * and Node.js resets it when one of them exits.
+ */
+function unblockStandardError(): void {
+  if (process.platform === 'win32' || process.stderr.isTTY) return;
+  const { _handle: handle } = process.stderr as { readonly _handle?: StreamHandle | null };
+  handle?.setBlocking?.(false);
+}
+
 /**
  * Creates a log whose lines all have a stable `code` and a time (ISO 8601).
  *
  * Lines are written synchronously, so that the last one before a crash is not lost. A line that cannot be written is
- * kept and tried again. `fd` must be non-blocking, or a slow reader of a pipe or terminal could stop the node.
+ * kept and tried again. A terminal, and any `fd` but standard error, must be non-blocking, or a slow reader could stop the node.
  */
 export function createJsonLog(
   options: { readonly level: CoreLogLevel | 'silent' },
   fd: number = STANDARD_ERROR,
 ): Logger {
+  const unblock = fd === STANDARD_ERROR ? unblockStandardError : () => undefined;
   const lines = destination({
     fd,
     sync: true,
@@ -32,9 +48,14 @@ export function createJsonLog(
       base: null,
       messageKey: 'text',
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
-      // Escape the control characters that JSON leaves as they are, because lines may quote text from peers and
-      // clients.
-      hooks: { streamWrite: escapeControls },
+      hooks: {
+        streamWrite: (line) => {
+          unblock();
+          // Escape the control characters that JSON leaves as they are, because lines may quote text from peers and
+          // clients.
+          return escapeControls(line);
+        },
+      },
       formatters: { level: (label) => ({ level: label }) },
     },
     lines,
@@ -46,6 +67,7 @@ export function createJsonLog(
   lines.removeAllListeners('error').on('error', () => {
     retry ??= setTimeout(() => {
       retry = null;
+      unblock();
       lines.write('');
     }, RETRY_MS);
   });

@@ -1,10 +1,12 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { createJsonLog } from '../../src/platform/log.ts';
 
 const { O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
@@ -59,4 +61,24 @@ test('a reader that stalls loses lines and gets their count, but never blocks th
   const next = openSync(pipe, O_RDONLY | O_NONBLOCK);
   expect(await linesUntil('stopped', next)).toHaveLength(1);
   for (const fd of [next, writer]) closeSync(fd);
+});
+
+test('a stalled pipe does not block the node after another process has made it blocking', () => {
+  const reader = openSync(pipe, O_RDONLY | O_NONBLOCK);
+  const shared = openSync(pipe, O_WRONLY);
+  const program = `
+    import { spawnSync } from 'node:child_process';
+    import { createJsonLog } from '${pathToFileURL(join(REPO_ROOT, 'dist/platform/log.js')).href}';
+    const log = createJsonLog({ level: 'info' });
+    process.stderr.write('started\\n');
+    spawnSync(process.execPath, ['--eval', 'process.stderr'], { stdio: 'inherit' });
+    for (let i = 0; i < 200; i++) log('info', 'listening', 'x'.repeat(1000));
+    process.exit(0);`;
+  const { status } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], {
+    stdio: ['ignore', 'ignore', shared],
+    timeout: 60_000,
+    killSignal: 'SIGKILL',
+  });
+  for (const fd of [reader, shared]) closeSync(fd);
+  expect(status).toBe(0);
 });
