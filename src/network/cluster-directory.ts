@@ -21,7 +21,7 @@ import {
 } from './client-transport.ts';
 import { findClientTlsFiles } from './certificates/install.ts';
 import { clientCertificateFile, nodeTlsFiles } from './certificates/files.ts';
-import { readCredentials, TlsError, type TlsCredentials } from './tls/credentials.ts';
+import { CredentialsReader, TlsError, type TlsCredentials } from './tls/credentials.ts';
 import { isCertificateValidAt } from './tls/expiry.ts';
 import type { NodeTlsOptions } from './tls/node-tls.ts';
 import { readFileIfExists } from '../storage/disk-error.ts';
@@ -76,6 +76,7 @@ export async function readOwnClientOptions(
   directory: string,
   name: string,
   { files }: Pick<NodeTlsOptions, 'files'>,
+  reader: CredentialsReader = new CredentialsReader(),
 ): Promise<NodeClientOptions> {
   // A damaged `epochs.json` does not prevent the start, because peers supply the same proofs (L1).
   const readProofs: typeof readEpochsFile = async (...of) =>
@@ -88,7 +89,12 @@ export async function readOwnClientOptions(
   // Unless options name other certificate files, the node has an authority of its own. The certificate that it issued
   // for its client is then tried first.
   const own = files === undefined ? [ofNode.client] : [];
-  const shown = await chooseCertificate([...own, clientCertificateFile(directory, name)], ca, name);
+  const shown = await chooseCertificate(
+    [...own, clientCertificateFile(directory, name)],
+    ca,
+    name,
+    reader,
+  );
   return { ...options, tls: shown.pem as ClientTls };
 }
 
@@ -100,11 +106,12 @@ async function chooseCertificate(
   paths: readonly string[],
   ca: string | null,
   name: string,
+  reader: CredentialsReader,
 ): Promise<TlsCredentials> {
   const owner = { kind: 'client', name, host: null } as const;
   const read: TlsCredentials[] = [];
   for (const path of paths.filter(existsSync))
-    await readCredentials({ ca, own: { cert: path, key: path } }, owner).then(
+    await reader.read({ ca, own: { cert: path, key: path } }, owner).then(
       (credentials) => read.push(credentials),
       (error: unknown) => {
         // Skips a certificate whose file is damaged, or whose authority the nodes do not trust.
@@ -112,7 +119,7 @@ async function chooseCertificate(
       },
     );
   const valid = read.find((each) => isCertificateValidAt(Date.now(), each));
-  return valid ?? read[0] ?? (await readCredentials({ ca, own: null }, owner));
+  return valid ?? read[0] ?? (await reader.read({ ca, own: null }, owner));
 }
 
 /** With `plain`, the client falls back to links without TLS while the cluster migrates to TLS. */

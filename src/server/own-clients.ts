@@ -5,6 +5,7 @@
 import { TangaroaClient } from '../client/client.ts';
 import type { ClientTls } from '../network/client-transport.ts';
 import { ownClientDeps, readOwnClientOptions } from '../network/cluster-directory.ts';
+import { CredentialsReader } from '../network/tls/credentials.ts';
 import { createClientTlsReloader, type ClientTlsReloader } from '../network/tls/renewal.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
 import type { NodeComponents } from './node-components.ts';
@@ -16,6 +17,7 @@ export class OwnClients {
   readonly #node: Pick<NodeComponents, 'data' | 'tls'>;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #certificates = new CredentialsReader();
   #reloader: ClientTlsReloader | null = null;
   #stopReloading: (() => void) | null = null;
   #isStopped = false;
@@ -28,7 +30,7 @@ export class OwnClients {
 
   async open(): Promise<TangaroaClient> {
     const { data, tls: ofNode } = this.#node;
-    const read = () => readOwnClientOptions(data.path, data.self, ofNode);
+    const read = () => readOwnClientOptions(data.path, data.self, ofNode, this.#certificates);
     const readTls = async (): Promise<ClientTls | undefined> => (await read()).tls;
     const { tls, ...options } = await read();
     // The certificates may have changed since the last reload.

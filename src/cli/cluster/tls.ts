@@ -5,7 +5,7 @@
 import path from 'node:path';
 import type { ClientTls } from '../../network/client-transport.ts';
 import { findClientTlsFiles } from '../../network/certificates/install.ts';
-import { readCredentials, TlsError, type TlsFiles } from '../../network/tls/credentials.ts';
+import { CredentialsReader, TlsError, type TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
 import type { CliContext, CliFlags } from '../command.ts';
@@ -42,6 +42,7 @@ export async function loadClientTls(
   flags: Partial<CliFlags> & { readonly keyFile: string },
   { directory }: ClusterFiles,
   cwd: string,
+  reader: CredentialsReader = new CredentialsReader(),
 ): Promise<ClientTls | undefined> {
   if (flags.plain === true) return undefined;
   const found = await findClientTlsFiles(
@@ -54,12 +55,12 @@ export async function loadClientTls(
   const tlsCert = flags.tlsCert ?? found.own ?? undefined;
   const files = tlsFilesFromFlags({ tlsKey: flags.tlsKey, tlsCa, tlsCert }, cwd) as TlsFiles;
   const owner = { kind: 'client', name, host: null } as const;
-  const { pem } = await readCredentials(files, owner).catch((error: unknown) => {
+  const { pem } = await reader.read(files, owner).catch((error: unknown) => {
     const isNamed = flags.tlsCa === undefined || flags.tlsCert !== undefined;
     if (isNamed || !(error instanceof TlsError)) throw error;
     // The certificate next to the key was issued by the cluster's own authority, but `--tls-ca` names another. So the
     // client connects without a certificate.
-    return readCredentials({ ...files, own: null }, owner);
+    return reader.read({ ...files, own: null }, owner);
   });
   return pem as ClientTls;
 }

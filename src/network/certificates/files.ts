@@ -102,19 +102,26 @@ export async function readRootCa(directory: string): Promise<CertificateAndKey |
   throw new TlsError('certificate-invalid', path, `cannot certify nodes and clients: ${reason}`);
 }
 
+/** The start and end of certificates, by their PEM. Each renewal adds one, which is about sixteen a year. */
+export type ValidityPeriods = Map<string, readonly [number, number]>;
+
 /**
  * Renews the certificates of a node and of its client. A certificate is renewed if it is past half of its validity
  * period, if it is not valid yet, or if the node's intermediate authority has changed. Does nothing if the node has no
- * intermediate authority.
+ * intermediate authority. A caller that repeats this passes the same `periods`, so that no certificate is parsed twice.
  */
-export async function renewNodeCertificates(directory: string, name: string): Promise<void> {
+export async function renewNodeCertificates(
+  directory: string,
+  name: string,
+  periods: ValidityPeriods = new Map(),
+): Promise<void> {
   const files = nodeTlsFiles(directory);
   const issuer = await readCertificateAndKey(files.issuer);
   if (issuer.certificate === '') return;
   const hasClient = existsSync(clientKeyFile(directory, name));
   for (const kind of hasClient ? (['node', 'client'] as const) : (['node'] as const)) {
     const current = await readCertificateAndKey(files[kind]);
-    if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer))
+    if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer, periods))
       continue;
     // Loaded on demand, because most nodes never make certificates.
     const { issueCertFromNodeCa } = await import('./authority.ts');
@@ -123,15 +130,26 @@ export async function renewNodeCertificates(directory: string, name: string): Pr
   }
 }
 
-function isRenewalDue(current: CertificateAndKey, issuer: CertificateAndKey): boolean {
-  const [from, to] = validityOf(current);
+function isRenewalDue(
+  current: CertificateAndKey,
+  issuer: CertificateAndKey,
+  periods: ValidityPeriods,
+): boolean {
+  const [from, to] = validityOf(current, periods);
   // A certificate that is not valid yet was made while the clock was ahead, so it is replaced.
   if (from > Date.now()) return true;
   // No certificate outlives its issuer, so one that already ends with its issuer gains nothing from a renewal.
-  return Date.now() > (from + to) / 2 && to < validityOf(issuer)[1];
+  return Date.now() > (from + to) / 2 && to < validityOf(issuer, periods)[1];
 }
 
-function validityOf({ certificate }: CertificateAndKey): readonly [number, number] {
+function validityOf(
+  { certificate }: CertificateAndKey,
+  periods: ValidityPeriods,
+): readonly [number, number] {
+  const known = periods.get(certificate);
+  if (known !== undefined) return known;
   const { validFrom, validTo } = new X509Certificate(certificate);
-  return [Date.parse(validFrom), Date.parse(validTo)];
+  const period = [Date.parse(validFrom), Date.parse(validTo)] as const;
+  periods.set(certificate, period);
+  return period;
 }

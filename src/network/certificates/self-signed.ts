@@ -84,7 +84,11 @@ export async function ensureEtcdNodeCert(
   const named =
     isIP(host) === 0 ? current?.checkHost(stripTrailingDot(host)) : current?.checkIP(host);
   if (named === undefined) {
-    holder = await selfSigned(`Node ${name}`, [host], () => `tangaroa:node:${name}`);
+    holder = await selfSigned(
+      `Node ${name}`,
+      [stripTrailingDot(host)],
+      () => `tangaroa:node:${name}`,
+    );
     await makeDirectories(dirname(file), 0o700);
     await writePem(file, holder.certificate, holder.key);
   }

@@ -3,7 +3,11 @@ import { existsSync } from 'node:fs';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import { csrResponsePath, installPendingCertificate } from '../certificates/install.ts';
-import { nodeTlsFiles, renewNodeCertificates } from '../certificates/files.ts';
+import {
+  nodeTlsFiles,
+  renewNodeCertificates,
+  type ValidityPeriods,
+} from '../certificates/files.ts';
 import type { TlsFiles } from './credentials.ts';
 import type { NodeTlsSettings } from './demultiplexer.ts';
 import { ReloadingCredentials, type ReloadingCredentialsDeps } from './reloading-credentials.ts';
@@ -32,8 +36,11 @@ export async function openNodeTls(
   { log, clock }: Omit<ReloadingCredentialsDeps, 'renew'>,
 ): Promise<NodeTlsSettings | null> {
   const own = nodeTlsFiles(path);
+  const periods: ValidityPeriods = new Map();
   const renew =
-    files === undefined ? () => renewNodeCertificates(path, self) : () => Promise.resolve();
+    files === undefined
+      ? () => renewNodeCertificates(path, self, periods)
+      : () => Promise.resolve();
   if (files === undefined)
     await installPendingCertificate(path, self, { ca: own.ca, own: own.issuer });
   await renew();

@@ -85,6 +85,15 @@ export function findClientNameInCert(
     : null;
 }
 
+/** Explains why `findClientNameInCert` has returned null, as the end of a sentence about the certificate. */
+export function whyCertNamesNoClient(certificate: X509Certificate, uriPrefix: string): string {
+  const { uris } = subjectAltNamesOf(certificate);
+  const [, prefix, kind] = NAME.exec(uris[0] ?? '') ?? [];
+  if (uris.length !== 1 || kind !== 'client' || prefix !== uriPrefix)
+    return `must have exactly one URI, ${uriPrefix}/client/<name>`;
+  return "comes from a node's authority, which may not certify clients, or from no trusted one";
+}
+
 /** The authorities that the other end of a link has sent with its certificate, in the order that it chose. */
 function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
   return next === undefined ? [] : [next, ...receivedChain(next)];
@@ -111,14 +120,13 @@ export function isCertificateIssuer(
 export const NODE_CA_SUBJECT_PREFIX = 'Authority of node';
 
 /**
- * Whether this is a node's intermediate authority. Only such authorities name hosts. Release 0.3.0 also issued some
- * without hosts, and these are recognised by their subject.
+ * W14: whether this is a node's intermediate authority. All releases give it this subject, which the root chooses. Its
+ * hosts prove nothing, because the authorities of companies often name one, too.
  */
 export function isNodeIntermediateCa(authority: X509Certificate): boolean {
-  return (
-    subjectAltNamesOf(authority).hosts.length > 0 ||
-    authority.subject.startsWith(`CN=${NODE_CA_SUBJECT_PREFIX} `)
-  );
+  // Node.js has no text for an empty subject, although its types say so.
+  const { subject = '' } = authority as { readonly subject?: string };
+  return subject.startsWith(`CN=${NODE_CA_SUBJECT_PREFIX} `);
 }
 
 /** W14: the subject of a client's certificate. It includes a prefix of the client's key, in hexadecimal. */

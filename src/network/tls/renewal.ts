@@ -30,23 +30,26 @@ export function createClientTlsReloader(
   const deps = depsWith(first);
   let { transport } = deps;
   let warnedMs = -Infinity;
-  const warn = (tls: ClientTls | undefined): void => {
-    const [now, endMs] = [Date.now(), certificateEndMs(tls)];
+  let endMs = certificateEndMs(first);
+  const warn = (): void => {
+    const now = Date.now();
     const warning = endMs === null ? null : expiryWarning(endMs, now);
     if (endMs === null || warning === null || now - warnedMs < DAY_MS) return;
     warnedMs = now;
     const text = `the client's certificate ${warning}; docs/tls.md says how to renew it, without a restart`;
     log(endMs < now ? 'error' : 'warn', 'certificate-ends', text);
   };
-  warn(first);
+  warn();
   return {
     isSecure: first !== undefined,
     deps: { ...deps, transport: (...dialed) => transport(...dialed) },
     renew: async () => {
       try {
         const tls = await readTls();
-        warn(tls);
-        if (textOf(tls) === known) return;
+        const isNew = textOf(tls) !== known;
+        if (isNew) endMs = certificateEndMs(tls);
+        warn();
+        if (!isNew) return;
         ({ transport } = depsWith(tls));
         known = textOf(tls);
         log('info', 'certificate-renewed', 'new links use the new certificates');

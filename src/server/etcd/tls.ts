@@ -6,6 +6,7 @@
 import { constants, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
+import { quoteValue } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { ClientKeyRotation } from '../../crypto/listings.ts';
 import type { EtcdServerTlsOptions } from '../../etcd/api/open.ts';
@@ -22,8 +23,11 @@ import { ReloadingCredentials } from '../../network/tls/reloading-credentials.ts
 import {
   findClientNameInCert,
   certMatchesClientKey,
+  subjectAltNamesOf,
+  whyCertNamesNoClient,
   type CertificateOwner,
 } from '../../network/tls/owner.ts';
+import type { Logger } from '../../replica/ports.ts';
 import type { EtcdThreadOptions } from './messages.ts';
 
 /** How often certificates are reloaded. The node uses the same interval. */
@@ -64,10 +68,51 @@ function byListedKeys(current: CurrentConfiguration): Omit<EtcdServerTlsOptions,
   };
 }
 
+function byAuthority(
+  current: CurrentConfiguration,
+  credentials: ReloadingCredentials,
+  log: Logger,
+): Omit<EtcdServerTlsOptions, 'secure'> {
+  // Caches the owner of each certificate, because every call needs its role, and finding the owner verifies signatures.
+  const owners = new WeakMap<X509Certificate, string | null>();
+  // Each connection has its own certificate object, so a refusal is logged once per connection.
+  const refused = new WeakSet<X509Certificate>();
+  const refuse = (certificate: X509Certificate, reason: string): null => {
+    if (refused.has(certificate)) return null;
+    refused.add(certificate);
+    const names = quoteValue(
+      subjectAltNamesOf(certificate).uris.join(', ') || certificate.serialNumber,
+    );
+    log(
+      'info',
+      'etcd-program-refused',
+      `refused an etcd client: its certificate, ${names}, ${reason}`,
+    );
+    return null;
+  };
+  return {
+    roleOf: (certificate) => {
+      const { uriPrefix, authorities } = credentials.current;
+      if (uriPrefix === null)
+        return refuse(certificate, "cannot be checked, because this node's own has no URI");
+      if (!owners.has(certificate))
+        owners.set(certificate, findClientNameInCert(certificate, uriPrefix, authorities));
+      const shown = owners.get(certificate);
+      if (shown === null) return refuse(certificate, whyCertNamesNoClient(certificate, uriPrefix));
+      const client = current.known.clients.find((each) => each.name === shown);
+      if (client === undefined) return refuse(certificate, 'names no client of this cluster');
+      const change = current.keyChanges?.get(client.name);
+      if (certMatchesClientKey(certificate, client, change)) return client.role;
+      return refuse(certificate, 'is for a former key of that client');
+    },
+  };
+}
+
 /** @throws TlsError */
 export async function openEtcdTls(
   { directory, name, tls }: Pick<EtcdThreadOptions, 'directory' | 'name' | 'tls'>,
   current: CurrentConfiguration,
+  log: Logger,
 ): Promise<EtcdServerTlsOptions> {
   const { ca, node } = nodeTlsFiles(directory);
   const owner = (): CertificateOwner => {
@@ -92,8 +137,13 @@ export async function openEtcdTls(
   );
   const timer = setInterval(() => void credentials.check(), CHECK_MS);
   timer.unref();
-  // Caches the owner of each certificate, because every call needs its role, and finding the owner verifies signatures.
-  const owners = new WeakMap<X509Certificate, string | null>();
+  const warnOfMissingUri = ({ uriPrefix }: TlsCredentials): void => {
+    if (uriPrefix !== null || encrypted) return;
+    const text = `etcd clients on other machines are denied, because ${credentials.path} names no trust domain. This node needs a certificate with the URI spiffe://<trust domain>/node/${name} (docs/tls.md)`;
+    log('error', 'etcd-no-trust-domain', text);
+  };
+  warnOfMissingUri(credentials.current);
+  credentials.onChange(warnOfMissingUri);
   return {
     secure: (server) => {
       const set = ({ pem }: TlsCredentials): void =>
@@ -104,16 +154,6 @@ export async function openEtcdTls(
       set(credentials.current);
       credentials.onChange(set);
     },
-    roleOf: (certificate) => {
-      const { uriPrefix, authorities } = credentials.current;
-      if (!owners.has(certificate))
-        owners.set(certificate, findClientNameInCert(certificate, uriPrefix, authorities));
-      const shown = owners.get(certificate);
-      const client = current.known.clients.find((each) => each.name === shown);
-      if (client === undefined) return null;
-      const change = current.keyChanges?.get(client.name);
-      return certMatchesClientKey(certificate, client, change) ? client.role : null;
-    },
-    ...(encrypted && byListedKeys(current)),
+    ...(encrypted ? byListedKeys(current) : byAuthority(current, credentials, log)),
   };
 }

@@ -39,8 +39,9 @@ export class EtcdApiFixture extends EtcdClient implements AsyncDisposable {
     change: (client: ClusterClient) => Partial<ClusterClient> = () => ({}),
     through: (node: MemoryNode) => EtcdBackend = (node) => node,
     sealer: Sealer | null = null,
-  ): Promise<EtcdApiFixture> {
+  ): Promise<EtcdApiFixture & { readonly logged: readonly string[] }> {
     const node = await MemoryNode.open();
+    const logged: string[] = [];
     const server = await openEtcdServer({
       listen: [{ host: '127.0.0.1', port: 0, isSecure: tls !== null }],
       node: through(node),
@@ -58,13 +59,15 @@ export class EtcdApiFixture extends EtcdClient implements AsyncDisposable {
           }),
         ),
       log: (level, code, text) => {
+        if (level === 'info') logged.push(text);
         assert(
           level === 'debug' || level === 'info' || code === 'etcd-watch-waits',
           `${code}: ${text}`,
         );
       },
     });
-    return new EtcdApiFixture(node, { ...server, address: server.addresses[0] ?? '' });
+    const fixture = new EtcdApiFixture(node, { ...server, address: server.addresses[0] ?? '' });
+    return Object.assign(fixture, { logged });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

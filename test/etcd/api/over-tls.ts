@@ -14,11 +14,13 @@ import { EtcdApiFixture } from './api-fixture.ts';
 export async function openOverTls(
   clients: { name: string; role: string }[],
   keyChanges = new Map<string, ClientKeyRotation>(),
+  company?: { readonly root: CertificateAndKey; readonly node: CertificateAndKey },
 ) {
-  const certificates = await TestCertificates.make();
+  const certificates = await TestCertificates.make(company?.root);
+  const log: string[] = [];
   const ca = certificates.root.certificate;
   const files = nodeTlsFiles(certificates.directory);
-  const { certificate: own, key: secret } = await certificates.holder('node/n2');
+  const { certificate: own, key: secret } = company?.node ?? (await certificates.holder('node/n2'));
   await mkdir(dirname(files.node));
   await writeFile(files.ca, ca);
   await writeFile(files.node, own + secret);
@@ -28,6 +30,7 @@ export async function openOverTls(
     await openEtcdTls(
       { directory: certificates.directory, name: 'n2', tls: {} },
       { known, keyChanges },
+      (_, code, text) => void log.push(`${code}: ${text}`),
     ),
   );
   const showing = (holder: CertificateAndKey | null): SecureClientSessionOptions => ({
@@ -39,5 +42,5 @@ export async function openOverTls(
     owner: string,
     from: Pick<TestCertificates, 'holder'> = certificates,
   ): Promise<EtcdApiFixture> => stage.as(showing(await from.holder(owner)));
-  return { certificates, stage, as, nobody: stage.as(showing(null)) };
+  return { certificates, stage, as, log, nobody: stage.as(showing(null)) };
 }

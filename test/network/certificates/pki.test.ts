@@ -42,9 +42,11 @@ import {
   parseCertificateRequest,
   type CertificateAndKey,
 } from '../../../src/network/certificates/x509.ts';
+import { ensureEtcdNodeCert } from '../../../src/network/certificates/self-signed.ts';
 import { readCredentials } from '../../../src/network/tls/credentials.ts';
 import { subjectAltNamesOf } from '../../../src/network/tls/owner.ts';
 import { pemToDer, derToPem } from '../../../src/network/tls/pem.ts';
+import { CompanyAuthority } from '../company-certificates.ts';
 import { listenOnLoopback } from '../harness.ts';
 
 const DAY_MS = 86_400_000;
@@ -273,3 +275,37 @@ it('a node renews its certificate at half its lifetime, as long as its authority
   vi.setSystemTime(end + DAY_MS);
   expect(await renewed()).toBe(last);
 });
+
+it.each(['Vault', 'cfssl', 'cert-manager'] as const)(
+  'a new node accepts its answer from an authority of %s, and parses unchanged files once',
+  async (name) => {
+    await writeRootCa(directory, await new CompanyAuthority(name).root());
+    const home = join(directory, 'n5');
+    const { issuer, ca, node } = nodeTlsFiles(home);
+    const request = await createCertificateSigningRequest(issuer, 'n5', ['n5.example']);
+    await writeFile(
+      csrResponsePath(home, 'n5'),
+      (await answerRequest(directory, request, 'n5.request')).answer,
+    );
+    await installPendingCertificate(home, 'n5', { ca, own: issuer });
+    await renewNodeCertificates(home, 'n5');
+    const files = { ca, own: { cert: node, key: node } };
+    const owner = { kind: 'node', name: 'n5', host: null } as const;
+    const first = await readCredentials(files, owner);
+    expect(first.uriPrefix).toBe('spiffe://test');
+    const checks = vi.spyOn(X509Certificate.prototype, 'checkPrivateKey');
+    expect(await readCredentials(files, owner, first)).toBe(first);
+    expect(checks).not.toHaveBeenCalled();
+    await expect(readCredentials(files, { ...owner, name: 'n6' }, first)).rejects.toThrow(
+      'was issued to',
+    );
+  },
+);
+
+it.each(['kv1.example', 'kv1.example.', 'KV1.example', '10.0.0.1', '::1'])(
+  'W14: a node at %s keeps the certificate that programs have pinned',
+  async (host) => {
+    const first = await ensureEtcdNodeCert(directory, 'n1', host);
+    expect(await ensureEtcdNodeCert(directory, 'n1', host)).toEqual(first);
+  },
+);

@@ -108,8 +108,13 @@ export async function openEtcdListener(
     if (server instanceof TlsServer) {
       secure?.(server);
       server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
-        const why = error.reason ?? error.message;
-        const text = `refused an etcd client at ${socket.remoteAddress}: ${why}`;
+        // Node.js closes a socket whose certificate it refuses, and then reports only a hang-up, without the address.
+        const fault = socket.authorizationError as Error | null | undefined;
+        const why = fault
+          ? `its certificate cannot be verified (${String(fault)})`
+          : (error.reason ?? error.message);
+        const where = socket.remoteAddress === undefined ? '' : ` at ${socket.remoteAddress}`;
+        const text = `refused an etcd client${where}: ${why}`;
         deps.log('info', 'etcd-program-refused', text);
       });
     }
