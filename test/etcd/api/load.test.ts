@@ -63,6 +63,19 @@ test('W23: a renewal passes the writes that wait', async () => {
   await writes;
 });
 
+test('W23: a renewal waits behind few commands that may delete many keys', async () => {
+  using server = await open();
+  const { cluster } = server;
+  cluster.pause();
+  const range = { key: Buffer.from('a'), range_end: Buffer.from('b') };
+  const deletions = Promise.all(upTo(100).map(() => server.call('deleteRange', range)));
+  server.stream('leaseKeepAlive', () => undefined)({ ID: 1 });
+  await turnsUntil(() => cluster.sent.includes('renew'));
+  expect(cluster.sent.indexOf('renew')).toBe(32);
+  cluster.resume();
+  await deletions;
+});
+
 test('W23: a flood of renewals delays neither a write nor the renewal of another stream for long', async () => {
   using server = await open();
   const { cluster } = server;

@@ -115,6 +115,16 @@ test('W25: a copy of a queue is not trusted in a later epoch, because the role m
   expect(second.outcome).toBe('waits');
 });
 
+test('W25: a free lock is granted while watches get no events', async () => {
+  using server = await EtcdServicesFixture.open();
+  const { node } = server;
+  const ask = node.ask.bind(node);
+  node.ask = (query) => (query.type === 'history' ? new Promise(() => undefined) : ask(query));
+  await server.grantAll([1, 2]);
+  await server.call('unlock', await server.call('lock', { name, lease: 1 }));
+  expect(await server.call('lock', { name, lease: 2 })).toHaveProperty('key');
+});
+
 const step = fc.record({
   action: fc.constantFrom('retry', 'retry', 'unlock'),
   lease: fc.integer({ min: 1, max: 3 }),

@@ -5,9 +5,9 @@
 import { concatBytes, prefixRange, toBinaryString, utf8 } from '../../../base/bytes.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { retryOnLostRevisionView } from '../calls.ts';
-import { CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
+import { CALL_CANCELLED, EtcdError } from '../errors.ts';
 import { readRange } from '../kv/history.ts';
-import { CALL_TIMEOUT_MS, type ServerClock } from '../state/clock.ts';
+import type { ServerClock } from '../state/clock.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { WatchHub } from '../watch/hub.ts';
 import { WatchOutbox } from '../watch/outbox.ts';
@@ -19,6 +19,8 @@ import { EtcdWatch } from '../watch/watch.ts';
  */
 const IDLE_MS = 10_000;
 const IDLE_QUEUES_MAX = 256;
+/** If watches lag by more than this, the queue is read again, so that a free lock does not wait for them. */
+const LAG_MS_MAX = 1_000;
 
 export interface LockQueueCacheDeps {
   readonly state: EtcdStateReader;
@@ -150,13 +152,10 @@ export class CachedLockQueue {
     });
   }
 
-  /** Like `changed`, for a write to the key that the cluster has executed already. @throws EtcdError after a timeout */
+  /** Like `changed`, for a write to the key that the cluster has executed already. */
   async catchUpWith(key: Uint8Array): Promise<void> {
-    const timeout = new AbortController();
-    const stop = this.#deps.time.after(CALL_TIMEOUT_MS, () =>
-      timeout.abort(etcdError('timed-out')),
-    );
-    await this.changed(key, timeout.signal).finally(stop);
+    const stop = this.#deps.time.after(LAG_MS_MAX, () => this.close());
+    await this.changed(key, new AbortController().signal).finally(stop);
   }
 
   /** Stops following the writes, and wakes all calls. */

@@ -16,6 +16,7 @@ import {
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import { writesKeyTwice } from '../../machine/overlap.ts';
 import { writesUnsealedValue } from '../../machine/permission.ts';
+import { transactionRanges } from '../../machine/ranges.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
 import type { ClusterClient } from '../ports.ts';
@@ -32,6 +33,13 @@ const WINDOWS = 1.5;
 const WINDOW_BYTES_MAX: number = limits.clientQueueBytesMax / 2;
 /** The client's window also counts results, which have about this size. */
 const RESULT_BYTES = 32;
+/** W23: about this many commands that scan are outstanding. Each is short, but may delete a thousand keys (W5). */
+const SCANNING_COMMANDS_MAX = 32;
+
+function mayScan(command: UnsplitEtcdCommand): boolean {
+  if (command.type === 'transaction') return transactionRanges(command).length > 0;
+  return command.type === 'end' || (command.type === 'delete-some' && command.keys.isRange);
+}
 
 function wasNotApplied(error: unknown): error is TangaroaError {
   return error instanceof TangaroaError && error.outcome === 'not-applied';
@@ -60,7 +68,11 @@ export class CommandProposer {
     this.#client = client;
     this.#state = state;
     this.#time = time;
-    this.#writes = new CallQueue(() => WINDOWS * (client.windowBytes ?? WINDOW_BYTES_MAX), time);
+    this.#writes = new CallQueue(() => this.#capacityBytes, time);
+  }
+
+  get #capacityBytes(): number {
+    return WINDOWS * (this.#client.windowBytes ?? WINDOW_BYTES_MAX);
   }
 
   /**
@@ -109,7 +121,10 @@ export class CommandProposer {
     const hasBegun = (caller?.writes ?? 0) > 0 && command.type !== 'renew';
     const waiter = hasBegun ? { isOver: false, connection: caller?.connection } : caller;
     const isQueued = waiter !== undefined && command.type !== 'renew';
-    const weight = bytes.length + RESULT_BYTES;
+    const scanWeight = mayScan(command)
+      ? Math.ceil(this.#capacityBytes / SCANNING_COMMANDS_MAX)
+      : 0;
+    const weight = Math.max(bytes.length + RESULT_BYTES, scanWeight);
     const turn = isQueued ? this.#writes.enter(waiter, { weight, hasBegun, untilMs }) : null;
     if (turn !== null) await turn;
     const propose = (one: Uint8Array): Answer => this.#propose(one, untilMs, waiter);
