@@ -83,7 +83,7 @@ export class NodeLinks implements Links {
   readonly #server: LinkServer;
   readonly #peers: PeerTable;
   readonly #clients: ClientLinks;
-  readonly #clocks: PeerClockMonitor;
+  readonly clocks: PeerClockMonitor;
   #tls: NodeTlsSettings | null;
   #handlers: LinkHandlers | null = null;
   #timers: readonly (() => void)[] = [];
@@ -132,7 +132,7 @@ export class NodeLinks implements Links {
           : this.#clientUp(connection, id as ClientId),
     });
     this.#clients = new ClientLinks({ log });
-    this.#clocks = new PeerClockMonitor(options, deps);
+    this.clocks = new PeerClockMonitor(options, deps);
     this.#peers = new PeerTable(options, {
       initiate: handshakes.initiate,
       context: handshakes.context,
@@ -379,7 +379,7 @@ export class NodeLinks implements Links {
     const tookSnapshots = peer.knows.has('snapshots');
     for (const feature of features) peer.knows.add(feature);
     if (adminPort !== 0) peer.adminPort = adminPort;
-    if (timeMs !== undefined) this.#clocks.onTime(id, timeMs);
+    if (timeMs !== undefined) this.clocks.onTime(id, timeMs);
     if (!tookSnapshots && peer.knows.has('snapshots')) this.#handlers?.peerTakesSnapshots?.(id);
   }
 
@@ -431,7 +431,7 @@ export class NodeLinks implements Links {
       const text = `dropped ${dropped} frames to ${peer}: its send queue is full`;
       if (dropped > 0) this.#deps.log('warn', 'peer-queue-full', text, { peer, dropped });
     }
-    this.#clocks.check();
+    this.clocks.check();
     this.#clients.check();
     this.#server.check();
   }

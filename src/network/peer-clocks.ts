@@ -3,6 +3,7 @@ import { maxOf } from '../base/collections.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { compareClocks, describeClockSkew, type ClockOffsetBounds } from '../replica/clocks.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
+import type { StatusReport } from '../wire/report.ts';
 import type { HandshakeFactoryOptions } from './handshakes.ts';
 
 /**
@@ -17,12 +18,17 @@ const READINGS = 5;
  */
 const CHECKS_BEFORE_LOG = 3;
 
+/** The default timeout of a command. */
+const LATE_MS = 10_000;
+
 interface PeerClocksDeps {
   readonly log: Logger;
   readonly clock: Clock;
 }
 
 export class PeerClockMonitor {
+  /** N2: nodes whose clocks are so far behind that they accept each entry only after clients have given up. */
+  late: NonNullable<StatusReport['lateClocks']> = [];
   readonly #options: HandshakeFactoryOptions;
   readonly #deps: PeerClocksDeps;
   /** How far each peer's clock was ahead of this node's, the newest reading last. */
@@ -52,7 +58,8 @@ export class PeerClockMonitor {
         clocks.set(peer, { leastMs: aheadMs, mostMs: aheadMs });
       }
     const checks = new Map<string, number>();
-    for (const difference of compareClocks(clocks, { voters, allowedMs })) {
+    const differences = compareClocks(clocks, { voters, allowedMs });
+    for (const difference of differences) {
       const { node, aheadMs, others, isOutvoted } = difference;
       const subject = isOutvoted ? node : [node, ...others].join(' ');
       const count = (this.#checks.get(subject) ?? 0) + 1;
@@ -63,5 +70,10 @@ export class PeerClockMonitor {
       this.#deps.log('warn', 'clock-differs', text, { peer: node, aheadMs, others });
     }
     this.#checks = checks;
+    this.late = differences.flatMap(({ node, aheadMs, isOutvoted }) =>
+      isOutvoted && -aheadMs > allowedMs + LATE_MS && (checks.get(node) ?? 0) >= CHECKS_BEFORE_LOG
+        ? [{ node, behindMs: -aheadMs }]
+        : [],
+    );
   }
 }

@@ -33,6 +33,7 @@ test('N2: a wrong clock is logged once by its own node and by the others', async
     const lines = aboutClocks(node).filter((line) => line.includes('behind'));
     expect(lines).toEqual([expect.stringMatching(text)]);
     expect(lines[0]?.includes("this node's clock is wrong")).toBe(node === beta);
+    expect(node.links.clocks.late).toMatchObject([{ node: 'beta' }]);
   }
 });
 

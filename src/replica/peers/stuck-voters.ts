@@ -9,7 +9,7 @@ import { limits } from '../../base/limits.ts';
 import type { CoreStatus } from '../../consensus/core.ts';
 import { tickIntervalMs, type Configuration } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { highestValueOfQuorum } from '../../consensus/model/quorum.ts';
+import { crashOnlyFaultModel, highestValueOfQuorum } from '../../consensus/model/quorum.ts';
 import type { StatusReport } from '../../wire/report.ts';
 
 const CHECK_MS = 1_000;
@@ -79,7 +79,11 @@ export class StuckVoterDetector {
     // In plain Raft only the leader gets answers, and its core counts them all.
     for (const { node, accepted } of progress) this.accepted(node, accepted);
     const acceptedBy = (id: NodeId): number => this.#voters.get(id)?.accepted ?? committed.index;
-    const ofMajority = highestValueOfQuorum(this.#deps.configuration.voters, acceptedBy, () => 0);
+    const ofMajority = highestValueOfQuorum(
+      this.#deps.configuration.voters,
+      acceptedBy,
+      crashOnlyFaultModel,
+    );
     for (const voter of this.#voters.values()) {
       // A voter owes only what a majority has reported. If this node misses the Responses of many, the fault is its own.
       const isBehind = voter.accepted < Math.min(committed.index, ofMajority);
