@@ -53,13 +53,11 @@ function stopOnSignals(): AbortSignal {
 }
 
 /** Writes to the terminal first, so that the results are not lost if a file cannot be written. */
-function writeReports(
-  reports: readonly LabReport[],
-  { json, html, verbose }: ReportOutputOptions,
-): void {
+function writeReports(reports: readonly LabReport[], output: ReportOutputOptions): void {
+  const { json, html } = output;
   const [first] = reports;
   if (json !== STANDARD_OUTPUT)
-    for (const report of reports) process.stdout.write(textReport(report, verbose));
+    for (const report of reports) process.stdout.write(textReport(report, output));
   if (json !== null && first !== undefined) {
     if (json === STANDARD_OUTPUT) process.stdout.write(serializeLabReport(first));
     else writeFileSync(json, serializeLabReport(first));

@@ -20,6 +20,7 @@ describe('requests', () => {
       json: null,
       html: null,
       verbose: false,
+      table: false,
       evidence: null,
       ...DEFAULT_ROUND_OPTIONS,
     });
@@ -28,7 +29,8 @@ describe('requests', () => {
   test('numbers and flags may come in any position', () => {
     const asked =
       '--rounds 3 --seconds 0.5 equivocate --nodes=7 --rogues 2 --in-flight 8 --clients 2';
-    const more = '--minutes 5 --seed 4294967295 exhaustion --protocol raft --verbose --html x.html';
+    const more =
+      '--minutes 5 --seed 4294967295 exhaustion --protocol raft --verbose --table --html x.html';
     expect(read(...asked.split(' '), ...more.split(' '))).toMatchObject({
       type: 'play',
       name: 'equivocate exhaustion',
@@ -43,6 +45,7 @@ describe('requests', () => {
       seed: 4_294_967_295,
       protocol: 'raft',
       verbose: true,
+      table: true,
       html: 'x.html',
     });
   });

@@ -5,7 +5,7 @@ import { runAttackSession } from '../../scripts/attack/session.ts';
 import { makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
 
 function asked(change: Partial<RunAttacksCommand> = {}): RunAttacksCommand {
-  const telling = { json: null, html: null, verbose: false, evidence: null };
+  const telling = { json: null, html: null, verbose: false, table: false, evidence: null };
   return {
     type: 'play',
     name: 'all',

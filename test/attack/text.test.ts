@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { textReport } from '../../scripts/attack/report/text.ts';
 import {
   formatEvidenceHolders,
+  formatThroughputChange,
   describeMissingGuarantees,
 } from '../../scripts/attack/report/words.ts';
 import { makeLabReport, makeAttackResult } from './reports.ts';
@@ -36,18 +37,22 @@ test('the report has a table of medians, a sentence for each violated guarantee,
     ],
     { rounds: 2 },
   );
-  expect(textReport(report, false))
-    .toBe(`Tangaroa, 4 nodes; medians of 2 rounds, attacked for 20 s each
+  expect(textReport(report)).toBe(`Tangaroa, 4 nodes; medians of 2 rounds, attacked for 20 s each
 
-attack      by        before  during  after  taken  p99  during  after  gap  MiB  evidence   verdict
-leaky-follower:
-  stranger  outsider   1,000   1,000  1,000    0 %   40      40     40   50  100             held
-bad-boss:
-  liar      leader     1,000     506  1,000   49 %   40      40     40  475  100  3/3 node1  broken
-disruptive-follower:
-  nuisance  follower       –       –      –      –    –       –      –    –    –             failed
+attack      by                 operations/s  change           p99 ms  gap ms  peak MiB  evidence   verdict
+Leaky follower: attempts to join or read without permission
+  stranger  outsider  1,000 → 1,000 → 1,000     0 %   40 →  40 →  40      50       100             held
+Bad boss: a leader that lies
+  liar      leader    1,000 →   506 → 1,000   -49 %   40 →  40 →  40     475       100  3/3 node1  broken
+Disruptive follower: floods, absurd terms, premature elections
+  nuisance  follower      – →     – →     –       –    – →   – →   –       –         –             failed
 
-operations/s; taken: share of throughput lost during the attack; p99 and gap in ms
+operations/s: acknowledged operations per second, before → during → after the attack
+change: how the attack changed the throughput, apart from the attacker's own use of the CPU
+p99 ms: the 99th percentile of the latency, before → during → after the attack
+gap ms: the longest time without an acknowledged operation
+peak MiB: the most memory that an honest node used
+evidence: how many of the honest nodes hold evidence, and against whom
 
 liar: broken
   an acknowledged write is missing at node2 (2 at node2, such as load1 5; load2 9)
@@ -71,7 +76,7 @@ test('a failure that only the median shows is reproduced with all rounds', () =>
   const report = makeLabReport([makeAttackResult(FOLLOWER_ATTACK, [slow, slow, slow])], {
     rounds: 3,
   });
-  expect(textReport(report, false)).toContain(`nuisance: broken
+  expect(textReport(report)).toContain(`nuisance: broken
   the attack took 90 % of the throughput; the limit is 25 %
   again: npm run attack -- nuisance --rounds 3 --seed 42
 `);
@@ -79,7 +84,7 @@ test('a failure that only the median shows is reproduced with all rounds', () =>
 
 test('the report of a stopped run counts the finished rounds', () => {
   const first = (results: Parameters<typeof makeLabReport>[0]): string => {
-    const text = textReport(makeLabReport(results, { rounds: 3 }), false);
+    const text = textReport(makeLabReport(results, { rounds: 3 }), { table: true });
     expect(text.includes('3 rounds or more, because fewer show mostly noise')).toBe(
       results.length > 0,
     );
@@ -97,17 +102,36 @@ test('the report of a stopped run counts the finished rounds', () => {
   expect(first([])).toBe('Tangaroa, 4 nodes; no round ran to completion');
 });
 
-test('the report of a single attack begins with its outcome', () => {
+test('a single attack is reported in sentences, and in a table only on request', () => {
+  const report = makeLabReport([makeAttackResult(LEADER_ATTACK, [makeRound()])], { name: 'liar' });
+  expect(textReport(report)).toBe(`Tangaroa, 4 nodes; one round, attacked for 20 s
+
+No data was lost or changed: 4,000 records were checked at node2.
+All 5,000 answers that clients accepted were true.
+Writes and reads went on: 1,000 a second during the attack, 1,000 before, and no pause was longer than 0.1 s.
+node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.
+
+1 held
+again: npm run attack -- liar --seed 42
+`);
+  expect(textReport(report, { table: true })).toMatch(/^ {2}liar +leader +1,000 → .* held$/mu);
+});
+
+test('a loss of throughput has a minus, and a gain has a plus', () => {
+  expect([0.49, 0.001, -0.001, -0.15, undefined].map(formatThroughputChange)).toEqual([
+    '-49 %',
+    '0 %',
+    '0 %',
+    '+15 %',
+    '–',
+  ]);
+});
+
+test('the sentences name a replacement, each harm, and what was not judged', () => {
   const outcome = (result: ReturnType<typeof makeAttackResult>): string =>
-    textReport(makeLabReport([result]), false)
+    textReport(makeLabReport([result]))
       .split('\n\n')[1]
       ?.replaceAll('\n', ' ') ?? '';
-  expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound()]))).toBe(
-    'No data was lost or changed: 4,000 records were checked at node2. ' +
-      'All 5,000 answers that clients accepted were true. ' +
-      'Writes and reads went on: 1,000 a second during the attack, 1,000 before, and no pause was longer than 0.1 s. ' +
-      'node1 was convicted by its own signatures: 3 of 3 honest nodes hold the proof.',
-  );
   const replaced = [{ node: 'node1', by: 'node5' }];
   const exchanges = { replaced, waiting: [], voters: 4 };
   expect(outcome(makeAttackResult(LEADER_ATTACK, [makeRound({ exchanges })]))).toContain(
@@ -165,7 +189,9 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
       said: ['node1: lies'],
     },
   });
-  const text = textReport(makeLabReport([makeAttackResult(LEADER_ATTACK, [round])]), true);
+  const text = textReport(makeLabReport([makeAttackResult(LEADER_ATTACK, [round])]), {
+    verbose: true,
+  });
   expect(text).toContain(`liar, round 1: npm run attack -- liar --seed 7
   controlled by the attacker: node1
   did: lie × 1,200, cheat × 1
@@ -177,7 +203,7 @@ test('--verbose adds what the attackers did, and what honest nodes report', () =
   audit at node2: 4,000 records, 0 lost, 0 changed, 0 foreign
   log of node2: 99 entries from index 1, 0 requests forged, 0 writes omitted, 0 entries forked
   longest pause 50 ms, longest wait 80 ms (load1); writes took 10 ms on average before the attack and at worst 12 ms during it; the machine stalled for up to 30 % of a second
-  taken 0 %; the attacker's process took 0 % of the others' CPU (0.10 of 2 cores); honest nodes used 0.90 cores before and 0.90 during the attack, 1.00 and 0.90 were idle; peak 100 MiB
+  throughput changed by 0 %; the attacker's process took 0 % of the others' CPU (0.10 of 2 cores); honest nodes used 0.90 cores before and 0.90 during the attack, 1.00 and 0.90 were idle; peak 100 MiB
   said: node1: lies
 `);
 });

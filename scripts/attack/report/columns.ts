@@ -4,7 +4,7 @@ import {
   formatEvidenceHolders,
   formatMebibytes,
   p99AfterMs,
-  formatPercent,
+  formatThroughputChange,
   formatRounded,
 } from './words.ts';
 
@@ -15,50 +15,37 @@ interface Column {
   readonly of: (result: AttackResult) => string;
 }
 
+const IN_PHASES = 'before → during → after the attack';
+
+/** The padding aligns the arrows of all rows in a terminal. */
+function formatPhases(width: number, ...figures: readonly (number | null | undefined)[]): string {
+  return figures.map((figure) => formatRounded(figure).padStart(width)).join(' → ');
+}
+
 export const RESULT_COLUMNS: readonly Column[] = [
   {
-    title: 'before',
-    meaning: 'acknowledged operations per second before the attack',
-    of: ({ medians }) => formatRounded(medians?.before),
+    title: 'operations/s',
+    meaning: `acknowledged operations per second, ${IN_PHASES}`,
+    of: ({ medians }) => formatPhases(5, medians?.before, medians?.during, medians?.after),
   },
   {
-    title: 'during',
-    meaning: 'the same during the attack',
-    of: ({ medians }) => formatRounded(medians?.during),
+    title: 'change',
+    meaning: "how the attack changed the throughput, apart from the attacker's own use of the CPU",
+    of: ({ medians }) => formatThroughputChange(medians?.taken),
   },
   {
-    title: 'after',
-    meaning: 'the same after the attack',
-    of: ({ medians }) => formatRounded(medians?.after),
+    title: 'p99 ms',
+    meaning: `the 99th percentile of the latency, ${IN_PHASES}`,
+    of: (result) =>
+      formatPhases(3, result.medians?.p99BeforeMs, result.medians?.p99DuringMs, p99AfterMs(result)),
   },
   {
-    title: 'taken',
-    meaning:
-      "the share of throughput lost during the attack, excluding the loss from the attacker's own CPU use",
-    of: ({ medians }) => formatPercent(medians?.taken),
-  },
-  {
-    title: 'p99',
-    meaning: 'p99 latency in milliseconds before the attack',
-    of: ({ medians }) => formatRounded(medians?.p99BeforeMs),
-  },
-  {
-    title: 'during',
-    meaning: 'p99 latency during the attack',
-    of: ({ medians }) => formatRounded(medians?.p99DuringMs),
-  },
-  {
-    title: 'after',
-    meaning: 'p99 latency after the attack',
-    of: (result) => formatRounded(p99AfterMs(result)),
-  },
-  {
-    title: 'gap',
-    meaning: 'the longest time in milliseconds without an acknowledged operation',
+    title: 'gap ms',
+    meaning: 'the longest time without an acknowledged operation',
     of: ({ medians }) => formatRounded(medians?.gapMs),
   },
   {
-    title: 'MiB',
+    title: 'peak MiB',
     meaning: 'the most memory that an honest node used',
     of: ({ medians }) => formatMebibytes(medians?.peakBytes),
   },

@@ -3,7 +3,13 @@ import { ROUND_PHASES } from '../load/figures.ts';
 import type { LogAuditResult } from '../load/log-audit.ts';
 import type { LabReport, AttackResult, RoundResult } from '../result.ts';
 import { formatRoundCommand } from './command.ts';
-import { pluralize, formatMebibytes, formatPercent, formatRounded } from './words.ts';
+import {
+  pluralize,
+  formatMebibytes,
+  formatPercent,
+  formatRounded,
+  formatThroughputChange,
+} from './words.ts';
 
 type Honest = RoundResult['honest'][number];
 
@@ -92,7 +98,7 @@ function costLine({ taken, displaced, peakBytes, cores }: RoundResult): string {
   const of = (count: number | null): string => (count === null ? 'unknown' : count.toFixed(2));
   const { all, idle, idleDuring, rogue, honest, honestDuring } = cores;
   return (
-    `taken ${formatPercent(taken)}; the attacker's process took ${formatPercent(displaced)} of the others' CPU (${of(rogue)} of ${all} cores); ` +
+    `throughput changed by ${formatThroughputChange(taken)}; the attacker's process took ${formatPercent(displaced)} of the others' CPU (${of(rogue)} of ${all} cores); ` +
     `honest nodes used ${of(honest)} cores before and ${of(honestDuring)} during the attack, ` +
     `${of(idle)} and ${of(idleDuring)} were idle; peak ${formatMebibytes(peakBytes)} MiB`
   );

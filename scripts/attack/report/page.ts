@@ -9,6 +9,7 @@ import { RESULT_COLUMNS } from './columns.ts';
 import { formatRunCommand } from './command.ts';
 import { verdictBadge, LAB_REPORT_CSS } from './style.ts';
 import {
+  GROUP_TITLES,
   groupByAttackGroup,
   protocolLabel,
   describeMissingGuarantees,
@@ -23,23 +24,12 @@ const LEAD =
 const RULES_LEGEND =
   'Codes such as S1 name rules in docs/rules.md. Section numbers refer to docs/protocol.md.';
 
-const GROUP_TEXT: Readonly<Record<AttackResult['attack']['group'], string>> = {
-  script: 'Your scripts',
-  control: 'No attack: how much the figures vary',
-  'leaky-follower': 'Leaky follower: attempts to join or read without permission',
-  'disruptive-follower': 'Disruptive follower: floods, absurd terms, premature elections',
-  'bad-boss': 'Bad boss: a leader that lies',
-  impersonation: 'Impersonation and replay',
-  corruption: 'Corruption: damaged disks, duplicated nodes, and false data from peers',
-  exhaustion: 'Exhaustion: floods of connections, requests and messages',
-};
-
 /** Shows one report, or two of different protocols side by side. */
 export function htmlReport(reports: readonly LabReport[]): string {
   const subjects = cardDataOf(reports);
   const cards = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
     ({ group, members }) => [
-      element('h2', { class: 'group' }, GROUP_TEXT[group]),
+      element('h2', { class: 'group' }, GROUP_TITLES[group]),
       ...members.map(attackCard),
     ],
   );
@@ -92,7 +82,7 @@ function heading(report: LabReport): readonly Markup[] {
 function summary(subjects: readonly AttackCardData[], reports: readonly LabReport[]): Markup {
   const rows = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
     ({ group, members }) => [
-      [GROUP_TEXT[group]],
+      [GROUP_TITLES[group]],
       ...members.flatMap((subject) => summaryRows(subject, reports.length > 1)),
     ],
   );

@@ -1,12 +1,14 @@
-/** The results for a terminal: a table, and a sentence for everything that did not hold. */
+/** The results for a terminal: sentences for one attack, a table for several, and what did not hold. */
 import { formatHostInfo } from '../../lib/host/info.ts';
 import { formatTable, wrapText } from '../../lib/text/table.ts';
+import type { ReportOutputOptions } from '../arguments.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatReproduceCommand, formatRunCommand } from './command.ts';
 import { verboseRoundLines } from './details.ts';
 import { describeAttackOutcome } from './outcome.ts';
 import {
+  GROUP_TITLES,
   groupByAttackGroup,
   describeMissingGuarantees,
   noiseWarnings,
@@ -23,26 +25,33 @@ const COLUMNS = [
   { title: 'verdict', left: true },
 ];
 
-const LEGEND = 'operations/s; taken: share of throughput lost during the attack; p99 and gap in ms';
+const LEGEND = RESULT_COLUMNS.map(({ title, meaning }) => `${title}: ${meaning}\n`).join('');
 
-export function textReport(report: LabReport, isVerbose: boolean): string {
+export function textReport(
+  report: LabReport,
+  { verbose = false, table = false }: Partial<Pick<ReportOutputOptions, 'verbose' | 'table'>> = {},
+): string {
   const { options, results, machine, loadAtEnd, notes } = report;
   const limit = describeMissingGuarantees(report);
   const [only, ...others] = results;
   const outcome = only === undefined || others.length > 0 ? [] : describeAttackOutcome(only);
+  const hasTable = others.length > 0 || (table && only !== undefined);
+  const allNotes = [
+    ...(hasTable ? noiseWarnings(report) : []),
+    ...(verbose ? [] : hiddenOutput(results)),
+    ...notes,
+  ];
   return [
     `${describeRunSetup(report)}\n\n`,
     ...outcome.map((sentence) => paragraph(sentence)),
     outcome.length === 0 ? '' : '\n',
-    results.length === 0 ? '' : `${resultTable(results)}\n${LEGEND}\n\n`,
+    hasTable ? `${resultTable(results)}\n${LEGEND}\n` : '',
     ...results.flatMap((result) => reasonLines(report, result)),
-    ...(isVerbose ? results.flatMap((result) => verboseRoundLines(report, result)) : []),
+    ...(verbose ? results.flatMap((result) => verboseRoundLines(report, result)) : []),
     limit === null ? '' : paragraph(limit),
     `${formatVerdictCounts(results)}\n`,
-    ...[...noiseWarnings(report), ...(isVerbose ? [] : hiddenOutput(results)), ...notes].map(
-      (note) => `note: ${note}\n`,
-    ),
-    paragraph(formatHostInfo(machine, loadAtEnd)),
+    ...allNotes.map((note) => `note: ${note}\n`),
+    hasTable ? paragraph(formatHostInfo(machine, loadAtEnd)) : '',
     `again: ${formatRunCommand(options)}\n`,
   ].join('');
 }
@@ -53,13 +62,13 @@ function hiddenOutput(results: readonly AttackResult[]): readonly string[] {
     .map(({ attack }) => `${attack.name} printed text, which --verbose shows`);
 }
 
-/** Group names are inserted after the table is laid out, so that they do not widen a column. */
+/** Group titles are inserted after the table is laid out, so that they do not widen a column. */
 function resultTable(results: readonly AttackResult[]): string {
   const groups = groupByAttackGroup(results, ({ attack }) => attack.group);
   const rows = groups.flatMap(({ members }) => members.map(rowOf));
   const [head = '', ...lines] = formatTable({ columns: COLUMNS, rows }).split('\n');
   const woven = groups.flatMap(({ group, members }) => [
-    `${group}:`,
+    GROUP_TITLES[group],
     ...lines.splice(0, members.length),
   ]);
   return [head, ...woven, ''].join('\n');

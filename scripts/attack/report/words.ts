@@ -23,6 +23,12 @@ export function formatPercent(share: number | undefined): string {
   return share === undefined ? NONE : `${Math.round(100 * share) + 0} %`;
 }
 
+/** `taken` is the share of the throughput that was lost. Noise can make it negative, which is shown as a gain. */
+export function formatThroughputChange(taken: number | undefined): string {
+  if (taken === undefined) return NONE;
+  return `${Math.round(-100 * taken) > 0 ? '+' : ''}${formatPercent(-taken)}`;
+}
+
 /** The median over the rounds. It is computed here, because old report files do not contain it. */
 export function p99AfterMs({ rounds }: AttackResult): number | null {
   const known = rounds.flatMap(({ phases }) => phases.after.all.p99Ms ?? []);
@@ -111,6 +117,17 @@ export function formatVerdictCounts(results: readonly AttackResult[]): string {
   }).filter((part) => part !== '');
   return parts.length === 0 ? 'no attack was run' : parts.join(', ');
 }
+
+export const GROUP_TITLES: Readonly<Record<AttackGroup, string>> = {
+  script: 'Your scripts',
+  control: 'No attack: how much the figures vary',
+  'leaky-follower': 'Leaky follower: attempts to join or read without permission',
+  'disruptive-follower': 'Disruptive follower: floods, absurd terms, premature elections',
+  'bad-boss': 'Bad boss: a leader that lies',
+  impersonation: 'Impersonation and replay',
+  corruption: 'Corruption: damaged disks, duplicated nodes, and false data from peers',
+  exhaustion: 'Exhaustion: floods of connections, requests and messages',
+};
 
 export interface GroupedItems<T> {
   readonly group: AttackGroup;
