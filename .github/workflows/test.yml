@@ -12,9 +12,13 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24, 26]
     # .ci/run installs Debian's Chromium. Ubuntu offers only a snap.
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       # Tests kill parent processes, so process 1 must reap the orphans.
       options: --init
     steps:
