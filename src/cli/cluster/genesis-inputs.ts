@@ -19,7 +19,7 @@ import {
 } from '../../wire/genesis.ts';
 import { NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { CliError } from '../cli-error.ts';
-import type { CliContext, CliFlags } from '../command.ts';
+import type { CliContext } from '../command.ts';
 import { openInput } from '../input/source.ts';
 import { diffConfigurations } from '../output/changed-fields.ts';
 import { keyPrefixWarnings } from '../output/configuration.ts';
@@ -31,7 +31,12 @@ import {
   RESEND_ADVICE,
   type JoinRequest,
 } from './join-request.ts';
-import { addressWarnings, DEFAULT_NODE_HOST, DEFAULT_NODE_PORT } from './plan.ts';
+import {
+  addressWarnings,
+  DEFAULT_NODE_HOST,
+  DEFAULT_NODE_PORT,
+  type NewClusterFlags,
+} from './plan.ts';
 
 /**
  * The size limit of a party's file. It is large, because each attempt to restore appends a line with a whole genesis
@@ -104,7 +109,7 @@ export interface GenesisSettings extends Omit<
 
 /** @throws CliError */
 export function genesisFromRequests(
-  flags: CliFlags,
+  flags: NewClusterFlags,
   { requests }: GenesisInputs,
   { known = [], seed = '', ...settings }: GenesisSettings,
 ): Genesis {
@@ -149,7 +154,7 @@ export function genesisFromRequests(
   return result.genesis;
 }
 
-function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
+function refuseNodeFlags({ address, nodes, host, port, tls }: NewClusterFlags): void {
   const hasHostOrPort =
     (host ?? DEFAULT_NODE_HOST) !== DEFAULT_NODE_HOST ||
     (port ?? DEFAULT_NODE_PORT) !== DEFAULT_NODE_PORT;
@@ -170,7 +175,7 @@ function refuseNodeFlags({ address, nodes, host, port, tls }: CliFlags): void {
  * client with the same name and key.
  */
 function clientsOf(
-  flags: CliFlags,
+  flags: NewClusterFlags,
   requests: GenesisInputs['requests'],
   known: readonly GenesisClient[],
 ): readonly GenesisClient[] {

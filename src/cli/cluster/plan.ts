@@ -6,6 +6,7 @@ import { isIPv4 } from 'node:net';
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import { BASIC_CLIENT_ROLES } from '../../base/role.ts';
+import type { SpaceLimitChange } from '../../base/space-limit.ts';
 import { formatExactSize } from '../../base/text.ts';
 import {
   DEFAULT_PARAMETERS,
@@ -22,7 +23,6 @@ import {
 import type { NewClusterPlan, PlannedClient, PlannedNode } from '../../storage/cluster-files.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { CliError } from '../cli-error.ts';
-import type { CliFlags } from '../command.ts';
 import {
   durationFlag,
   SpaceLimitFlag,
@@ -180,6 +180,14 @@ export function plainLinkWarnings({
   ];
 }
 
+export interface ClusterParameterFlags {
+  readonly heartbeat?: number;
+  readonly electionTimeout?: number;
+  readonly requestTimeout?: number;
+  readonly clockDrift?: number;
+  readonly capacity?: number;
+}
+
 export function clusterParameterFlags(): readonly Option[] {
   const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
     DEFAULT_PARAMETERS;
@@ -195,6 +203,20 @@ export function clusterParameterFlags(): readonly Option[] {
       .argParser(sizeParser(CAPACITY_MAX))
       .default(capacityBytes, formatExactSize(capacityBytes)),
   ];
+}
+
+export interface NewClusterFlags extends ClusterParameterFlags {
+  readonly name?: string;
+  readonly nodes?: number;
+  readonly host?: string;
+  readonly port?: number;
+  readonly address?: readonly string[];
+  readonly client?: readonly PlannedClient[];
+  readonly limits?: readonly SpaceLimitChange[];
+  readonly administrators?: number;
+  readonly encrypted?: boolean;
+  readonly tls?: boolean;
+  readonly trustDomain?: string;
 }
 
 /**
@@ -235,7 +257,7 @@ export function flagsForNewCluster(known = false): readonly Option[] {
  * `known` is null.
  */
 export function nodesFromFlags(
-  { address, nodes, host, port }: CliFlags,
+  { address, nodes, host, port }: NewClusterFlags,
   known: readonly PlannedNode[] | null = null,
 ): readonly PlannedNode[] {
   if (address === undefined) {
@@ -253,7 +275,7 @@ export function nodesFromFlags(
 }
 
 export function parametersFromFlags(
-  flags: CliFlags,
+  flags: ClusterParameterFlags,
   known: ProtocolParameters = DEFAULT_PARAMETERS,
 ): ProtocolParameters {
   return {

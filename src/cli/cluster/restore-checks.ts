@@ -9,20 +9,27 @@ import { isDirectoryOfCluster } from '../../server/restore/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { CliError } from '../cli-error.ts';
-import type { CliFlags } from '../command.ts';
+import type { JsonFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags } from '../flags.ts';
 import { listConfigChanges } from '../output/configuration.ts';
 import type { GenesisInputs, GenesisSettings } from './genesis-inputs.ts';
 import { listConfigurations, type ConfigurationList } from './members.ts';
-import { parametersFromFlags } from './plan.ts';
+import { parametersFromFlags, type NewClusterFlags } from './plan.ts';
 
 type InheritedSettings = Required<
   Pick<GenesisSettings, 'protocol' | 'service' | 'name' | 'parameters'>
 > &
   Pick<Configuration, 'sealed' | 'administrators' | 'limits'>;
 
+export interface RestoreFlags
+  extends NewClusterFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags, JsonFlags {
+  readonly to?: string;
+  readonly request?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
 /** The settings of the old cluster, as far as the flags do not change them. */
 export function inheritedSettings(
-  flags: CliFlags,
+  flags: RestoreFlags,
   { genesis: { document }, configuration }: RestoreSource,
 ): InheritedSettings {
   return {
@@ -89,7 +96,7 @@ export function refuseOutdatedRequests(
  * @throws CliError
  */
 export function refuseWeakerCluster(
-  { allowFaults, nodes, request }: CliFlags,
+  { allowFaults, nodes, request }: RestoreFlags,
   old: Configuration,
   { voters }: Configuration,
 ): void {

@@ -56,7 +56,7 @@ import {
   genesisWarnings,
   type GenesisInputs,
 } from './genesis-inputs.ts';
-import { inheritedSettings } from './restore-checks.ts';
+import { inheritedSettings, type RestoreFlags } from './restore-checks.ts';
 
 /**
  * W16: how long the old cluster is assumed to have run after the time of the join requests, the only time on which all
@@ -83,7 +83,7 @@ export interface RestoreDirectories {
 
 /** Restores the cluster into the party's directory `target`. */
 export async function restoreFromJoinRequests(
-  cli: CliContext,
+  cli: CliContext<RestoreFlags>,
   source: RestoreSource,
   parties: GenesisInputs,
   { target, old }: RestoreDirectories,
@@ -215,7 +215,7 @@ function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
 
 /** The `seed` changes only the cluster's id, so a preview needs none. @throws CliError */
 export function restoredGenesis(
-  { flags }: CliContext,
+  { flags }: CliContext<RestoreFlags>,
   parties: GenesisInputs,
   source: RestoreSource,
   seed = '',

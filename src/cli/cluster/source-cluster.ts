@@ -8,6 +8,7 @@ import { formatClusterName, requireSameCluster } from '../../backup/proven-snaps
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { CliContext } from '../command.ts';
+import type { ClusterFlags } from '../flags.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { findGenesisFile, loadGenesis, displayPath } from './files.ts';
 
@@ -30,7 +31,7 @@ export async function describeClusterIn(directory: string, genesis: Genesis): Pr
  * @throws BackupError `other-cluster`; CliError
  */
 export async function checkBackupMatchesCluster(
-  { flags: { cluster }, cwd }: CliContext,
+  { flags: { cluster }, cwd }: CliContext<ClusterFlags>,
   path: string,
   found: Genesis,
   mayBeLost = false,

@@ -8,12 +8,13 @@ import { findClientTlsFiles } from '../../network/certificates/install.ts';
 import { CredentialsReader, TlsError, type TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
-import type { CliContext, CliFlags } from '../command.ts';
+import type { CliContext } from '../command.ts';
 import { KEY_FILE_SUFFIX } from '../../storage/key-files.ts';
+import type { TlsFlags, NodeTlsFlags } from '../flags.ts';
 import type { ClusterFiles } from './files.ts';
 
 /** Without flags, the node uses the certificates in its data directory. @throws CliError */
-export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
+export function nodeTlsFromFlags({ flags, cwd }: CliContext<NodeTlsFlags>): NodeTlsOptions {
   const files = tlsFilesFromFlags(flags, cwd);
   if (files?.own === null)
     throw new CliError('usage', '--tls-ca needs --tls-cert, the certificate of this node');
@@ -25,7 +26,7 @@ export function nodeTlsFromFlags({ flags, cwd }: CliContext): NodeTlsOptions {
  * comes without `--tls-cert`
  */
 function tlsFilesFromFlags(
-  { tlsCa, tlsCert, tlsKey }: Partial<CliFlags>,
+  { tlsCa, tlsCert, tlsKey }: TlsFlags,
   cwd: string,
 ): TlsFiles | undefined {
   if (tlsKey !== undefined && tlsCert === undefined)
@@ -39,7 +40,7 @@ function tlsFilesFromFlags(
 /** The certificates for a client; undefined if links do not use TLS. @throws TlsError */
 export async function loadClientTls(
   name: string,
-  flags: Partial<CliFlags> & { readonly keyFile: string },
+  flags: TlsFlags & { readonly keyFile: string },
   { directory }: ClusterFiles,
   cwd: string,
   reader: CredentialsReader = new CredentialsReader(),

@@ -13,7 +13,7 @@ import { customStateMachineName } from '../../storage/data-directory.ts';
 import { displayPath } from '../cluster/files.ts';
 import { checkBackupMatchesCluster, describeClusterIn } from '../cluster/source-cluster.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
+import { CLUSTER_FLAG, JSON_FLAG, type JsonFlags, type ClusterFlags } from '../flags.ts';
 import type { JsonObject } from '../output/encode.ts';
 import { ProgressLine } from '../output/progress.ts';
 import { pluralize, joinLines, printResult, verifiedLabel } from '../output/text.ts';
@@ -94,7 +94,7 @@ function scratchDirectoryFor(directory: string): string {
   }
 }
 
-async function audit(cli: CliContext, directory: string): Promise<void> {
+async function audit(cli: CliContext<ClusterFlags & JsonFlags>, directory: string): Promise<void> {
   const target = path.resolve(cli.cwd, directory);
   const shown = displayPath(target, cli.cwd);
   await using line = new ProgressLine(cli.err);

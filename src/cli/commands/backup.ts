@@ -79,5 +79,5 @@ export function registerCliCommands(program: CliCommand): void {
     .argument('<dir>', 'a new directory, or that of an earlier backup')
     .flags(...clientFlags())
     .addHelpText('after', EXAMPLES)
-    .run(cliHandlerWithClient('backup', backup, true));
+    .run(cliHandlerWithClient('backup', backup, { usesSealingKeys: false }));
 }

@@ -30,7 +30,13 @@ import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import { readJoinRequest } from '../cluster/join-request.ts';
 import { listConfigurations } from '../cluster/members.ts';
 import { parseHostArgument, trustDomainOf, trustDomainWarnings } from '../cluster/plan.ts';
-import { CLUSTER_FLAG, JSON_FLAG, TRUST_DOMAIN_FLAG } from '../flags.ts';
+import {
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  TRUST_DOMAIN_FLAG,
+  type JsonFlags,
+  type ClusterFlags,
+} from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { collectFlagValues } from '../input/values.ts';
 import { toNodeCommandError } from '../known-error.ts';
@@ -51,7 +57,11 @@ To replace the certificates of a node that has already run:
   $ tangaroa cert accept /var/lib/tangaroa node5.answer             # on its machine
 `;
 
-async function create(cli: CliContext): Promise<void> {
+interface CreateFlags extends ClusterFlags, JsonFlags {
+  readonly trustDomain?: string;
+}
+
+async function create(cli: CliContext<CreateFlags>): Promise<void> {
   const { directory, configuration, genesis } = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const { members } = configuration;
   const clients = configuration.clients.map((each) => ({
@@ -81,7 +91,6 @@ async function create(cli: CliContext): Promise<void> {
   await printResult(cli, { directory: shown, made }, joinLines(made), notes);
 }
 
-/** In this command, `--host` may be repeated. */
 interface RequestFlags {
   readonly host?: readonly string[];
 }
@@ -105,7 +114,7 @@ async function hostsOf(name: string, directory: string, cwd: string): Promise<re
   });
 }
 
-async function issue(cli: CliContext, file: string): Promise<void> {
+async function issue(cli: CliContext<ClusterFlags>, file: string): Promise<void> {
   const { directory, genesis, epochs, configuration } = await loadClusterFiles(
     cli.flags.cluster,
     cli.cwd,
@@ -152,7 +161,7 @@ export function registerCliCommands(program: CliCommand): void {
     .command('create')
     .description('Makes the missing certificates of a cluster, including the root.')
     .flags(CLUSTER_FLAG, TRUST_DOMAIN_FLAG, JSON_FLAG)
-    .run((cli: CliContext) => withErrorContext('make certificates', create(cli)));
+    .run((cli: CliContext<CreateFlags>) => withErrorContext('make certificates', create(cli)));
 
   cert
     .command('request')
@@ -174,7 +183,9 @@ export function registerCliCommands(program: CliCommand): void {
     .description("Issues a certificate for a request, signed with the cluster's ca.key.")
     .argument('<file>', 'the output of tangaroa join or cert request')
     .flags(CLUSTER_FLAG)
-    .run((cli: CliContext, file: string) => withErrorContext(`answer ${file}`, issue(cli, file)));
+    .run((cli: CliContext<ClusterFlags>, file: string) =>
+      withErrorContext(`answer ${file}`, issue(cli, file)),
+    );
 
   cert
     .command('accept')

@@ -17,7 +17,12 @@ import { findClientForExamplePut } from '../cluster/create.ts';
 import { DEFAULT_NODE_PORT } from '../cluster/plan.ts';
 import { withClient, type CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus, areNodesInSync, type ClusterStatus } from '../cluster/status.ts';
-import { findOrCreateDevCluster, isAddressInUse, type DevCluster } from '../dev/cluster.ts';
+import {
+  findOrCreateDevCluster,
+  isAddressInUse,
+  type DevCluster,
+  type DevFlags,
+} from '../dev/cluster.ts';
 import { NodeSupervisor, type SupervisedNode } from '../dev/supervisor.ts';
 import {
   JSON_FLAG,
@@ -59,7 +64,7 @@ Examples:
   $ tangaroa dev --import records.jsonl --once
 `;
 
-interface DevContext extends CliContext, DevCluster {
+interface DevContext extends CliContext<DevFlags>, DevCluster {
   /** The cluster's directory as the user would type it. */
   readonly shown: string;
   readonly supervisor: NodeSupervisor;
@@ -212,7 +217,7 @@ async function describeQuorum({ genesis, configuration }: ClusterFiles): Promise
     : `${left} of ${voters.length} nodes are still running, and writes need ${quorum}`;
 }
 
-async function dev(cli: CliContext): Promise<void> {
+async function dev(cli: CliContext<DevFlags>): Promise<void> {
   const { flags, cwd, err, program, stop } = cli;
   if (flags.once === true && flags.import === undefined)
     throw new CliError('usage', '--once needs --import FILE: it ends when the import is done');
@@ -284,5 +289,5 @@ export function registerCliCommands(program: CliCommand): void {
       JSON_FLAG,
     )
     .addHelpText('after', EXAMPLES)
-    .run((cli: CliContext) => cli.serve(() => dev(cli)));
+    .run((cli: CliContext<DevFlags>) => cli.serve(() => dev(cli)));
 }

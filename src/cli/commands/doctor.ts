@@ -27,7 +27,7 @@ import {
 import { checkPeers } from '../doctor/peers.ts';
 import { checkPorts } from '../doctor/ports.ts';
 import { checkSealingKeys } from '../doctor/sealing.ts';
-import { JSON_FLAG, START_FLAGS } from '../flags.ts';
+import { JSON_FLAG, START_FLAGS, type JsonFlags, type NodeFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { toNodeCommandError } from '../known-error.ts';
 import { joinLines, printResult } from '../output/text.ts';
@@ -44,7 +44,12 @@ Examples:
 const COLORS = { ok: 'green', warning: 'yellow', fault: 'red' } as const;
 const VERDICT_WIDTH = 'warning'.length;
 
-async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<DoctorFinding[]> {
+type DoctorFlags = NodeFlags & JsonFlags;
+
+async function examine(
+  node: NodeUnderDiagnosis,
+  cli: CliContext<DoctorFlags>,
+): Promise<DoctorFinding[]> {
   const { directory, self, known } = node;
   const { heartbeatIntervalMs } = known.configuration.parameters;
   const options = nodeTlsFromFlags(cli);
@@ -88,13 +93,13 @@ async function examine(node: NodeUnderDiagnosis, cli: CliContext): Promise<Docto
 function formatFinding(
   { check, verdict, text, advice }: DoctorFinding,
   width: number,
-  cli: CliContext,
+  cli: CliContext<DoctorFlags>,
 ): string {
   const what = formatHint(text, cli) + (advice === null ? '' : `; ${formatHint(advice, cli)}`);
   return `${cli.out.style(COLORS[verdict], verdict.padEnd(VERDICT_WIDTH))}  ${check.padEnd(width)}  ${what}`;
 }
 
-async function doctor(cli: CliContext, directory: string): Promise<void> {
+async function doctor(cli: CliContext<DoctorFlags>, directory: string): Promise<void> {
   const shown = displayPath(directory, cli.cwd);
   const nested = findNestedDataDirectories(directory, cli.cwd);
   try {

@@ -16,7 +16,15 @@ import { loadClusterFiles, writeNewFile } from '../cluster/files.ts';
 import { shortHex } from '../cluster/members.ts';
 import { cliHandlerWithClient, withClient, type CliSession } from '../cluster/session.ts';
 import type { ExitCodeName } from '../exit-codes.ts';
-import { CLUSTER_FLAG, JSON_FLAG, STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
+import {
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  STATUS_QUERY_FLAGS,
+  durationFlag,
+  type JsonFlags,
+  type ClusterFlags,
+  type ClientFlags,
+} from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { explainEvidence } from '../output/evidence-explain.ts';
 import {
@@ -115,7 +123,10 @@ function summary(evidence: HeldEvidence): string {
 }
 
 /** Reads and verifies all evidence in a file. Throws if any line is invalid. */
-async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvidence[]> {
+async function readEvidenceFile(
+  cli: CliContext<ClusterFlags>,
+  file: string,
+): Promise<HeldEvidence[]> {
   const cluster = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];
   for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
@@ -133,7 +144,12 @@ async function readEvidenceFile(cli: CliContext, file: string): Promise<HeldEvid
   return all;
 }
 
-async function show(cli: CliContext, id: string | undefined): Promise<void> {
+interface ShowFlags extends ClientFlags {
+  readonly explain?: boolean;
+  readonly file?: string;
+}
+
+async function show(cli: CliContext<ShowFlags>, id: string | undefined): Promise<void> {
   const showOne = (all: readonly HeldEvidence[], where: string): Promise<void> => {
     const evidence = findEvidenceById(all, id, where);
     const { style } = cli.out;
@@ -147,7 +163,14 @@ async function show(cli: CliContext, id: string | undefined): Promise<void> {
   );
 }
 
-async function exportEvidence(session: CliSession, ids: readonly string[]): Promise<void> {
+interface ExportFlags extends ClientFlags {
+  readonly output?: string;
+}
+
+async function exportEvidence(
+  session: CliSession<ExportFlags>,
+  ids: readonly string[],
+): Promise<void> {
   const { flags, out, err } = session;
   const { output } = flags;
   const proven = await fetchProvenEvidence(session);
@@ -175,7 +198,7 @@ function verdictText(verdict: EvidenceVerdict, out: CliContext['out']): string {
   return `${verifiedLabel(out)}: ${shortHex(evidence.id)} ${describeEquivocation(evidence)}`;
 }
 
-async function verify(cli: CliContext, file: string): Promise<void> {
+async function verify(cli: CliContext<ClusterFlags & JsonFlags>, file: string): Promise<void> {
   const { out, err, flags } = cli;
   const cluster = await loadClusterFiles(flags.cluster, cli.cwd);
   let exit: ExitCodeName = 'ok';
@@ -204,7 +227,11 @@ async function verify(cli: CliContext, file: string): Promise<void> {
   if (exit !== 'ok') throw new CliError(exit);
 }
 
-function watch(session: CliSession): Promise<void> {
+interface WatchFlags extends ClientFlags {
+  readonly every: number;
+}
+
+function watch(session: CliSession<WatchFlags>): Promise<void> {
   const { stop, flags } = session;
   const watcher = new EvidenceWatchFormatter();
   return repeatUntilAborted(stop, flags.every, async () => {

@@ -3,7 +3,7 @@ import { groupDigits } from '../../base/text.ts';
 import type { TangaroaClient } from '../../client/client.ts';
 import { CliError } from '../cli-error.ts';
 import { withClient } from '../cluster/session.ts';
-import { clientFlags } from '../flags.ts';
+import { clientFlags, type ClientFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { importRecords, type ImportResult } from '../input/pipeline.ts';
 import { RECORD_FORMAT_HELP } from '../input/record.ts';
@@ -79,7 +79,11 @@ export async function importWithProgress(
   return { records, bytes, elapsedMs, recordsPerSecond: perSecondRate(records, elapsedMs) };
 }
 
-async function runImport(cli: CliContext, file: string): Promise<void> {
+interface ImportFlags extends ClientFlags {
+  readonly fromLine: number;
+}
+
+async function runImport(cli: CliContext<ImportFlags>, file: string): Promise<void> {
   const source = await openInput(file, cli);
   await withClient(cli, 'ordered', async ({ client }) => {
     const summary = await importWithProgress(cli, client, source, cli.flags.fromLine);

@@ -2,10 +2,11 @@
 import path from 'node:path';
 import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { shellQuote } from '../../base/text.ts';
+import type { ServiceName } from '../../wire/service.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
-import { faultModelOf } from '../../wire/protocol.ts';
+import { faultModelOf, type ProtocolName } from '../../wire/protocol.ts';
 import { CliError } from '../cli-error.ts';
 import { CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
 import { GENESIS_FILE, findGenesisFile, loadGenesis, displayPath } from '../cluster/files.ts';
@@ -38,8 +39,9 @@ import {
   flagsForNewCluster,
   trustDomainOf,
   trustDomainWarnings,
+  type NewClusterFlags,
 } from '../cluster/plan.ts';
-import { JSON_FLAG, protocolFlag, serviceFlag } from '../flags.ts';
+import { JSON_FLAG, protocolFlag, serviceFlag, type JsonFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { printResult } from '../output/text.ts';
 import { faultToleranceWarnings } from '../output/status.ts';
@@ -72,13 +74,19 @@ Examples:
   $ tangaroa init registry --service etcd                    # for etcd clients
 `;
 
+interface InitFlags extends NewClusterFlags, JsonFlags {
+  readonly protocol: ProtocolName;
+  readonly service: ServiceName;
+  readonly compare?: string;
+}
+
 async function init(
-  cli: CliContext,
+  cli: CliContext<InitFlags>,
   directory: string,
   files: readonly string[] = [],
 ): Promise<void> {
   const { flags, cwd } = cli;
-  const { protocol = 'tangaroa', name = '', administrators = 1, service, tls } = flags;
+  const { protocol, name = '', administrators = 1, service, tls } = flags;
   if (protocol === 'raft' && administrators > 1)
     throw new CliError(
       'usage',
@@ -129,7 +137,7 @@ async function init(
 }
 
 async function initFromRequests(
-  cli: CliContext,
+  cli: CliContext<InitFlags>,
   directory: string,
   files: readonly string[],
   settings: GenesisSettings,

@@ -36,7 +36,6 @@ import { toJson } from '../output/encode.ts';
 import { joinLines } from '../output/text.ts';
 import type { CliRuntime } from '../runtime.ts';
 
-/** In this command, `--address` and `--client` take a single value. */
 interface JoinFlags {
   readonly address?: string;
   readonly name?: string;

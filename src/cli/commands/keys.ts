@@ -8,11 +8,11 @@ import { publicKeyProblem } from '../../crypto/key.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../storage/key-files.ts';
 import { nativeDigest, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { deriveClientId } from '../../wire/configuration.ts';
-import type { KeyFile } from '../../wire/key-file.ts';
+import type { KeyFile, KeyKind } from '../../wire/key-file.ts';
 import { CliError } from '../cli-error.ts';
 import { loadClusterFiles, displayPath, type ClusterFiles } from '../cluster/files.ts';
-import { JSON_FLAG } from '../flags.ts';
-import type { CliContext, CliCommand, CliFlags } from '../command.ts';
+import { JSON_FLAG, type JsonFlags, type ClusterFlags } from '../flags.ts';
+import type { CliContext, CliCommand } from '../command.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
 import { formatFields, printResult } from '../output/text.ts';
 
@@ -33,7 +33,7 @@ function fieldsOf({ kind, name, secretKey }: KeyFile): Fields {
   return { ...shown, clientId: deriveClientId(publicKey, 0 as Epoch, nativeDigest) };
 }
 
-function printKey(cli: CliContext<Partial<CliFlags>>, fields: Fields): Promise<void> {
+function printKey(cli: CliContext<JsonFlags>, fields: Fields): Promise<void> {
   return printResult(cli, fields, formatFields(fields));
 }
 
@@ -65,7 +65,12 @@ function describeKeyOwner(key: KeyFile, { configuration }: ClusterFiles): string
   });
 }
 
-async function generate(cli: CliContext, file: string): Promise<void> {
+interface GenerateFlags extends JsonFlags {
+  readonly kind: KeyKind;
+  readonly name?: string;
+}
+
+async function generate(cli: CliContext<GenerateFlags>, file: string): Promise<void> {
   const name = cli.flags.name ?? path.basename(file, path.extname(file)).toLowerCase();
   const key: KeyFile = { kind: cli.flags.kind, name, secretKey: randomBytes(32) };
   try {
@@ -78,12 +83,15 @@ async function generate(cli: CliContext, file: string): Promise<void> {
   await printKey(cli, { file: displayPath(file, cli.cwd), ...fieldsOf(key) });
 }
 
-async function show(cli: CliContext, file: string): Promise<void> {
+async function show(cli: CliContext<JsonFlags>, file: string): Promise<void> {
   const key = await readAnyKey(path.resolve(cli.cwd, file));
   await printKey(cli, { file, ...fieldsOf(key) });
 }
 
-async function check(cli: CliContext<Partial<CliFlags>>, file: string): Promise<void> {
+async function check(
+  cli: CliContext<Partial<ClusterFlags> & JsonFlags>,
+  file: string,
+): Promise<void> {
   const key = await readAnyKey(path.resolve(cli.cwd, file));
   const fault = publicKeyProblem(deriveKeyPair(key.secretKey).publicKey);
   if (fault !== null)

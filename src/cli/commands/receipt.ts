@@ -12,7 +12,14 @@ import { CliError } from '../cli-error.ts';
 import { VERIFICATION_FAILURES } from '../cluster/evidence.ts';
 import { loadClusterFiles } from '../cluster/files.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { CLUSTER_FLAG, JSON_FLAG, KEY_ENCODING_FLAG } from '../flags.ts';
+import {
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  KEY_ENCODING_FLAG,
+  type JsonFlags,
+  type ClusterFlags,
+  type KeyEncodingFlags,
+} from '../flags.ts';
 import { openInput, readInputText } from '../input/source.ts';
 import { parseKeyArgument, parseDuration, parseInt64 } from '../input/values.ts';
 import {
@@ -123,7 +130,13 @@ function describeContent(
   return [...describeOperation(command as KeyValueOperation, single, keyAs), []];
 }
 
-async function verify(cli: CliContext, file: string): Promise<void> {
+interface VerifyFlags extends ClusterFlags, KeyEncodingFlags, JsonFlags {
+  readonly of?: string;
+  readonly minIndex?: bigint;
+  readonly maxAge?: number;
+}
+
+async function verify(cli: CliContext<VerifyFlags>, file: string): Promise<void> {
   const { of, keyAs, minIndex, maxAge: maxAgeMs } = cli.flags;
   const key = of === undefined ? undefined : parseKeyArgument(of, keyAs);
   const { directory, genesis, epochs } = await loadClusterFiles(cli.flags.cluster, cli.cwd);

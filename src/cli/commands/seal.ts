@@ -28,7 +28,14 @@ import { CliError } from '../cli-error.ts';
 import { loadClusterFiles, displayPath, type ClusterFiles } from '../cluster/files.ts';
 import { withClient, type CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { clientFlags, CLUSTER_FLAG, JSON_FLAG } from '../flags.ts';
+import {
+  clientFlags,
+  CLUSTER_FLAG,
+  JSON_FLAG,
+  type JsonFlags,
+  type ClusterFlags,
+  type ClientFlags,
+} from '../flags.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
 import { displayBytes } from '../output/encode.ts';
 import { RecordProgressBar } from '../output/progress.ts';
@@ -54,12 +61,9 @@ const QUERY_TIMEOUT_MS = 3_000;
 /** A rotated key takes effect after this delay, so that its owner can first copy the file to the other machines. */
 const ACTIVATION_DELAY_MS = 3_600_000;
 
-interface SealFlags {
-  readonly cluster: string;
-  readonly json?: boolean;
+/** The flags of all three commands. */
+interface SealFlags extends ClusterFlags, JsonFlags {
   readonly all?: boolean;
-  readonly now?: boolean;
-  readonly lost?: boolean;
 }
 
 type SealCli = CliContext<SealFlags>;
@@ -149,7 +153,10 @@ interface ClusterSealing {
 }
 
 /** Returns null if the cluster cannot be queried: it is not running yet, or this directory has no client key. */
-async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSealing | null> {
+async function querySealing(
+  cli: CliContext<ClientFlags>,
+  prefix: string,
+): Promise<ClusterSealing | null> {
   const query = async (session: CliSession): Promise<ClusterSealing | null> => {
     const { client, call } = session;
     while (client.missing.length === client.nodes.length) {
@@ -167,13 +174,17 @@ async function querySealing(cli: CliContext, prefix: string): Promise<ClusterSea
     );
     return { sealed, keyIds };
   };
-  return withClient(cli, 'local', query, true).catch((error: unknown) => {
+  return withClient(cli, 'local', query, { usesSealingKeys: false }).catch((error: unknown) => {
     if (error instanceof CliError && !cli.stop.aborted) return null;
     throw error;
   });
 }
 
-async function create(cli: CliContext & SealCli, given: string | undefined): Promise<void> {
+interface NewFlags extends SealFlags, ClientFlags {
+  readonly lost?: boolean;
+}
+
+async function create(cli: CliContext<NewFlags>, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
   const { cluster, files, known } = await readLocalKeys(cli, prefix);
   const [present] = known;
@@ -213,7 +224,11 @@ async function create(cli: CliContext & SealCli, given: string | undefined): Pro
   ]);
 }
 
-async function rotate(cli: SealCli, given: string | undefined): Promise<void> {
+interface RotateFlags extends SealFlags {
+  readonly now?: boolean;
+}
+
+async function rotate(cli: CliContext<RotateFlags>, given: string | undefined): Promise<void> {
   const prefix = prefixOf(cli, given);
   const { cluster, known } = await readLocalKeys(cli, prefix);
   if (known.length === 0) throw noKey(cli, prefix);
@@ -260,7 +275,7 @@ function pendingActivationMs(
  * without the key can no longer read them.
  */
 async function sealAll(
-  cli: CliContext & SealCli,
+  cli: CliContext<ClientFlags>,
   directory: string,
   prefix: string,
 ): Promise<SealValuesSummary> {
@@ -277,14 +292,22 @@ async function sealAll(
     const { sealValues } = await import('../cluster/seal-values.ts');
     return sealValues(optionsOf(session, prefix), { client: session.client, sealer, onProgress });
   };
-  return await withClient(cli, 'ordered', run, true).catch((error: unknown) => {
-    if (!(error instanceof CliError) || sealed === 0) throw error;
-    const message = `sealed ${pluralize(sealed, 'value')}, and the rest may still be unsealed. The next step failed: ${error.message}`;
-    throw error.withDetails({ message, hint: error.hint ?? 'run this command again to continue' });
-  });
+  return await withClient(cli, 'ordered', run, { usesSealingKeys: false }).catch(
+    (error: unknown) => {
+      if (!(error instanceof CliError) || sealed === 0) throw error;
+      const message = `sealed ${pluralize(sealed, 'value')}, and the rest may still be unsealed. The next step failed: ${error.message}`;
+      throw error.withDetails({
+        message,
+        hint: error.hint ?? 'run this command again to continue',
+      });
+    },
+  );
 }
 
-async function values(cli: CliContext & SealCli, given: string | undefined): Promise<void> {
+async function values(
+  cli: CliContext<SealFlags & ClientFlags>,
+  given: string | undefined,
+): Promise<void> {
   const prefix = prefixOf(cli, given);
   const { cluster, files } = await readLocalKeys(cli, prefix);
   const waitsMs = pendingActivationMs(files, prefix);
@@ -340,7 +363,7 @@ export function registerCliCommands(program: CliCommand): void {
     .option('--now', 'use the new key at once; programs on machines without the file may fail')
     .flags(all, CLUSTER_FLAG, JSON_FLAG)
     .addHelpText('after', EXAMPLES)
-    .run((cli: SealCli, prefix?: string) => rotate(cli, prefix));
+    .run(rotate);
 
   seal
     .command('values')

@@ -7,7 +7,7 @@ import { displayPath } from '../cluster/files.ts';
 import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
 import { nodeTlsFromFlags } from '../cluster/tls.ts';
 import type { SupervisedNodeMessage } from '../dev/supervisor.ts';
-import { START_FLAGS } from '../flags.ts';
+import { START_FLAGS, type NodeFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { toNodeCommandError } from '../known-error.ts';
 import { waitForAbort } from '../stop.ts';
@@ -26,7 +26,11 @@ Examples:
   $ tangaroa start /var/lib/tangaroa --listen 0.0.0.0:7101 2>> node.log
 `;
 
-async function start(cli: CliContext, directory: string): Promise<void> {
+interface StartFlags extends NodeFlags {
+  readonly supervised?: boolean;
+}
+
+async function start(cli: CliContext<StartFlags>, directory: string): Promise<void> {
   const { flags, env, cwd } = cli;
   const isSupervised = flags.supervised === true;
   const gone = new AbortController();
@@ -89,5 +93,7 @@ export function registerCliCommands(program: CliCommand): void {
       new Option('--supervised', 'stop when the parent process exits').hideHelp(),
     )
     .addHelpText('after', EXAMPLES)
-    .run((cli: CliContext, directory: string) => cli.serve(() => start(cli, directory)));
+    .run((cli: CliContext<StartFlags>, directory: string) =>
+      cli.serve(() => start(cli, directory)),
+    );
 }

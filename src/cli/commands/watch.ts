@@ -5,7 +5,15 @@ import { bytesAsJsonField } from '../../client/readable.ts';
 import { CliError } from '../cli-error.ts';
 import { withClient, type CliSession } from '../cluster/session.ts';
 import type { CliContext, CliCommand } from '../command.ts';
-import { KEY_ENCODING_FLAG, VALUE_ENCODING_FLAGS, clientFlags, valueEncodingOf } from '../flags.ts';
+import {
+  KEY_ENCODING_FLAG,
+  VALUE_ENCODING_FLAGS,
+  clientFlags,
+  valueEncodingOf,
+  type ClientFlags,
+  type KeyEncodingFlags,
+  type ValueEncodingFlags,
+} from '../flags.ts';
 import { parseBytesArgument, parseKeyArgument, singleValue } from '../input/values.ts';
 import {
   keyValueJson,
@@ -32,7 +40,11 @@ function absentJson(key: Uint8Array): JsonObject {
   return { ...bytesAsJsonField('key', key), exists: false };
 }
 
-async function watchKey(session: CliSession, key: Uint8Array): Promise<void> {
+interface WatchFlags extends ClientFlags, KeyEncodingFlags, ValueEncodingFlags {
+  readonly prefix?: string;
+}
+
+async function watchKey(session: CliSession<WatchFlags>, key: Uint8Array): Promise<void> {
   const { client, call, flags } = session;
   for await (const answer of client.watch(key, call)) {
     const { value } = answer;
@@ -52,7 +64,7 @@ async function watchKey(session: CliSession, key: Uint8Array): Promise<void> {
   }
 }
 
-async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<void> {
+async function watchPrefix(session: CliSession<WatchFlags>, prefix: Uint8Array): Promise<void> {
   const { client, call, flags, out, err } = session;
   let printed = new Map<string, { readonly item: Item; readonly text: string }>();
   for await (const page of client.watch({ prefix }, call)) {
@@ -85,7 +97,7 @@ async function watchPrefix(session: CliSession, prefix: Uint8Array): Promise<voi
   }
 }
 
-async function watch(cli: CliContext, keyText: string | undefined): Promise<void> {
+async function watch(cli: CliContext<WatchFlags>, keyText: string | undefined): Promise<void> {
   const { prefix, keyAs } = cli.flags;
   if ((keyText === undefined) === (prefix === undefined))
     throw new CliError('usage', 'give either a key or --prefix');

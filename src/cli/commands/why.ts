@@ -28,7 +28,7 @@ import { diagnoseStall } from '../../monitoring/health/stalled.ts';
 import { CliError } from '../cli-error.ts';
 import { cliHandlerWithClient, type CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';
-import { STATUS_QUERY_FLAGS, durationFlag } from '../flags.ts';
+import { STATUS_QUERY_FLAGS, durationFlag, type ClientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { describeJoiningNode } from '../output/change-progress.ts';
 import { pluralize, joinLines, printResult } from '../output/text.ts';
@@ -53,6 +53,10 @@ Examples:
   $ tangaroa why --json | jq -r 'select(.cause) | .text'
 `;
 
+interface WhyFlags extends ClientFlags {
+  readonly look: number;
+}
+
 async function fetchView(session: CliSession): Promise<ClusterView> {
   const view = await fetchClusterStatus(session, session.call.timeoutMs);
   session.call.signal.throwIfAborted();
@@ -62,7 +66,7 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
 /** Returns the cause of the symptom, or null, together with the text to print if no cause was found. */
 function diagnose(
   symptom: Symptom,
-  session: CliSession,
+  session: CliSession<WhyFlags>,
   view: ClusterView,
   earlier: ClusterView,
 ): readonly [ClusterDiagnosis | null, string] {
@@ -132,7 +136,7 @@ function describePending(view: ClusterView): string {
   return waiting === 0 ? '' : `, and ${pluralize(waiting, 'request')} wait`;
 }
 
-async function why(session: CliSession, symptom: Symptom | undefined): Promise<void> {
+async function why(session: CliSession<WhyFlags>, symptom: Symptom | undefined): Promise<void> {
   const earlier = await fetchView(session);
   await sleep(session.flags.look, undefined, { signal: session.stop });
   const view = await fetchView(session);

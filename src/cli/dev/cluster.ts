@@ -2,6 +2,8 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { shellQuote } from '../../base/text.ts';
+import type { ProtocolName } from '../../wire/protocol.ts';
+import type { ServiceName } from '../../wire/service.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { DEFAULT_PARAMETERS, type Member } from '../../consensus/model/configuration.ts';
 import { parseAddress } from '../../network/address.ts';
@@ -23,10 +25,23 @@ import {
   planNodesAtPorts,
   consecutivePorts,
 } from '../cluster/plan.ts';
-import type { CliContext, CliFlags } from '../command.ts';
-import { ETCD_PORT, DEFAULT_NODE_COUNT } from '../flags.ts';
+import type { CliContext } from '../command.ts';
+import { ETCD_PORT, DEFAULT_NODE_COUNT, type JsonFlags, type LogLevelFlags } from '../flags.ts';
 
 const HOST = '127.0.0.1';
+
+export interface DevFlags extends LogLevelFlags, JsonFlags {
+  readonly nodes?: number;
+  /** The port of the first node; 0 chooses free ports. */
+  readonly port?: number;
+  readonly dir: string;
+  readonly protocol?: ProtocolName;
+  readonly service?: ServiceName;
+  readonly tls?: boolean;
+  readonly import?: string;
+  readonly once?: boolean;
+  readonly timeout: number;
+}
 
 export interface DevCluster {
   readonly cluster: ClusterFiles;
@@ -56,7 +71,7 @@ function nodesHere({ directory, genesis, configuration }: ClusterFiles): readonl
 function refuseConflictingFlags(
   { genesis, directory }: ClusterFiles,
   nodes: readonly Member[],
-  flags: CliFlags,
+  flags: DevFlags,
   shown: string,
 ): void {
   const { protocol, service = 'key-value' } = genesis.document;
@@ -78,7 +93,7 @@ function refuseConflictingFlags(
 }
 
 /** Rebuilds the user's `dev` command for a hint, with this directory and `--port 0`. */
-function formatDevCommand(dir: string, { program, flags }: CliContext): string {
+function formatDevCommand(dir: string, { program, flags }: CliContext<DevFlags>): string {
   const { nodes, protocol, service, tls, once } = flags;
   const given = Object.entries({ nodes, protocol, service, tls, import: flags.import, once })
     .filter(([, value]) => value !== undefined)
@@ -94,7 +109,7 @@ function formatDevCommand(dir: string, { program, flags }: CliContext): string {
  *
  * @throws CliError `environment` if a port is taken or the directory cannot be written
  */
-export async function findOrCreateDevCluster(cli: CliContext): Promise<DevCluster> {
+export async function findOrCreateDevCluster(cli: CliContext<DevFlags>): Promise<DevCluster> {
   const { flags, cwd } = cli;
   const directory = path.resolve(cwd, flags.dir);
   const isNew = !existsSync(path.join(directory, GENESIS_FILE));

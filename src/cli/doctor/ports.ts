@@ -7,13 +7,13 @@ import { isPortFree } from '../../network/free-ports.ts';
 import type { NodeTlsOptions } from '../../network/tls/node-tls.ts';
 import { parseListenAddress } from '../../network/user-address.ts';
 import { DiskError } from '../../storage/disk-error.ts';
-import type { CliFlags } from '../command.ts';
+import type { NodeFlags } from '../flags.ts';
 import type { NodeUnderDiagnosis } from './files.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
 export async function checkPorts(
   node: NodeUnderDiagnosis,
-  { admin, etcd }: Partial<CliFlags>,
+  { admin, etcd }: NodeFlags,
   tls: NodeTlsOptions,
   isRunning: boolean,
 ): Promise<readonly DoctorFinding[]> {

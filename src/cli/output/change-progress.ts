@@ -4,8 +4,9 @@
  */
 import type { ChangeStep } from '../../client/admin/reconfigurer.ts';
 import type { Joining } from '../../client/admin/joining.ts';
-import type { CliContext, CliFlags } from '../command.ts';
+import type { CliContext } from '../command.ts';
 import type { ConfigurationList } from '../cluster/members.ts';
+import type { JsonFlags } from '../flags.ts';
 import { describeConfigChanges, changeWarnings } from './configuration.ts';
 import { ProgressLine } from './progress.ts';
 import { joinLines, printResult } from './text.ts';
@@ -29,13 +30,13 @@ function milestone(nodes: readonly Joining[]): string {
 }
 
 export class ChangeProgressPrinter extends ProgressLine {
-  readonly #cli: CliContext<Partial<CliFlags>>;
+  readonly #cli: CliContext<JsonFlags>;
   readonly #history: () => ConfigurationList;
   #milestone = '';
   /** The epoch in which the running change of voters began (joint consensus); null if there is none. */
   #joint: number | null = null;
 
-  constructor(cli: CliContext<Partial<CliFlags>>, history: () => ConfigurationList) {
+  constructor(cli: CliContext<JsonFlags>, history: () => ConfigurationList) {
     super(cli.err);
     this.#cli = cli;
     this.#history = history;

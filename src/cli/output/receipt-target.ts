@@ -6,7 +6,11 @@ import { Option } from 'commander';
 import type { Provenance } from '../../client/api.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
 import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
-import type { CliContext, CliFlags } from '../command.ts';
+import type { CliContext } from '../command.ts';
+
+export interface ReceiptFlags {
+  readonly receipt?: string;
+}
 
 export function receiptFlag(): Option {
   return new Option('--receipt <file>', 'also write a proof that anybody can verify');
@@ -34,7 +38,7 @@ type WriteReceipt = (answer: Provenance) => Promise<void>;
  * @throws CliError if the file cannot be written
  */
 export async function prepareReceiptWriter(
-  cli: CliContext<Partial<CliFlags>>,
+  cli: CliContext<ReceiptFlags>,
 ): Promise<WriteReceipt | null> {
   const { receipt: name } = cli.flags;
   if (name === undefined) return null;

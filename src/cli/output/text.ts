@@ -1,7 +1,8 @@
 /** Formats lines, numbers and times, and prints the result of a command. */
 import { maxOf } from '../../base/collections.ts';
 import { groupDigits } from '../../base/text.ts';
-import type { CliContext, CliFlags } from '../command.ts';
+import type { CliContext } from '../command.ts';
+import type { JsonFlags } from '../flags.ts';
 import { toJson, type JsonObject } from './encode.ts';
 
 /** Ends every line with a newline, including the last. */
@@ -27,7 +28,7 @@ export function formatFields(fields: JsonObject): string {
  * for people, and go to standard error.
  */
 export async function printResult(
-  cli: CliContext<Partial<CliFlags>>,
+  cli: CliContext<JsonFlags>,
   fields: JsonObject,
   text: string,
   notes: readonly string[] = [],
