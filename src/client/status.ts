@@ -2,7 +2,7 @@
 import { fromUtf8 } from '../base/bytes.ts';
 import { toJsonFields, type JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { ClusterView, ClusterMembership } from '../monitoring/health/cluster-view.ts';
+import type { ClusterView, ClusterMembership } from './cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { toReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';

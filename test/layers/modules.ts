@@ -59,8 +59,8 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: ['@noble/ciphers', '@noble/ed25519', '@noble/hashes'],
   },
   wire: { imports: [...MODEL, ...RAFT_MODEL, 'consensus/core'], packages: [] },
-  'monitoring/health': { imports: [...MODEL, 'wire'], packages: [] },
-  client: { imports: [...CLIENT, 'monitoring/health'], packages: [] },
+  client: { imports: CLIENT, packages: [] },
+  'monitoring/health': { imports: [...MODEL, 'wire', 'client'], packages: [] },
   replica: { imports: HOST, packages: [] },
   // Runs in a browser. Besides types, it imports only texts.
   'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
@@ -84,15 +84,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: [],
   },
   'etcd/gateway': {
-    imports: [
-      ...HOST,
-      'etcd/machine',
-      'etcd/api',
-      'replica',
-      'monitoring/health',
-      'platform',
-      'network',
-    ],
+    imports: [...HOST, 'etcd/machine', 'etcd/api', 'replica', 'platform', 'network'],
     packages: [],
   },
   server: {
@@ -102,7 +94,6 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'etcd/api',
       'etcd/gateway',
       'replica',
-      'monitoring/health',
       'monitoring/port',
       'platform',
       'storage',

@@ -7,7 +7,7 @@ import {
   describeExhaustedTolerance,
   describeNodeFaults,
   evidenceAgainst,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../../client/cluster-view.ts';
 import { shortHex } from '../cluster/members.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {

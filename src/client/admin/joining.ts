@@ -8,7 +8,7 @@ import {
   confirmedLeaderAndTerm,
   highestConfirmedValue,
   type ClusterView,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
 

@@ -11,7 +11,7 @@ import {
   confirmedLeaderAndTerm,
   observedQuorumSize,
   highestConfirmedValue,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../../client/cluster-view.ts';
 
 /** How long a status is cached, because each node builds a new report for each query. */
 const KEPT_MS = 1_000;

@@ -9,7 +9,7 @@ import {
   clusterViewFromOneNode,
   type ClusterView,
   type ClusterMembership,
-} from '../health/cluster-view.ts';
+} from '../../client/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { ServerSentEventHub } from './event-streams.ts';
 import type { MetricsInput } from './metrics.ts';
