@@ -22,7 +22,6 @@ import {
   toAnswerOrReject,
   canResultHaveReceipt,
   isReadCommand,
-  retryModeOf,
   decodeAnyCommandResult,
   singleNodeProvenance,
   type AnswerByCommandType,
@@ -47,7 +46,7 @@ import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { CommandQueue, rejectUnsealedWrites, type QueuedCommand } from './queue.ts';
+import { CommandQueue, retryModeOf, rejectUnsealedWrites, type QueuedCommand } from './queue.ts';
 import { decodeReceiptAnswer, isReceiptQueryAnswer, ReceiptCollector } from './receipts.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
 import { requireSealedValues } from '../refusals.ts';

@@ -2,13 +2,33 @@
 import { limits } from '../../base/limits.ts';
 import { decodeCommand } from '../../key-value/command.ts';
 import type { AdmissionWindow, WaitingCall } from '../admission.ts';
-import type { CommandType, DecodedReply, RetryMode } from '../answers.ts';
+import type { CommandType, DecodedReply } from '../answers.ts';
 import type { ClientOptions } from '../ports.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
 import { queueFullError } from '../error-messages.ts';
 import type { WaitingCaller } from '../deadlines.ts';
 import { requireSealedValues } from '../refusals.ts';
 import type { Sealer } from '../sealing/sealer.ts';
+
+/** Whether a repeated command shares its request with others. */
+type RetryMode = 'batched' | 'alone';
+
+/**
+ * How to repeat a command whose error other work of its request or entry may have caused. Such a command had no effect.
+ * Null if the result is final.
+ */
+export function retryModeOf(
+  type: CommandType,
+  result: DecodedReply['result'],
+  commandsInRequest: number,
+): RetryMode | null {
+  const code = result?.type === 'error' ? result.code : null;
+  if (code === 'busy') return 'batched';
+  // A7: a scan exceeds its bytes only over records that its own entry has deleted, such as expired ones (X2).
+  if (code === 'too-many-operations' && type === 'scan') return 'alone';
+  const isLimitOfRequest = code === 'result-too-large' || code === 'too-many-operations';
+  return isLimitOfRequest && commandsInRequest > 1 ? 'alone' : null;
+}
 
 export interface QueuedCommand extends WaitingCall {
   readonly caller: WaitingCaller<DecodedReply>;
