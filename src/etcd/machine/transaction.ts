@@ -15,8 +15,8 @@ import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX, type PrefetchedRanges } from './ra
 import { selectsKey, type KeySelector, type KeyWrite } from './write.ts';
 
 export interface ResolvedTransaction {
-  readonly type: 'judged';
-  readonly isHeld: boolean;
+  readonly type: 'resolved';
+  readonly succeeded: boolean;
   readonly operations: readonly (PutOperation | DeleteOperation | ResolvedTransaction)[];
 }
 
@@ -31,11 +31,11 @@ export function resolveBranches<N extends ComparedFields>(
   transaction: EtcdTransaction,
   ranges: KeyLookup<N>,
 ): ResolvedTransaction {
-  const isHeld = transaction.compares.every((compare) => holds(compare, ranges));
-  const branch: readonly EtcdOperation[] = isHeld ? transaction.then : transaction.else;
+  const succeeded = transaction.compares.every((compare) => holds(compare, ranges));
+  const branch: readonly EtcdOperation[] = succeeded ? transaction.then : transaction.else;
   return {
-    type: 'judged',
-    isHeld,
+    type: 'resolved',
+    succeeded,
     operations: branch.map((operation) =>
       operation.type === 'transaction' ? resolveBranches(operation, ranges) : operation,
     ),
@@ -46,10 +46,13 @@ export function resolveBranches<N extends ComparedFields>(
  * Returns 1 or 0 for whether the compares held: first for this transaction, then for each nested one that runs. A
  * read-only transaction needs no other result.
  */
-export function txnCompareOutcomes({ isHeld, operations }: ResolvedTransaction): readonly number[] {
+export function txnCompareOutcomes({
+  succeeded,
+  operations,
+}: ResolvedTransaction): readonly number[] {
   return [
-    isHeld ? 1 : 0,
-    ...operations.flatMap((each) => (each.type === 'judged' ? txnCompareOutcomes(each) : [])),
+    succeeded ? 1 : 0,
+    ...operations.flatMap((each) => (each.type === 'resolved' ? txnCompareOutcomes(each) : [])),
   ];
 }
 
@@ -83,7 +86,7 @@ function isRelated(own: bigint, other: bigint, relation: OrderRelation): boolean
  * rejected, and not split.
  */
 export function runTransaction(
-  judged: ResolvedTransaction,
+  resolved: ResolvedTransaction,
   ranges: PrefetchedRanges,
   change: RevisionWriter,
   format: EtcdFormatVersion,
@@ -92,10 +95,10 @@ export function runTransaction(
   const puts: Uint8Array[] = [];
   let keys = 0;
   let bytes = 0;
-  const runOne = ({ isHeld, operations }: ResolvedTransaction): void => {
-    steps.push(isHeld ? 1 : 0);
+  const runOne = ({ succeeded, operations }: ResolvedTransaction): void => {
+    steps.push(succeeded ? 1 : 0);
     for (const operation of operations) {
-      if (operation.type === 'judged') runOne(operation);
+      if (operation.type === 'resolved') runOne(operation);
       else if (operation.type === 'put') {
         // Only format version 1 counts puts against `CHANGED_KEYS_MAX`. Later versions limit them only by the number of
         // operations.
@@ -113,7 +116,7 @@ export function runTransaction(
       }
     }
   };
-  runOne(judged);
+  runOne(resolved);
   return steps;
 }
 

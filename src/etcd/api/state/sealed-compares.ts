@@ -21,7 +21,7 @@ import { unsealErrorOf } from './sealing.ts';
 import type { RevisionView } from './view.ts';
 
 interface LocalEvaluation {
-  readonly judged: ResolvedTransaction;
+  readonly resolved: ResolvedTransaction;
   /** The revision of the state that was compared. */
   readonly revision: number;
   readonly found: ReadonlyMap<KeySelector, readonly KeyWrite[]>;
@@ -45,7 +45,7 @@ async function evaluateLocally(
     found.set(keys, read.writes);
     ({ revision } = read);
   }
-  const judged = resolveBranches(transaction, {
+  const resolved = resolveBranches(transaction, {
     all: (keys) => (found.get(keys) ?? []).map((newest) => ({ newest })),
     value: (newest) => {
       const unopened = unsealErrorOf(newest);
@@ -53,7 +53,7 @@ async function evaluateLocally(
       return newest.value ?? new Uint8Array();
     },
   });
-  return { judged, revision, found };
+  return { resolved, revision, found };
 }
 
 /**
@@ -64,8 +64,8 @@ export async function evaluateTxnBranches(
   view: RevisionView,
   transaction: EtcdTransaction,
 ): Promise<{ readonly steps: readonly number[]; readonly revision: number }> {
-  const { judged, revision } = await evaluateLocally(view, transaction);
-  return { steps: txnCompareOutcomes(judged), revision };
+  const { resolved, revision } = await evaluateLocally(view, transaction);
+  return { steps: txnCompareOutcomes(resolved), revision };
 }
 
 /** Returns compares that succeed only if none of these keys has changed, and no key was added to the range. */
@@ -87,7 +87,7 @@ function guardsOf(
 
 function chosenIn({ operations }: ResolvedTransaction): readonly EtcdOperation[] {
   return operations.map((each) =>
-    each.type === 'judged'
+    each.type === 'resolved'
       ? { type: 'transaction', compares: [], then: chosenIn(each), else: [] }
       : each,
   );
@@ -106,12 +106,12 @@ export async function buildGuardedTransaction(
   view: RevisionView,
   transaction: EtcdTransaction,
 ): Promise<GuardedTransaction> {
-  const { judged, revision, found } = await evaluateLocally(view, transaction);
+  const { resolved, revision, found } = await evaluateLocally(view, transaction);
   const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
   if (guards.length > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');
   // The guards are spread over nested transactions, because they may exceed the limit of compares in one transaction.
   const most = limits.operationsPerTransactionMax;
-  let then = chosenIn(judged);
+  let then = chosenIn(resolved);
   let levels = 0;
   do {
     const compares = guards.slice(levels * most, (levels + 1) * most);
@@ -122,18 +122,18 @@ export async function buildGuardedTransaction(
     transaction: then[0] as EtcdTransaction,
     stepsOf: (steps) => {
       const holds = steps.slice(0, levels).every((step) => step === 1);
-      return holds ? [...originalSteps(judged, steps.slice(levels - 1).values())] : null;
+      return holds ? [...originalSteps(resolved, steps.slice(levels - 1).values())] : null;
     },
   };
 }
 
 function* originalSteps(
-  { isHeld, operations }: ResolvedTransaction,
+  { succeeded, operations }: ResolvedTransaction,
   steps: Iterator<number>,
 ): Generator<number, void, undefined> {
   steps.next();
-  yield isHeld ? 1 : 0;
+  yield succeeded ? 1 : 0;
   for (const operation of operations)
-    if (operation.type === 'judged') yield* originalSteps(operation, steps);
+    if (operation.type === 'resolved') yield* originalSteps(operation, steps);
     else if (operation.type === 'delete') yield steps.next().value as number;
 }
