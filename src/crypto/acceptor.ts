@@ -19,7 +19,7 @@ import {
   handshakeSigningBytes,
   createRejectFrame,
   linkSessionOf,
-  nonceWithRevision,
+  nonceWithLinkVersion,
   type HandshakeDeps,
   type HandshakeOptions,
 } from './handshake.ts';
@@ -65,7 +65,7 @@ export class HandshakeAcceptor {
     const { clusterId, self, channel = null } = options;
     this.#clusterId = clusterId;
     const { epoch } = deps.epochs.configuration;
-    this.#challenge = { kind: 'challenge', id: self, nonce: nonceWithRevision(options), epoch };
+    this.#challenge = { kind: 'challenge', id: self, nonce: nonceWithLinkVersion(options), epoch };
     this.#channel = channel;
     this.#deps = deps;
     this.#reader = new EpochProofReader(deps);

@@ -10,7 +10,7 @@ import type { ClusterId, Epoch, PublicKey, Signature } from '../consensus/model/
 import {
   CHANNEL_BINDING_BYTES,
   LINK_NONCE_BYTES,
-  LINK_REVISION,
+  LINK_VERSION,
   type ChallengeFrame,
   type EpochProofFrame,
   type HelloFrame,
@@ -30,33 +30,36 @@ export interface HandshakeOptions {
   readonly clusterId: ClusterId;
   /** New random bytes for every link: `LINK_NONCE_BYTES` in hexadecimal. */
   readonly nonce: string;
-  /** L5: the revision that this end names; `LINK_REVISION` by default. */
-  readonly revision?: number | undefined;
+  /** L5: the link version that this end names; `LINK_VERSION` by default. */
+  readonly linkVersion?: number | undefined;
   /** The exporter value of the TLS channel, hexadecimal; null (the default) without TLS, and in browsers. */
   readonly channel?: string | null;
 }
 
-/** A nonce begins with this marker and one byte for the revision. Its other 24 bytes are random. */
-const REVISION_MARKER = toHex(utf8('tangaro'));
+/** A nonce begins with this marker and one byte for the link version. Its other 24 bytes are random. */
+const LINK_VERSION_MARKER = toHex(utf8('tangaro'));
 const NO_CHANNEL = '00'.repeat(CHANNEL_BINDING_BYTES);
 
 /**
- * L5: the nonce that an end sends, which names its revision. All releases sign both nonces, so the network cannot hide
- * a revision without breaking the signatures. TLS 1.3 prevents downgrades in the same way (RFC 8446, 4.1.3).
+ * L5: the nonce that an end sends, which names its link version. All releases sign both nonces, so the network cannot
+ * hide a link version without breaking the signatures. TLS 1.3 prevents downgrades in the same way (RFC 8446, 4.1.3).
  */
-export function nonceWithRevision({ nonce, revision = LINK_REVISION }: HandshakeOptions): string {
+export function nonceWithLinkVersion({
+  nonce,
+  linkVersion = LINK_VERSION,
+}: HandshakeOptions): string {
   assert(nonce.length === 2 * LINK_NONCE_BYTES, 'a nonce has its length');
-  const prefix = revision === 0 ? '' : REVISION_MARKER + toHex(Uint8Array.of(revision));
+  const prefix = linkVersion === 0 ? '' : LINK_VERSION_MARKER + toHex(Uint8Array.of(linkVersion));
   return prefix + nonce.slice(prefix.length);
 }
 
-function revisionOf(nonce: string): number {
-  const { length } = REVISION_MARKER;
-  return nonce.startsWith(REVISION_MARKER) ? parseInt(nonce.slice(length, length + 2), 16) : 0;
+function linkVersionOf(nonce: string): number {
+  const { length } = LINK_VERSION_MARKER;
+  return nonce.startsWith(LINK_VERSION_MARKER) ? parseInt(nonce.slice(length, length + 2), 16) : 0;
 }
 
-function linkRevisionOf(ownNonce: string, remoteNonce: string): number {
-  return Math.min(revisionOf(ownNonce), revisionOf(remoteNonce));
+function agreedLinkVersion(ownNonce: string, remoteNonce: string): number {
+  return Math.min(linkVersionOf(ownNonce), linkVersionOf(remoteNonce));
 }
 
 /** The other end's `key` has signed the handshake, and with it `channel`. This end has signed with `sign`. */
@@ -67,8 +70,8 @@ export function linkSessionOf(
   channel: string | null,
   { sign }: Pick<HandshakeDeps, 'sign'>,
 ): LinkSession {
-  const revision = linkRevisionOf(ownNonce, remoteNonce);
-  return { revision, ownNonce, remoteNonce, boundKey: channel === null ? null : key, sign };
+  const linkVersion = agreedLinkVersion(ownNonce, remoteNonce);
+  return { linkVersion, ownNonce, remoteNonce, boundKey: channel === null ? null : key, sign };
 }
 
 /** The bytes that each side signs. They include `side`, to prevent reflection attacks. */
@@ -97,7 +100,7 @@ export function handshakeStatement(
     acceptorNonce: challenge.nonce,
     epoch: hello.epoch,
   };
-  if (linkRevisionOf(hello.nonce, challenge.nonce) > 0)
+  if (agreedLinkVersion(hello.nonce, challenge.nonce) > 0)
     return {
       kind: 'full-handshake',
       ...common,

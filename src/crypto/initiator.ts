@@ -18,7 +18,7 @@ import {
   toPrintableAscii,
   handshakeSigningBytes,
   linkSessionOf,
-  nonceWithRevision,
+  nonceWithLinkVersion,
   type HandshakeDeps,
   type HandshakeOptions,
 } from './handshake.ts';
@@ -59,7 +59,7 @@ export class HandshakeInitiator {
 
   constructor(options: HandshakeInitiatorOptions, deps: HandshakeDeps) {
     const { clusterId, role, id, acceptor, channel = null } = options;
-    const nonce = nonceWithRevision(options);
+    const nonce = nonceWithLinkVersion(options);
     const { epoch } = deps.epochs.configuration;
     this.hello = { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };
     this.#acceptor = acceptor;

@@ -1,6 +1,6 @@
 /**
- * How a node learns a peer's features, time and admin port. From revision 1 on, the handshake proves the features (L5),
- * and the rest travels in a signed frame (M7). Earlier releases use unsolicited pongs (RFC 6455, 5.5.3) instead.
+ * How a node learns a peer's features, time and admin port. From link version 1 on, the handshake proves the features
+ * (L5), and the rest travels in a signed frame (M7). Earlier releases use unsolicited pongs (RFC 6455, 5.5.3) instead.
  */
 import { equalBytes } from '../base/bytes.ts';
 import type { PeerFeature } from '../replica/ports.ts';
@@ -29,8 +29,8 @@ const PONG_FEATURES = Object.keys(FEATURE_PONGS) as (keyof typeof FEATURE_PONGS)
 const OWN_FEATURE_PONGS: readonly Uint8Array[] = [
   ...new Map(Object.values(FEATURE_PONGS).map((payload) => [payload[0], payload])).values(),
 ];
-/** L5: the features that a peer proves by a link of revision 1. */
-export const REVISION_1_FEATURES: readonly PeerFeature[] = ['snapshots', ...PONG_FEATURES];
+/** L5: the features that a peer proves by a link of version 1. */
+export const LINK_VERSION_1_FEATURES: readonly PeerFeature[] = ['snapshots', ...PONG_FEATURES];
 
 /** The other pongs differ in their length. Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const PORT_BYTES = 2;

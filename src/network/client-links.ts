@@ -85,7 +85,7 @@ export class ClientLinks {
   ofEarlierReleases(client: ClientId): ConnectionId[] {
     const ids: ConnectionId[] = [];
     for (const [id, { session }] of this.#clients.get(client) ?? [])
-      if (session?.revision === 0) ids.push(id);
+      if (session?.linkVersion === 0) ids.push(id);
     return ids;
   }
 

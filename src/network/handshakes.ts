@@ -62,7 +62,7 @@ export function createHandshakeFactory(
       ),
     signedLink: (peer, { session }) => {
       assert(session !== null, 'the handshake is complete');
-      if (session.revision === 0) return null;
+      if (session.linkVersion === 0) return null;
       return new SignedLink({ self, peer, session }, { ...known, sign: session.sign, context });
     },
     context,

@@ -1,4 +1,4 @@
-/** Sends and receives the frames and announcements of one link to a peer, as the link's revision demands (L5, M7). */
+/** Sends and receives the frames and announcements of one link to a peer, as the link's version demands (L5, M7). */
 import { limits } from '../base/limits.ts';
 import type { PeerFeature } from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
@@ -12,7 +12,7 @@ import {
 import {
   decodePong,
   encodePongs,
-  REVISION_1_FEATURES,
+  LINK_VERSION_1_FEATURES,
   type PeerAnnouncement,
 } from './announcements.ts';
 import type { Connection } from './connection.ts';
@@ -29,7 +29,7 @@ export interface PeerTrafficHandlers {
 
 export class PeerTraffic {
   readonly #connection: Connection;
-  /** Null on a link of revision 0. */
+  /** Null on a link of version 0. */
   readonly #link: SignedLink | null;
   readonly #handlers: PeerTrafficHandlers;
 
@@ -41,7 +41,7 @@ export class PeerTraffic {
 
   /** L5: the features that the handshake has proven. */
   get features(): readonly PeerFeature[] {
-    return this.#link === null ? [] : REVISION_1_FEATURES;
+    return this.#link === null ? [] : LINK_VERSION_1_FEATURES;
   }
 
   send(frame: Uint8Array): boolean {

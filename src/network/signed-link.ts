@@ -1,6 +1,6 @@
 /**
- * M7: one end of a link between two nodes, from revision 1 on. It signs the frames that are not self-authenticating,
- * and verifies those of the peer. A signature holds for one addressee, on one link, and once.
+ * M7: one end of a link between two nodes, from link version 1 on. It signs the frames that are not
+ * self-authenticating, and verifies those of the peer. A signature holds for one addressee, on one link, and once.
  */
 import type { LinkSession } from '../consensus/model/handshake.ts';
 import type { NodeId } from '../consensus/model/ids.ts';

@@ -2,7 +2,7 @@
 import type { MemoryLevel } from 'memory-level';
 import { utf8 } from '../../src/base/bytes.ts';
 import { Random } from '../../src/base/random.ts';
-import { LINK_REVISION } from '../../src/consensus/model/handshake.ts';
+import { LINK_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
@@ -113,7 +113,7 @@ export class NodeParty {
     const { self, keys } = this.data;
     const nonceOf = (a: string, b: string): string => context.digest(utf8(a + b));
     const session = {
-      revision: LINK_REVISION,
+      linkVersion: LINK_VERSION,
       boundKey: null,
       ownNonce: nonceOf(self, peer),
       remoteNonce: nonceOf(peer, self),

@@ -39,7 +39,7 @@ test('N2: a wrong clock is logged once by its own node and by the others', async
 
 test('a pong of another length has no time in it', async () => {
   const gamma = await stage.node('gamma', LOOPBACK, clockAhead(0));
-  const end = await stage.join(gamma, { role: 'peer', id: 'alpha', revision: 0 });
+  const end = await stage.join(gamma, { role: 'peer', id: 'alpha', linkVersion: 0 });
   for (let at = 0; at < 10; at++) end.ws.pong(new Uint8Array(at % 2 === 0 ? 5 : 7));
   end.ws.ping();
   await new Promise((resolve) => end.ws.once('pong', resolve));

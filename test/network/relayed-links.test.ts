@@ -36,12 +36,12 @@ describe('L1: a node of an encrypted cluster', () => {
   });
 
   it.each([0, 1])(
-    'L1: sends a browser of revision %i the proofs that it lacks, and accepts it when it dials again',
-    async (revision) => {
+    'L1: sends a browser of link version %i the proofs that it lacks, and accepts it when it dials again',
+    async (linkVersion) => {
       const { node, dial } = await startWithCertificate();
       const known = epochsAfter();
       const prove = async () =>
-        (await dial()).prove(initiator(node, { revision }, undefined, known));
+        (await dial()).prove(initiator(node, { linkVersion }, undefined, known));
       await expect(prove()).rejects.toThrow('the links of this cluster are encrypted');
       expect([node.links.counts.clients, known.configuration.encrypted]).toEqual([0, true]);
       await prove();

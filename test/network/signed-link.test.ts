@@ -45,7 +45,7 @@ function endOf(
     epochs = epochsAfter(),
   } = {},
 ): SignedLink {
-  const session = { revision: 1, ownNonce, remoteNonce, boundKey: null };
+  const session = { linkVersion: 1, ownNonce, remoteNonce, boundKey: null };
   return new SignedLink({ self, peer, session }, { ...handshakeDeps(key, epochs), context });
 }
 
@@ -119,8 +119,8 @@ describe('M7: the links of a node', () => {
   useNetworkFixture((fresh) => (stage = fresh));
 
   /** Connects to the node as alpha, and returns the socket with a function that waits until the node has read all. */
-  async function connect(node: NetworkTestNode, revision: number) {
-    const side = initiator(node, { role: 'peer', id: alpha, revision });
+  async function connect(node: NetworkTestNode, linkVersion: number) {
+    const side = initiator(node, { role: 'peer', id: alpha, linkVersion });
     const end = await stage.open(node);
     await end.prove(side);
     const { ownNonce, remoteNonce } = end.session!;

@@ -30,18 +30,18 @@ export const PROTOCOL_VERSION = 1;
 export const LINK_NONCE_BYTES = 32;
 
 /**
- * L5: what this release supports within `PROTOCOL_VERSION`. Each end names its revision in its nonce, and a link has the
- * lower of the two. A release that adds a feature raises the number.
+ * L5: what this release supports within `PROTOCOL_VERSION`. Each end names its link version in its nonce, and a link
+ * has the lower of the two. A release that adds a feature raises the number.
  *
  * - 0: releases up to 0.6.0, whose nonces are all random.
  * - 1: release 0.7.0.
  */
-export const LINK_REVISION = 1;
+export const LINK_VERSION = 1;
 
 /** What the signatures of a completed handshake prove about its link, apart from the other end's identity. */
 export interface LinkSession {
-  /** L5: the lower revision of the two ends. The network cannot change it. */
-  readonly revision: number;
+  /** L5: the lower link version of the two ends. The network cannot change it. */
+  readonly linkVersion: number;
   readonly ownNonce: string;
   readonly remoteNonce: string;
   /** L7: the other end's key, if it has signed the link's TLS channel. Null on plain links, and with browsers. */

@@ -149,7 +149,7 @@ export const STATEMENT_KINDS = {
       resultDigest: 'hash',
     },
   },
-  /** L1: each end of a link of revision 0 signs both names and both nonces. */
+  /** L1: each end of a link of version 0 signs both names and both nonces. */
   handshake: {
     code: 18,
     signer: 'either end of a link',
@@ -237,7 +237,7 @@ export const STATEMENT_KINDS = {
       root: 'hash',
     },
   },
-  /** L1: from revision 1 on, each end of a link signs all fields of Hello and Challenge, and the TLS channel. */
+  /** L1: from link version 1 on, each end of a link signs all fields of Hello and Challenge, and the TLS channel. */
   'full-handshake': {
     code: 33,
     signer: 'either end of a link',

@@ -67,24 +67,24 @@ export const LINKS = {
   ],
   handshake: [
     {
-      exchanges: { 'an Answer': { to: 'acceptor', revision: 0 } },
+      exchanges: { 'an Answer': { to: 'acceptor', linkVersion: 0 } },
       checked: HANDSHAKE_FIELDS,
       free: { damagedQuestion: UNSIGNED_EPOCH },
     },
     {
-      exchanges: { 'a Welcome': { to: 'initiator', revision: 0 } },
+      exchanges: { 'a Welcome': { to: 'initiator', linkVersion: 0 } },
       checked: HANDSHAKE_FIELDS,
       free: {},
     },
   ],
   'bound-handshake': [
     {
-      exchanges: { 'an Answer': { to: 'acceptor', revision: 0, hasTls: true } },
+      exchanges: { 'an Answer': { to: 'acceptor', linkVersion: 0, hasTls: true } },
       checked: [...HANDSHAKE_FIELDS, 'channel'],
       free: { damagedQuestion: UNSIGNED_EPOCH },
     },
     {
-      exchanges: { 'a Welcome': { to: 'initiator', revision: 0, hasTls: true } },
+      exchanges: { 'a Welcome': { to: 'initiator', linkVersion: 0, hasTls: true } },
       checked: [...HANDSHAKE_FIELDS, 'channel'],
       free: {},
     },

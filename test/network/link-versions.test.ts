@@ -5,20 +5,20 @@ import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { epochsAfter, sha256 } from '../../scripts/lib/fixtures/handshakes.ts';
 import { makeAcceptor, makeInitiator, runHandshake, type HandshakeNetwork } from './handshakes.ts';
 
-describe('L5: the revision of a link', () => {
+describe('L5: the version of a link', () => {
   it.each([
     [1, 1, 1],
     [0, 1, 0],
     [1, 0, 0],
     [2, 1, 1],
     [1, 2, 1],
-  ])('L5: of the revisions %i and %i is %i at both ends', (dials, accepts, revision) => {
+  ])('L5: of the link versions %i and %i is %i at both ends', (dials, accepts, linkVersion) => {
     const { ours, theirs } = runHandshake(
-      makeInitiator({ revision: dials }),
-      makeAcceptor({ revision: accepts }),
+      makeInitiator({ linkVersion: dials }),
+      makeAcceptor({ linkVersion: accepts }),
     );
-    expect(ours).toMatchObject({ type: 'connected', session: { revision } });
-    expect(theirs).toMatchObject({ type: 'accepted', session: { revision } });
+    expect(ours).toMatchObject({ type: 'connected', session: { linkVersion } });
+    expect(theirs).toMatchObject({ type: 'accepted', session: { linkVersion } });
   });
 
   it.each([['hello'], ['challenge'], ['hello', 'challenge']])(
@@ -52,8 +52,8 @@ describe('L1: the network cannot hide an epoch', () => {
     });
   });
 
-  it.each([0, 1])('L1: from the acceptor, if the initiator has revision %i', (revision) => {
-    const initiator = makeInitiator({ epochs: epochsAfter({}, {}), revision });
+  it.each([0, 1])('L1: from the acceptor, if the initiator has link version %i', (linkVersion) => {
+    const initiator = makeInitiator({ epochs: epochsAfter({}, {}), linkVersion });
     const { theirs } = runHandshake(initiator, makeAcceptor(), dropProofsFrom(2));
     expect(theirs).toMatchObject({ type: 'rejected', reject: { code: 'epoch' } });
   });
