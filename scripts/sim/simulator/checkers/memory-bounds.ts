@@ -26,7 +26,8 @@ const HELD_BYTES_MAX: number =
  * The bound of each container in the core's state, keyed by its property path. A class with private fields reports
  * their sizes in `sizes`.
  */
-function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): ContainerSizeBounds {
+function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
+  const { voters } = options;
   const held = heldMax(voters);
   return {
     leaderOrder: voters,
@@ -79,6 +80,20 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     // One for each voter's Responses, and one for the leader's AppendEntries.
     'detector.signers': voters + 1,
     'detector.indexes': limits.witnessedIndexesMax,
+    ...waitingRequestBounds(options),
+  };
+}
+
+/** The size of the smallest request, which has only a statement and a signature. */
+const REQUEST_BYTES_MIN: number = 82 + 64;
+
+/** Bounds for the clients' waiting requests, which the cores of both protocols keep in the same way. */
+export function waitingRequestBounds({
+  voters,
+  clients,
+  capacityBytes,
+}: MemoryBoundOptions): ContainerSizeBounds {
+  return {
     'batches.recent': 4,
     'batches.clients': clients,
     'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
@@ -95,9 +110,6 @@ function stateBounds({ voters, clients, capacityBytes }: MemoryBoundOptions): Co
     'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
   };
 }
-
-/** The size of the smallest request, which has only a statement and a signature. */
-export const REQUEST_BYTES_MIN: number = 82 + 64;
 
 /** Bounds for fields of messages and other values that may appear anywhere in the state, keyed by field name. */
 function valueBounds({ voters, clients }: MemoryBoundOptions): ContainerSizeBounds {

@@ -5,7 +5,7 @@ import { limits } from '../../../../../src/base/limits.ts';
 import type { MemoryBounds } from '../../checkers/memory.ts';
 import {
   replicaQueueBounds,
-  REQUEST_BYTES_MIN,
+  waitingRequestBounds,
   type MemoryBoundOptions,
 } from '../../checkers/memory-bounds.ts';
 
@@ -16,7 +16,7 @@ import {
 const UNCOMMITTED_MAX: number = limits.fetchEntriesMax + limits.window;
 
 export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
-  const { voters, clients, capacityBytes } = options;
+  const { voters } = options;
   return {
     state: {
       peers: voters,
@@ -36,20 +36,7 @@ export function raftMemoryBounds(options: MemoryBoundOptions): MemoryBounds {
       'log.cachedBytes': ENTRY_CACHE_LIMITS.bytesMax,
       'log.uncommittedEntries': UNCOMMITTED_MAX,
       matched: voters,
-      'batches.recent': 4,
-      'batches.clients': clients,
-      'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
-      'pool.bytes': capacityBytes,
-      'pool.clients': clients,
-      'pool.sums': voters * (clients + 1),
-      'pool.own': capacityBytes / REQUEST_BYTES_MIN,
-      'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
-      'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
-      'pool.unchecked': capacityBytes / REQUEST_BYTES_MIN,
-      'pool.waiting': clients,
-      'pool.deferred': clients,
-      'pool.sessions': limits.sessionsInMemoryMax,
-      'pool.numbers': limits.sessionsInMemoryMax * limits.sessionWindow,
+      ...waitingRequestBounds(options),
       loads: voters,
     },
     values: { payload: limits.batchBytesMax, signature: 64 },
