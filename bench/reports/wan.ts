@@ -34,7 +34,7 @@ const TIMING = { seconds: 10, windowSeconds: 2.5 };
 
 /** The path of a put, with one link delay for each hop. */
 const RAFT_PATH = ['client', 'leader', 'followers', 'leader', 'client'];
-/** Rules N1 to N4 and C7 (docs/rules.md). */
+/** Rules N1 to N4 and C7 (docs/specification/rules.md). */
 const TANGAROA_PATH = ['client', 'leader', 'voters', 'all voters (accepted)', 'client'];
 
 const putPath = ({ subject }: MeasuredRow) =>

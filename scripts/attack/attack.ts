@@ -28,7 +28,7 @@ export interface AttackDescription {
   readonly name: string;
   /** The attacker's actions and aim, in one sentence. */
   readonly tries: string;
-  /** How the cluster defends itself, in one sentence that names limits or rules of docs/rules.md. */
+  /** How the cluster defends itself, in one sentence that names limits or rules of docs/specification/rules.md. */
   readonly holds: string;
 }
 

@@ -23,7 +23,7 @@ const USAGE = `npm run mutants -- [options]
 `;
 
 const RULES_LEGEND =
-  'Codes such as S1 name rules in docs/rules.md. "section 1" refers to docs/protocol.md.\n';
+  'Codes such as S1 name rules in docs/specification/rules.md. "section 1" refers to docs/specification/protocol.md.\n';
 
 const OPTIONS = {
   only: { type: 'string' },

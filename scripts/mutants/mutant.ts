@@ -15,7 +15,10 @@ export type SourceEdit = readonly [find: string, replace: string];
 
 export interface Mutant {
   readonly name: string;
-  /** The broken rules by number (docs/rules.md), or a section of docs/protocol.md or of the paper on Raft. */
+  /**
+   * The broken rules by number (docs/specification/rules.md), or a section of docs/specification/protocol.md or of the
+   * paper on Raft.
+   */
   readonly rule: string;
   /** The purpose of the rule. */
   readonly why: string;

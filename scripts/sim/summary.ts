@@ -81,4 +81,4 @@ function counted(
 }
 
 /** Accompanies every output that may cite a rule. */
-export const RULES_LEGEND = 'Codes such as S1 name rules in docs/rules.md.\n';
+export const RULES_LEGEND = 'Codes such as S1 name rules in docs/specification/rules.md.\n';

@@ -87,7 +87,10 @@ describe('the table', () => {
   });
 
   test('knows every opcode of the manual', () => {
-    const page = readFileSync(new URL('../../docs/client-protocol.md', import.meta.url), 'utf8');
+    const page = readFileSync(
+      new URL('../../docs/specification/client-protocol.md', import.meta.url),
+      'utf8',
+    );
     const section = page.split('\n## ').find((each) => each.startsWith('Queries'));
     const opcodes = new Set(section?.match(/0x[0-9a-f]{2}/gu)?.map(Number));
     expect(opcodes).toEqual(new Set(Object.values(NODE_OPCODES)));

@@ -10,7 +10,7 @@ import { RULES } from '../docs/rules.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const read = (path: string): string => readFileSync(root + path, 'utf8');
-const protocol = read('docs/protocol.md');
+const protocol = read('docs/specification/protocol.md');
 const sections = new Set([...protocol.matchAll(/^## (\d+)\./gmu)].map(([, section]) => section));
 
 test('all names of attacks and groups are different', () => {

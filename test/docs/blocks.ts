@@ -24,7 +24,7 @@ function blocksOf(page: string): readonly Block[] {
 const pages: readonly string[] = ['README.md', ...readPages()];
 
 function readPages(): readonly string[] {
-  return readdirSync(path.join(REPO_ROOT, 'docs'))
+  return readdirSync(path.join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .sort()
     .map((name) => `docs/${name}`);

@@ -7,7 +7,7 @@ import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment } from '../cli/fake-world.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 
-const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { encoding: 'utf8' })
+const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))
   .map((file) => `docs/${file}`)
   .concat('README.md');

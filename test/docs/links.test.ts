@@ -63,7 +63,7 @@ test.each(pages.filter(isShipped))('links of %s work in the installed package', 
 });
 
 test('pages that the source names', () => {
-  const named = files.flatMap((file) => read(file).match(/\bdocs\/[\w-]+\.md/gu) ?? []);
+  const named = files.flatMap((file) => read(file).match(/\bdocs\/[\w/-]+\.md/gu) ?? []);
   expect(named.length).toBeGreaterThan(10);
   expect([...new Set(named)].filter((page) => !existsSync(path.join(REPO_ROOT, page)))).toEqual([]);
 });

@@ -20,7 +20,7 @@ function citedIn(text: string): readonly string[] {
 
 test('each rule is defined once, with a title and its number as the anchor', () => {
   const numbered = RULE_PAGES.flatMap(
-    (page) => read(`docs/${page}`).match(/(?<=\*\*)[A-Z]\d+(?=\.)/gu) ?? [],
+    (page) => read(`docs/specification/${page}`).match(/(?<=\*\*)[A-Z]\d+(?=\.)/gu) ?? [],
   );
   expect(numbered).toEqual([...new Set(RULES)]);
   expect(
@@ -29,7 +29,9 @@ test('each rule is defined once, with a title and its number as the anchor', () 
 });
 
 test('the index lists each rule with its title, in the row of its letter', () => {
-  const rows = [...read('docs/rules.md').matchAll(/^\| ([A-Z]) \| \w[^|]+\| (.*) \|$/gmu)];
+  const rows = [
+    ...read('docs/specification/rules.md').matchAll(/^\| ([A-Z]) \| \w[^|]+\| (.*) \|$/gmu),
+  ];
   const listed = rows.flatMap(([, letter, cell = '']) =>
     cell.split(', ').map((link) => `${letter} ${link}`),
   );
@@ -52,7 +54,7 @@ test.each(['src', 'test', 'scripts', 'bench', 'docs'])(
 
 test('a page for users links to each rule that it cites', () => {
   const pages = ['README.md', ...filesIn('docs', /\.md$/u)].filter(
-    (page) => ![...RULE_PAGES, 'compatibility.md', 'measurements.md'].includes(path.basename(page)),
+    (page) => !/^docs.(?:specification|measurements)/u.test(page),
   );
   const bare = pages.flatMap((page) => {
     const text = read(page).replaceAll(/```.*?```|`[^`]*`|\[[^\]]*\]\([^)]*\)/gsu, '');
@@ -63,7 +65,7 @@ test('a page for users links to each rule that it cites', () => {
 
 test('each link to a rule leads to the page that defines it', () => {
   const links = ['README.md', ...filesIn('docs', /\.md$/u)].flatMap((page) =>
-    [...read(page).matchAll(/\]\((?:docs\/)?([\w-]+\.md)?(#[a-z]\d+)\)/gu)].map(
+    [...read(page).matchAll(/\]\((?:docs\/)?(?:specification\/)?([\w-]+\.md)?(#[a-z]\d+)\)/gu)].map(
       ([, target = path.basename(page), anchor]) => ({ page, link: `${target}${anchor}` }),
     ),
   );
@@ -73,6 +75,6 @@ test('each link to a rule leads to the page that defines it', () => {
 });
 
 test('the table of queries has each byte that a node answers itself', () => {
-  const listed = read('docs/client-protocol.md').match(/(?<=`)0x[\da-f]{2}/gu) ?? [];
+  const listed = read('docs/specification/client-protocol.md').match(/(?<=`)0x[\da-f]{2}/gu) ?? [];
   expect(listed.map(Number)).toEqual(Object.values(NODE_OPCODES));
 });

@@ -22,7 +22,7 @@ const DEFINITION = /^<a id="(\w+)"><\/a>\*\*([A-Z]\d+)\. ([^*]+)\.\*\*/gmu;
 
 /** All rules, in the order of the pages. A rule that two pages define is listed twice. */
 export const RULE_DEFINITIONS: readonly RuleDefinition[] = RULE_PAGES.flatMap((page) => {
-  const text = readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8');
+  const text = readFileSync(new URL(`../../docs/specification/${page}`, import.meta.url), 'utf8');
   return [...text.matchAll(DEFINITION)].map(([, anchor = '', rule = '', title = '']) => ({
     rule,
     title,

@@ -38,7 +38,7 @@ test('a mutant finds its text in any file, and with any line breaks', () => {
 /** Plain Raft's rules are sections of the paper, which its source cites. The pages define the others. */
 test('every mutant has a unique name, and breaks a rule of the protocol', () => {
   expect(new Set(names).size).toBe(names.length);
-  const page = readFileSync(join(root, 'docs/protocol.md'), 'utf8');
+  const page = readFileSync(join(root, 'docs/specification/protocol.md'), 'utf8');
   const core = readdirSync(join(root, 'src/consensus/raft'));
   const cited = core.map((file) => sources.get(`consensus/raft/${file}`)).join('\n');
   for (const { name, rule } of MUTANTS)

@@ -73,7 +73,7 @@ test('M1: the handshake has only the frames that the rule accounts for', () => {
   expect(codesOf(decodeHandshake, [PROTOCOL_VERSION, STATEMENT_CODE.handshake])).toEqual([
     ...types.keys(),
   ]);
-  const page = readFileSync(path.join(root, 'docs/protocol.md'), 'utf8');
+  const page = readFileSync(path.join(root, 'docs/specification/protocol.md'), 'utf8');
   const rule = page.slice(page.indexOf('<a id="m1">'), page.indexOf('<a id="m2">'));
   expect([...types, 'pings', 'HTTP', 'plain Raft'].filter((name) => !rule.includes(name))).toEqual(
     [],

@@ -22,7 +22,7 @@ const TITLE = 'Attacks on a live cluster';
 const LEAD =
   'Clients read and write all the time, while one attack after another hits real processes with synced disks and real links.';
 const RULES_LEGEND =
-  'Codes such as S1 name rules in docs/rules.md. Section numbers refer to docs/protocol.md.';
+  'Codes such as S1 name rules in docs/specification/rules.md. Section numbers refer to protocol.md beside it.';
 
 /** Shows one report, or two of different protocols side by side. */
 export function htmlReport(reports: readonly LabReport[]): string {

@@ -65,7 +65,7 @@ export class MessageDetailsPanel {
       htmlElement(
         'p',
         { class: 'rule' },
-        rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/rules.md`,
+        rule.startsWith('Raft') ? rule : `Rule ${rule} in docs/specification/rules.md`,
       ),
     );
   }

@@ -12,7 +12,7 @@ export interface MessageExplanation {
   /** The node or client whose signature the message carries; null if it is unsigned. */
   readonly signer: string | null;
   readonly why: string;
-  /** The rule in docs/rules.md, or the section of the Raft paper. */
+  /** The rule in docs/specification/rules.md, or the section of the Raft paper. */
   readonly rule: string;
   readonly isHeartbeat?: true;
 }

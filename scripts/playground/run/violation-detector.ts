@@ -11,7 +11,7 @@ import { decodePeerMessage } from '../../../src/wire/peer.ts';
 
 export interface RuleViolation {
   readonly node: NodeId;
-  /** The number of the rule in docs/rules.md. */
+  /** The number of the rule in docs/specification/rules.md. */
   readonly rule: string;
   readonly says: string;
 }

@@ -18,8 +18,8 @@ import type { TextStyler } from './style.ts';
 import { formatTable, leftAlignedColumn, rightAlignedColumn } from './table.ts';
 
 /**
- * For each kind of evidence, the rules that keep honest nodes from signing both statements. docs/protocol.md defines
- * the rules.
+ * For each kind of evidence, the rules that keep honest nodes from signing both statements.
+ * docs/specification/protocol.md defines the rules.
  */
 export const RULES_BY_EVIDENCE_KIND: Readonly<
   Record<EvidenceKind, Readonly<Record<string, string>>>
@@ -169,7 +169,7 @@ export function explainEvidence(evidence: HeldEvidence, style: TextStyler): stri
     `${sideBySide(evidence, style)}${wrapText('≠ marks the contradiction. ~ marks a difference that is allowed.', WIDTH)}`,
     linkText('first statement', body.first, { index, hash: hashes[0] }, style),
     linkText('second statement', body.second, { index, hash: hashes[1] }, style),
-    `${style('bold', 'Why no honest node signs both (docs/protocol.md)')}\n${rules.join('')}`,
+    `${style('bold', 'Why no honest node signs both (docs/specification/protocol.md)')}\n${rules.join('')}`,
     `${style('bold', 'What it means')}\n${wrapText(WHAT_EVIDENCE_PROVES, WIDTH)}${wrapText(ADVICE, WIDTH)}`,
     ...(heldBy.length === 0
       ? []

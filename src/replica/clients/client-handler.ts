@@ -1,6 +1,6 @@
 /**
  * Handles frames from clients: verifies them, passes requests to the core and reads to the `ReadDispatcher`, and sends
- * refusals (docs/client-protocol.md).
+ * refusals (docs/specification/client-protocol.md).
  */
 import { FairQueue } from '../../base/fair-queue.ts';
 import { limits } from '../../base/limits.ts';

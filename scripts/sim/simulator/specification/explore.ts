@@ -32,7 +32,7 @@ export interface AgreementModelSize {
   readonly variants: number;
   /** Whether leaders may end the epoch (G2). */
   readonly ends?: boolean;
-  /** Overrides the quorum size that section 1 of docs/protocol.md defines. */
+  /** Overrides the quorum size that section 1 of docs/specification/protocol.md defines. */
   readonly quorum?: number;
   readonly traitors?: number;
 }

@@ -1,7 +1,7 @@
 /**
- * The rules for what a voter may sign. Agreement depends on these rules of docs/protocol.md. They have the same numbers
- * here, in a form that a program can check. They need no messages and no time: a voter is the list of what it has
- * signed, and everybody may know that list.
+ * The rules for what a voter may sign. Agreement depends on these rules of docs/specification/protocol.md. They have
+ * the same numbers here, in a form that a program can check. They need no messages and no time: a voter is the list of
+ * what it has signed, and everybody may know that list.
  *
  * `explore.ts` model-checks the rules for a few voters. `conformance.ts` checks the implementation against the rules in
  * every run of the simulator.
@@ -26,8 +26,8 @@
  */
 
 /**
- * An entry of the specification. It identifies the whole log up to it (docs/protocol.md, section 1). Each epoch begins
- * with its genesis entry.
+ * An entry of the specification. It identifies the whole log up to it (docs/specification/protocol.md, section 1). Each
+ * epoch begins with its genesis entry.
  */
 export interface SpecEntry {
   /** The name of the entry in reports. */
@@ -78,7 +78,7 @@ export const specQuorumSize = (n: number): number =>
   Math.floor((n + specFaultsTolerated(n)) / 2) + 1;
 
 export interface SigningRule {
-  /** The number of the rule in docs/protocol.md, with a suffix if several rules share that number. */
+  /** The number of the rule in docs/specification/protocol.md, with a suffix if several rules share that number. */
   readonly rule: string;
   readonly says: string;
   readonly binds: readonly SpecVoterStep['does'][];
@@ -312,7 +312,7 @@ function isCertified(
   );
 }
 
-/** Certificates rank by their term, then by index (docs/protocol.md, section 1). */
+/** Certificates rank by their term, then by index (docs/specification/protocol.md, section 1). */
 function ranksBelow(a: SpecVoterStep, b: SpecVoterStep): boolean {
   return a.certified === b.certified ? a.entry.index < b.entry.index : a.certified < b.certified;
 }
