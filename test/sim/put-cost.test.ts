@@ -8,26 +8,35 @@ import { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
 
+/** A put that waits for the first election is slow, and its client then broadcasts for a while (C11). */
+const ELECTED_MS = 1_000;
 /** By then, all clients are linked, and know who leads. */
-const SETTLED_MS = 500;
+const SETTLED_MS = ELECTED_MS + 500;
 
 /** Clients of a cluster without faults, each with one put at a time. Returns the cost of a put. */
-async function costOf(clients: number, seconds: number) {
-  const drawn = randomSimPlan(1, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
+async function costOf(seed: number, clients: number, seconds: number) {
+  const drawn = randomSimPlan(seed, { ...NO_PLAN_OVERRIDES, nodes: 4, traitors: 0 });
   const quick = {
     syncMsMax: 1,
     skewMs: 0,
     driftPpm: 0,
     network: NO_NETWORK_FAULTS,
     batchesWait: true,
+    repliesEarly: true,
+    slowDisks: false,
+    // A node's own client costs three frames more, because the voters report to that node at once (N3).
+    areBesideNodes: false,
   };
   const none = { programs: 0, faultyClients: 0, etcd: null, changes: null, snapshots: null };
   const world = new SimCluster(
     { ...drawn, ...quick, ...none, clients },
-    new Random(1),
+    new Random(seed),
     NODE_RUNTIME,
   );
   for (const node of world.nodes) node.start();
+  await NODE_RUNTIME.settled();
+  await world.run(ELECTED_MS);
+  expect(world.elections.size).toBe(1);
   const libraries = world.genesis.configuration.clients
     .slice(0, clients)
     .map(({ id }) => openClientInSimulator(id, world));
@@ -59,11 +68,12 @@ async function costOf(clients: number, seconds: number) {
   await world.run(SETTLED_MS + 1_000 * seconds);
   const after = counted();
   isOver = true;
-  await world.run(2 * SETTLED_MS + 1_000 * seconds);
+  await world.run(SETTLED_MS + 1_000 * seconds + 500);
   await Promise.all(lives);
   const made = after.puts - before.puts;
   const each = (name: keyof typeof after): number => (after[name] - before[name]) / made;
   return {
+    puts: made,
     frames: each('frames'),
     requests: each('requests'),
     reads: each('reads'),
@@ -72,19 +82,31 @@ async function costOf(clients: number, seconds: number) {
   };
 }
 
-test('N3, C7: a single put costs at most 17 frames, and every voter replies early', async () => {
-  const { frames, requests, reads, replies } = await costOf(1, 0.4);
+async function expectCheapSinglePut(seed: number): Promise<void> {
+  const { puts, frames, requests, reads, replies } = await costOf(seed, 1, 0.4);
+  // One put is under way at each end of the counted time.
+  const error = 1.01 / puts;
+  expect(error).toBeLessThan(0.05);
   expect(frames).toBeLessThanOrEqual(17);
-  expect(requests).toBeCloseTo(1, 1);
+  expect(Math.abs(requests - 1)).toBeLessThan(error);
   expect(reads).toBeLessThan(0.05);
-  expect(replies).toBeCloseTo(4, 1);
-});
+  expect(Math.abs(replies / 4 - 1)).toBeLessThan(error);
+}
 
-test(
-  'N1, C4, C10: 64 clients share entries, and f+1 nodes reply to each',
+test('N3, C7: a single put costs at most 17 frames, and every voter replies early', () =>
+  expectCheapSinglePut(1));
+
+test.for([2, 3, 4, 5, 6, 7, 8, 9, 10])(
+  'N3, C7: a single put costs the same with seed %i',
   { tags: 'long' },
-  async () => {
-    const { requests, reads, replies, putsOfEntry } = await costOf(64, 0.5);
+  expectCheapSinglePut,
+);
+
+test.for([1, 2, 3])(
+  'N1, C4, C10: 64 clients share entries, and f+1 nodes reply to each (seed %i)',
+  { tags: 'long' },
+  async (seed) => {
+    const { requests, reads, replies, putsOfEntry } = await costOf(seed, 64, 0.3);
     expect(putsOfEntry).toBeGreaterThanOrEqual(25);
     expect(requests).toBeLessThanOrEqual(1.1);
     expect(reads).toBeLessThanOrEqual(0.1);
