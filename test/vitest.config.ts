@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { BUILT_FILES, builtSource } from './checks/built-source.ts';
 import { ResultsFileReporter } from './checks/results-file.ts';
+import { WAIT_MS_MAX } from './support/wait.ts';
 
 const resultsFile = process.env['TANGAROA_TEST_RESULTS'];
 const requiredTest = process.env['TANGAROA_REQUIRED_TEST'] ?? '';
@@ -22,7 +23,8 @@ export default defineConfig(({ mode }) => ({
         ? []
         : [new ResultsFileReporter(resultsFile, { runsLongTests: mode === 'long', requiredTest })]),
     ],
-    // Tests wait for events. This limit ends a test whose event never comes, and is long enough for slow machines.
+    expect: { poll: { timeout: WAIT_MS_MAX, interval: 10 } },
+    // Ends a test that hangs outside a wait with a deadline of its own. It is long enough for slow machines.
     testTimeout: 300_000,
     hookTimeout: 300_000,
     teardownTimeout: 10_000,

@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { openClient } from '../../src/network/client-transport.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
@@ -12,6 +11,7 @@ import { startNode } from '../../src/library/on-demand.ts';
 import type { RunningNode } from '../../src/server/node.ts';
 import type { NodeOptions } from '../../src/server/node-options.ts';
 import { run, type CommandRunResult } from '../cli/fake-world.ts';
+import { until } from '../support/wait.ts';
 
 export const NODE_NAMES: readonly string[] = ['node1', 'node2', 'node3', 'node4'];
 
@@ -98,7 +98,7 @@ export class BackupFixture implements AsyncDisposable {
     const before = await logFrom();
     await this.do('backup', backup, '--key', 'admin');
     await write();
-    while ((await logFrom()) === before) await sleep(20);
+    await until(async () => (await logFrom()) !== before, { intervalMs: 20 });
     await client.close();
   }
 

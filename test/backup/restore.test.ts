@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { revisionIndex } from '../../src/client/answers.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
+import { until } from '../support/wait.ts';
 import { COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
 
 const text = (value: unknown): string => Buffer.from(value as Uint8Array).toString();
@@ -66,8 +67,7 @@ test(
     const after = Number(revisionIndex(revision));
     // Another entry can follow the put, and digests are comparable only at one index.
     const applied = () => restored.map((node) => node.status().applied.index);
-    while (Math.min(...applied()) < Math.max(after, ...applied()))
-      await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => Math.min(...applied()) >= Math.max(after, ...applied()));
     expect(new Set(restored.map((node) => node.status().stateDigest)).size).toBe(1);
   },
 );

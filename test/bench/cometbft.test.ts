@@ -1,11 +1,11 @@
 /** Tests the driver of CometBFT with nodes that announce the blocks of the test. */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { blockDataHash, connect } from '../../bench/load/drivers/cometbft.ts';
 import { callJsonRpcBatch } from '../../bench/load/drivers/json-rpc.ts';
+import { once } from '../support/wait.ts';
 
 interface Question {
   id: number;

@@ -1,8 +1,8 @@
 /** Tests that the delay proxy changes nothing but the timing. */
-import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { openDelayProxy } from '../../bench/cluster/delay-proxy.ts';
+import { once, until } from '../support/wait.ts';
 
 const DELAY_MS = 30;
 /** Timers count whole milliseconds. */
@@ -71,7 +71,7 @@ test('data in transit does not delay what follows', async () => {
     if (part === null) near.end();
     else near.write(part);
     // Each chunk is in transit before the next one is sent.
-    while (vi.getTimerCount() <= at) await new Promise(setImmediate);
+    await until(() => vi.getTimerCount() > at);
   }
   // After one delay, all of them have arrived.
   vi.advanceTimersByTime(DELAY_MS);

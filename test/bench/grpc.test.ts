@@ -1,5 +1,4 @@
 /** Tests the benchmark's gRPC client against Node's own HTTP/2 server. */
-import { once } from 'node:events';
 import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { openGrpcChannel, type GrpcChannel } from '../../bench/load/drivers/grpc.ts';
@@ -8,6 +7,7 @@ import {
   Http2FrameWriter,
   HTTP2_FRAME_TYPE,
 } from '../../src/etcd/http2/frames.ts';
+import { once } from '../support/wait.ts';
 
 let server: Http2Server | null = null;
 let channel: GrpcChannel | null = null;

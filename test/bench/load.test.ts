@@ -9,6 +9,7 @@ import { runOpenLoop } from '../../bench/load/open.ts';
 import { makeOperationSource, writeEveryKey } from '../../bench/load/sources.ts';
 import { MeasurementWindow } from '../../bench/load/window.ts';
 import { closedLoopWorkload, DEFAULT_KEY_COUNT } from '../../bench/workloads.ts';
+import { until } from '../support/wait.ts';
 
 function clientOf(put: () => Promise<unknown>) {
   const none = () => Promise.resolve(null);
@@ -31,7 +32,7 @@ test('an open loop goes on without answers, and counts the latency of all operat
   window.begin();
   const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
   const looping = runOpenLoop({ perSecond: 2_000, clients: [client], source }, window);
-  while (held.length < 100) await sleep(1);
+  await until(() => held.length >= 100);
   held[0]?.();
   await nextTurn();
   window.end();

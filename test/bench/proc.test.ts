@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { constants, getPriority } from 'node:os';
 import process from 'node:process';
 import { expect, test } from 'vitest';
@@ -15,6 +14,7 @@ import {
   setLowestPriority,
 } from '../../scripts/lib/host/proc.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { once } from '../support/wait.ts';
 
 const STAT =
   '42 (a) b (c) S 1 42 42 0 -1 4194304 101 0 0 0 350 27 9 9 20 0 11 0 1149638 3133440 418';

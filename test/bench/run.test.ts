@@ -1,6 +1,5 @@
 /** Runs the whole benchmark on the smallest clusters, for fractions of a second. */
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +15,7 @@ import { rowRatio } from '../../bench/reports/ratios.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { hasCapability } from '../support/capabilities.ts';
+import { once } from '../support/wait.ts';
 
 const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];

@@ -3,7 +3,11 @@ import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import process from 'node:process';
 import fc from 'fast-check';
+import { afterEach } from 'vitest';
+import { cancelDeadlines } from '../support/wait.ts';
 import './byte-equality.ts';
+
+afterEach(cancelDeadlines);
 
 // In `npm test` the seed is fixed, so that a new failure comes from a change of the code. `npm run check` draws one.
 fc.configureGlobal({ seed: Number(process.env['TANGAROA_PROPERTY_SEED'] ?? 20_261) });

@@ -1,5 +1,4 @@
 /** Tests `doctor` with real nodes, and with peers that lie about the time. */
-import { once } from 'node:events';
 import { createServer } from 'node:net';
 import {
   chmodSync,
@@ -28,6 +27,7 @@ import { createWireContext } from '../../src/wire/context.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
 import { TestCertificates } from '../network/certificates.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { once } from '../support/wait.ts';
 import { run } from './fake-world.ts';
 
 let cwd: string;

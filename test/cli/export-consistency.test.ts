@@ -1,6 +1,5 @@
 /** Tests that the last line of an export says whether the export is a consistent snapshot. */
 import { writeFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { FileSnapshotPartStore } from '../../src/storage/part-files.ts';
@@ -88,12 +87,12 @@ test('K3: a checkpoint entry, which follows the last write by seconds, does not 
     '--key',
     'admin',
   );
-  while ((await index()) === ordered) await sleep(10);
+  await expect.poll(index).not.toBe(ordered);
   const written = (await client.put('k0', 'last')).index;
   const text = await exportDuring(stage, async () => {
     begin();
     await backup;
-    while ((await index()) === written) await sleep(10);
+    await expect.poll(index).not.toBe(written);
   });
   expect(text).toBe(CONSISTENT);
 });

@@ -6,6 +6,7 @@ import { importRecords, type ImportDeps } from '../../src/cli/input/pipeline.ts'
 import type { KeyValueRecord } from '../../src/cli/input/record.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { TangaroaError } from '../../src/client/errors.ts';
+import { until } from '../support/wait.ts';
 import { fakeEnvironment, stream } from './fake-world.ts';
 
 const OPTIONS = {
@@ -113,7 +114,7 @@ describe('the import pipeline', () => {
   test('a record is written even if the next one is slow', async () => {
     const store = slowStore(() => 0);
     const isPut = async (): Promise<void> => {
-      while (store.state.size === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+      await until(() => store.state.size > 0);
     };
     async function* slowInput() {
       yield Buffer.from(recordLine('a', '1'));

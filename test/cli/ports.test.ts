@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { chooseDevPorts } from '../../src/cli/dev/cluster.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
+import { once } from '../support/wait.ts';
 
 /** The lowest ephemeral port, which Linux assigns to outgoing connections (ip_local_port_range). */
 const OUTGOING = 32_768;

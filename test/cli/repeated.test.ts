@@ -15,6 +15,7 @@ import { hasEmptyLog } from '../../src/server/startup/empty-log.ts';
 import { readKeysAndGenesis } from '../../src/storage/data-directory.ts';
 import { openSealer, readSealingKeyFiles } from '../../src/storage/sealing-files.ts';
 import { BackupFixture } from '../backup/backup-fixture.ts';
+import { until } from '../support/wait.ts';
 import { fakeEnvironment } from './fake-world.ts';
 import { runAndKill } from './killed.ts';
 
@@ -319,7 +320,11 @@ const TABLE: readonly Row[] = [
     line: 'change submit @rotate.json',
     effect: async () => {
       await type('change show --wait 1m');
-      while (String((await nodeKeys()).present.publicKey) === variables['KEY']) await present();
+      const hasNewKey = async (): Promise<boolean> => {
+        await present();
+        return String((await nodeKeys()).present.publicKey) !== variables['KEY'];
+      };
+      await until(hasNewKey, { what: 'node2 to use its new key' });
       return (await present()).target;
     },
     first: null,

@@ -1,15 +1,14 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isPortFree } from '../../src/network/free-ports.ts';
 import { runCliProcess } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { hasCapability, skipWithout } from '../support/capabilities.ts';
+import { once, until } from '../support/wait.ts';
 
 const RECORDS = 300;
 const run = promisify(execFile);
@@ -42,12 +41,13 @@ function spawnDev(args: readonly string[]) {
   started.push(child);
   let said = '';
   child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()));
-  const ended = once(child, 'exit').then(([code]) => code as number | null);
+  const ended = new Promise<number | null>((resolve) => child.once('exit', resolve));
   const says = async (text: string): Promise<void> => {
-    while (!said.includes(text)) {
-      if (child.exitCode !== null) throw new Error(`dev ended: ${said}`);
-      await sleep(50);
-    }
+    await until(() => said.includes(text) || child.exitCode !== null, {
+      what: `dev to print '${text}'`,
+      timeoutMs: 240_000,
+    });
+    expect(said).toContain(text);
   };
   return { child, ended, says, said: () => said };
 }
@@ -70,7 +70,7 @@ function isAlive(pid: number): boolean {
 }
 
 async function untilGone(pids: readonly number[]): Promise<void> {
-  while (pids.some(isAlive)) await sleep(50);
+  await expect.poll(() => pids.filter(isAlive)).toEqual([]);
 }
 
 test(
@@ -139,7 +139,7 @@ test(
     });
     started.push(again4);
     const port = Number(/127\.0\.0\.1:\d+ … 127\.0\.0\.1:(\d+)/u.exec(dev.said())?.[1]);
-    while (await isPortFree('127.0.0.1', port)) await sleep(50);
+    await until(async () => !(await isPortFree('127.0.0.1', port)), { intervalMs: 50 });
     process.kill(nodes[2] ?? 0, 'SIGKILL');
     await dev.says('node3.log; the other nodes keep running; start it again in another terminal');
     again4.kill('SIGTERM');
@@ -177,7 +177,7 @@ test(
     started.push(shell);
     let said = '';
     shell.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()));
-    while (!said.includes('Ctrl-C stops all nodes.')) await sleep(50);
+    await expect.poll(() => said).toContain('Ctrl-C stops all nodes.');
     const [dev = 0] = childrenOf(shell.pid ?? 0);
     const nodes = childrenOf(dev);
     expect(nodes).toHaveLength(4);

@@ -5,7 +5,6 @@
  * @module-tag long
  */
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { once } from 'node:events';
 import { request } from 'node:https';
 import path from 'node:path';
 import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
@@ -16,6 +15,7 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
+import { once } from '../support/wait.ts';
 
 const PATIENT = { timeout: 60_000 };
 let cluster: RealCluster;

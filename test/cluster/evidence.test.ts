@@ -4,10 +4,8 @@
  * @module-tag long
  */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { addStandbys } from '../../scripts/attack/lab/standbys.ts';
 import type { EvidenceReport } from '../../src/client/admin/evidence.ts';
@@ -19,6 +17,7 @@ import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { runCliProcess, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { once, until } from '../support/wait.ts';
 
 const ID = /^[0-9a-f]{64}$/u;
 
@@ -80,16 +79,18 @@ function startTraitor(cluster: RealCluster): Promise<RunningNode> {
 const PATIENT = { env: { TANGAROA_TIMEOUT: '1m' } } as const;
 
 /** Polls until the nodes hold the expected evidence. */
-async function until(
+async function awaitEvidence(
   cluster: RealCluster,
   isThere: (report: EvidenceReport) => boolean,
 ): Promise<EvidenceReport> {
   await using client = await cluster.client('reader');
-  for (;;) {
-    const report = await client.evidence();
-    if (isThere(report)) return report;
-    await sleep(100);
-  }
+  let report = await client.evidence();
+  await until(async () => isThere((report = await client.evidence())), {
+    what: `evidence with ${String(isThere)}`,
+    intervalMs: 100,
+    timeoutMs: 240_000,
+  });
+  return report;
 }
 
 /** The nodes that hold all pieces. */
@@ -104,10 +105,10 @@ test('evidence is found, reaches a node that was down, can be shown, exported an
   try {
     await cluster.start('node2', 'node3');
     expect(await run(['put', 'a', '1'])).toMatchObject({ code: 0 });
-    await until(cluster, (report) => heldBy(report).includes('node3'));
+    await awaitEvidence(cluster, (report) => heldBy(report).includes('node3'));
     // This node was down when the evidence was found.
     await cluster.start('node4');
-    const { proven } = await until(cluster, (report) => heldBy(report).includes('node4'));
+    const { proven } = await awaitEvidence(cluster, (report) => heldBy(report).includes('node4'));
     for (const { culprit, index } of proven) expect([culprit, index]).toEqual(['node1', 4_000]);
 
     const list = await run(['evidence', 'list', '--json']);
@@ -137,7 +138,7 @@ test('evidence is found, reaches a node that was down, can be shown, exported an
     // After a restart without the culprit, the log still has the evidence.
     await cluster.end('SIGKILL');
     await cluster.start('node2', 'node3', 'node4');
-    const again = await until(cluster, (report) => heldBy(report).length === 3);
+    const again = await awaitEvidence(cluster, (report) => heldBy(report).length === 3);
     expect(again.proven.map((evidence) => evidence.id)).toEqual(ids);
     expect(again.unproven).toEqual([]);
 
@@ -161,7 +162,10 @@ test('G10: a standby replaces a faulty voter, which returns as a standby under a
   await cluster.end('SIGTERM', 'node1');
   const rogue = await startTraitor(cluster);
   try {
-    while ((await cluster.status()).configuration.suspended.length === 0) await sleep(100);
+    await until(async () => (await cluster.status()).configuration.suspended.length > 0, {
+      intervalMs: 100,
+      timeoutMs: 240_000,
+    });
   } finally {
     await rogue.stop();
   }

@@ -4,7 +4,6 @@
  * @module-tag long
  */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -14,6 +13,7 @@ import { readCluster } from '../../src/network/cluster-directory.ts';
 import { Browser, findBrowser } from '../docs/browser.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { once } from '../support/wait.ts';
 
 const PATIENCE = { timeout: 60_000 };
 const browser = findBrowser();

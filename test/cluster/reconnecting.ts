@@ -2,13 +2,13 @@
  * Clients that use the etcd API of several servers as client libraries do. They leave a server that asks them to, retry
  * a call only if it was not executed, and resume a watch where it ended.
  */
-import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { connect, constants, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcFrame } from '../etcd/api/grpc-client.ts';
 import { fromWire, methodOf, toWire } from '../etcd/api/etcd-client.ts';
+import { once } from '../support/wait.ts';
 
 const PAUSE_MS = 50;
 const UNAVAILABLE = 14;

@@ -1,8 +1,8 @@
 /** B6 with real nodes: tests a directory that was replaced by an old copy. */
 import { cpSync, renameSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { BackupFixture } from '../backup/backup-fixture.ts';
+import { until } from '../support/wait.ts';
 
 test(
   'B6: a node whose directory is an old copy stops, and never starts again',
@@ -19,10 +19,13 @@ test(
       other?.status().core.progress.find(({ node }) => node === 'node4')?.accepted ?? 0;
     await stage.start('old', ['node4']);
     // Waits until another node has received a newer signed statement from this one.
-    while (heard() <= newestInCopy) {
-      await client.put('greeting', 'kia ora');
-      await sleep(200);
-    }
+    await until(
+      async () => {
+        await client.put('greeting', 'kia ora');
+        return heard() > newestInCopy;
+      },
+      { intervalMs: 200 },
+    );
     await stage.stop('old', ['node4']);
     renameSync(now, stage.path('away'));
     renameSync(copy, now);

@@ -4,7 +4,6 @@
  * @module-tag long
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
@@ -14,6 +13,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { once, until } from '../support/wait.ts';
 
 let cluster: RealCluster;
 let client: TangaroaClient;
@@ -75,11 +75,9 @@ function run(line: string, { directory, npm }: RunOptions = {}): ChildProcess {
 
 async function note(name: 'pid' | 'code'): Promise<number> {
   const file = path.join(cluster.cwd, name);
-  for (;;) {
-    const text = existsSync(file) ? readFileSync(file, 'utf8') : '';
-    if (text !== '') return Number(text);
-    await sleep(50);
-  }
+  const read = (): string => (existsSync(file) ? readFileSync(file, 'utf8') : '');
+  await until(() => read() !== '', { what: `the shell to write the node's ${name}` });
+  return Number(read());
 }
 
 function listens(): Promise<boolean> {
@@ -94,7 +92,7 @@ function listens(): Promise<boolean> {
 /** The node's process id, once it listens. */
 async function started(line: string, options: RunOptions = {}): Promise<number> {
   run(line, options);
-  while (!(await listens())) await sleep(50);
+  await until(listens, { what: 'the node to listen', intervalMs: 50 });
   return note('pid');
 }
 
@@ -119,7 +117,7 @@ const canUnshare = spawnSync('sh', ['-c', `${UNSHARE} true`]).status === 0;
 
 test.runIf(canUnshare)('a node as process 1 of a container ends properly', async () => {
   const container = run(`${UNSHARE} "$NODE" "$MAIN" start "$DIRECTORY"`);
-  while (!(await listens())) await sleep(50);
+  await until(listens, { what: 'the node to listen', intervalMs: 50 });
   const { pid = 0 } = container;
   const node = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
   signal(node, 'SIGTERM');
@@ -132,8 +130,7 @@ test('a slow reader gets the last message of a node, but the node does not wait 
   let text = '';
   heard.stdout?.on('data', (chunk: Buffer) => (text += chunk.toString()));
   expect(await note('code')).toBe(EXIT_CODES.environment);
-  while (text === '') await sleep(50);
-  expect(text).toMatch(/^tangaroa: nowhere: does not exist/u);
+  await expect.poll(() => text).toMatch(/^tangaroa: nowhere: does not exist/u);
   for (const line of ['sh filled.sh 2>&1 | sleep 60', '{ sleep 0.2; sh node.sh; } 2>&1 | true']) {
     run(line, refused);
     expect(await note('code')).toBe(EXIT_CODES.environment);
@@ -157,7 +154,7 @@ test('under npx, a node ends with npx, unless a hangup under nohup ended npx', a
   const ended = await started('sh node.sh 2> log', { npm: 'npx' });
   const [, parent] = /^PPid:\s+(\d+)/mu.exec(readFileSync(`/proc/${ended}/status`, 'utf8')) ?? [];
   signal(Number(parent), 'SIGTERM');
-  while (!hasStopped()) await sleep(50);
+  await until(hasStopped, { intervalMs: 50 });
 
   const hungUp = await started('sh node.sh 2> log', { npm: 'npx' });
   signal(-(shells.at(-1)?.pid ?? 0), 'SIGHUP');
@@ -165,5 +162,5 @@ test('under npx, a node ends with npx, unless a hangup under nohup ended npx', a
   await sleep(1_500);
   await client.put('a', '2');
   signal(hungUp, 'SIGTERM');
-  while (!hasStopped()) await sleep(50);
+  await until(hasStopped, { intervalMs: 50 });
 });

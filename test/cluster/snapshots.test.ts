@@ -6,7 +6,6 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { toHex, utf8 } from '../../src/base/bytes.ts';
@@ -134,7 +133,9 @@ test(
     const valueThere = async (): Promise<string> => String((await client.get('rare', local)).value);
     expect(await valueThere()).toBe(String(utf8('lies')));
     await write(client, 2);
-    for (; (await valueThere()) !== String(utf8('true')); await sleep(100));
+    await expect
+      .poll(valueThere, { interval: 100, timeout: LIMIT_MS / 2 })
+      .toBe(String(utf8('true')));
     expect(cluster.log('node3')).toMatch(/"code":"diverged"/u);
   },
 );

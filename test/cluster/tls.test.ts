@@ -35,7 +35,7 @@ async function linked(cluster: RealCluster, ...flags: readonly string[]): Promis
     });
     return out.match(/"connected":true/gu)?.length ?? 0;
   };
-  while ((await links()) < 4 * 3) await sleep(50);
+  await expect.poll(links, { interval: 50, timeout: LIMIT_MS / 3 }).toBeGreaterThanOrEqual(4 * 3);
 }
 
 const authorityOf = ({ directory }: RealCluster): ClientTls => ({

@@ -1,5 +1,4 @@
 /** Tests `tangaroa why` and the admin ports of real nodes, while some of them are killed. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
@@ -21,11 +20,9 @@ test(
     expect(well.out).toMatch(/^nothing is stalled: .* leads term \d+\n$/u);
     expect(well.code).toBe(0);
     await cluster.end('SIGKILL', 'node3', 'node4');
-    for (;;) {
-      const { status } = await fetch(`${adminOf(cluster, 'node1')}/readyz`);
-      if (status === 503) break;
-      await sleep(100);
-    }
+    const readiness = async (): Promise<number> =>
+      (await fetch(`${adminOf(cluster, 'node1')}/readyz`)).status;
+    await expect.poll(readiness, { interval: 100 }).toBe(503);
     const told =
       /^3 of 4 signatures are needed at index \d+: .*node3 has been unreachable .*, node4 has/u;
     const stalled = await cluster.run(['why', 'stalled']);

@@ -1,7 +1,7 @@
 /** A name server (RFC 1035) for IPv4 addresses, which can drop queries, or make a lookup hang for ever. */
 import { createSocket, type RemoteInfo } from 'node:dgram';
-import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { once } from '../support/wait.ts';
 
 const PORT = 53;
 const HEADER_BYTES = 12;

@@ -1,8 +1,8 @@
 /** Shows that the proxy's faults are real, because other tests pass if it has none. */
-import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { listenOnLoopback } from '../network/harness.ts';
+import { once } from '../support/wait.ts';
 import { ProxiedCluster } from './proxied-cluster.ts';
 import { FaultyProxy } from './proxy.ts';
 

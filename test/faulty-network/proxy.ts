@@ -1,7 +1,7 @@
 /** A TCP proxy on loopback with the faults of real networks: it hangs, drops, resets and throttles connections. */
-import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { once } from '../support/wait.ts';
 
 const HOST = '127.0.0.1';
 /** A throttled connection delivers its bytes in this many pieces a second. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AssertionError } from '../../src/base/assert.ts';
 import type { RequestOutcome } from '../../src/machine/machine.ts';
+import { until } from '../support/wait.ts';
 import { FaultyDatabase } from './faulty-database.ts';
 import {
   BOB,
@@ -36,7 +37,7 @@ describe('an entry', () => {
       const entry = entryAt(1, [asked]);
       machine.apply(entry, (outcomes) => (heard = outcomes)).then(resolve, fail);
     });
-    while (heard === null) await new Promise(setImmediate);
+    await until(() => heard !== null);
     expect(machine.applied.index).toBe(0);
     const found = machine.lookup({ ...asked, count: 1 });
     const read = queryMachine(machine, get('a'));

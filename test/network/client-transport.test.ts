@@ -1,7 +1,7 @@
-import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { createNodeTransport } from '../../src/network/client-transport.ts';
+import { once } from '../support/wait.ts';
 
 test('L6: a copy of a new connection does not wait for ever, so its dial can time out', async () => {
   await using server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');

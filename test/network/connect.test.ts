@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { connectToFirst, interleaveFamilies } from '../../src/network/connect.ts';
+import { once } from '../support/wait.ts';
 
 /** Dials sockets that connect or fail only when the test says so. */
 function dial(...addresses: readonly string[]) {

@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { Connection } from '../../src/network/connection.ts';
+import { once, until } from '../support/wait.ts';
 import { listenOnLoopback } from './harness.ts';
 
 /** The writes that `Connection` asks of its stream. */
@@ -47,7 +48,7 @@ beforeEach(async () => {
   line = connect(port, '127.0.0.1');
   written = countWrites(line);
   const ws = new WebSocket(`ws://127.0.0.1:${port}/`, { createConnection: () => line });
-  await new Promise((resolve) => ws.once('open', resolve));
+  await once(ws, 'open');
   connection = new Connection(ws, line, handlers, () => 0);
 });
 afterEach(() => {
@@ -66,14 +67,14 @@ describe('L2: writes', () => {
     await turn();
     expect(written).toEqual({ batches: 1, singles: 0 });
     connection.send(new Uint8Array(200), 100_000);
-    while (frames.length < 33) await turn();
+    await until(() => frames.length >= 33);
   });
 
   it('L2: frames beyond the limit are dropped and counted, corked or not', async () => {
     expect(connection.send(new Uint8Array(900), 1_000)).toBe(true);
     expect(connection.send(new Uint8Array(900), 1_000)).toBe(false);
     expect(connection.dropped).toBe(1);
-    while (frames.length < 1) await turn();
+    await until(() => frames.length >= 1);
     expect(connection.send(new Uint8Array(900), 1_000)).toBe(true);
     expect(connection.dropped).toBe(1);
   });

@@ -1,6 +1,7 @@
 import dns from 'node:dns';
 import { afterEach, expect, test, vi } from 'vitest';
-import { NetworkFixture, until } from './harness.ts';
+import { until } from '../support/wait.ts';
+import { NetworkFixture } from './harness.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { until } from '../support/wait.ts';
 import {
   initiator,
   isUp,
-  until,
   useNetworkFixture,
   type TestWebSocket,
   type NetworkFixture,

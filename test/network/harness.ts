@@ -29,6 +29,7 @@ import {
   keyOf,
   LOOPBACK,
 } from '../../scripts/lib/fixtures/handshakes.ts';
+import { within } from '../support/wait.ts';
 
 /** A node that a test can dial. */
 export interface DialableNode {
@@ -246,7 +247,10 @@ export class TestWebSocket {
     const frame = this.#frames.shift();
     if (frame !== undefined) return frame;
     if (this.#isClosed) return null;
-    return new Promise((resolve) => this.#waiting.push(resolve));
+    return within(
+      new Promise((resolve) => this.#waiting.push(resolve)),
+      'a frame or the end of the link',
+    );
   }
 
   async nextFrame(): Promise<HandshakeFrame> {
@@ -283,11 +287,6 @@ export class TestWebSocket {
     if (wake === undefined) this.#frames.push(bytes);
     else wake(bytes);
   }
-}
-
-/** Resolves when `holds` returns true. Only the test's timeout limits the wait. */
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 2));
 }
 
 /** Lets `server` listen, and returns its address. */

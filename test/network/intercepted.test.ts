@@ -1,10 +1,10 @@
 /** L6: dials in a program whose packages supply their own HTTP agent, as global-agent, msw and nock do. */
-import { once } from 'node:events';
 import http from 'node:http';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createNodeTransport } from '../../src/network/client-transport.ts';
 import { fetchPublicFiles } from '../../src/network/public-files.ts';
+import { once } from '../support/wait.ts';
 
 const TLS_HANDSHAKE_BYTE = 22;
 

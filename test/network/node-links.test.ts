@@ -12,11 +12,11 @@ import {
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { isLinkFrame } from '../../src/wire/link-frame.ts';
+import { until } from '../support/wait.ts';
 import {
   initiator,
   isUp,
   listenOnLoopback,
-  until,
   useNetworkFixture,
   type NetworkFixture,
 } from './harness.ts';

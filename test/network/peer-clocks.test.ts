@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Clock } from '../../src/replica/ports.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { until, useNetworkFixture, type NetworkFixture, type NetworkTestNode } from './harness.ts';
+import { once, until } from '../support/wait.ts';
+import { useNetworkFixture, type NetworkFixture, type NetworkTestNode } from './harness.ts';
 import { LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
 let stage: NetworkFixture;
@@ -42,7 +43,7 @@ test('a pong of another length has no time in it', async () => {
   const end = await stage.join(gamma, { role: 'peer', id: 'alpha', linkVersion: 0 });
   for (let at = 0; at < 10; at++) end.ws.pong(new Uint8Array(at % 2 === 0 ? 5 : 7));
   end.ws.ping();
-  await new Promise((resolve) => end.ws.once('pong', resolve));
+  await once(end.ws, 'pong');
   expect(aboutClocks(gamma)).toEqual([]);
   // With six bytes, the time would be in 1970.
   for (let at = 0; at < 10; at++) end.ws.pong(new Uint8Array(6));

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { WORK_COST_US } from '../../src/replica/work.ts';
-import { until, useNetworkFixture, type NetworkFixture } from './harness.ts';
+import { until } from '../support/wait.ts';
+import { useNetworkFixture, type NetworkFixture } from './harness.ts';
 import { CLIENT } from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** RFC 6455, 5.2: the header of a last, binary and masked fragment of four megabytes, of which one follows. */

@@ -11,8 +11,9 @@ import { nodeClientDeps } from '../../src/network/client-transport.ts';
 import { ALPN_WITHOUT_CERTIFICATES } from '../../src/network/tls/channel.ts';
 import { generateCluster } from '../../src/storage/cluster-files.ts';
 import { epochsAfter, LOOPBACK, nextProof } from '../../scripts/lib/fixtures/handshakes.ts';
+import { until } from '../support/wait.ts';
 import { TestCertificates } from './certificates.ts';
-import { initiator, until, useNetworkFixture, type NetworkFixture } from './harness.ts';
+import { initiator, useNetworkFixture, type NetworkFixture } from './harness.ts';
 
 let stage: NetworkFixture;
 useNetworkFixture((fresh) => (stage = fresh));

@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { FRAGMENT_BYTES, SendQueue } from '../../src/network/send-queue.ts';
 import { CLIENT } from '../../scripts/lib/fixtures/handshakes.ts';
-import { until, useNetworkFixture, type NetworkFixture } from './harness.ts';
+import { until } from '../support/wait.ts';
+import { useNetworkFixture, type NetworkFixture } from './harness.ts';
 
 const LARGE = new Uint8Array(2 * FRAGMENT_BYTES + 1);
 
@@ -101,7 +102,7 @@ describe("a client's link", () => {
   it('L2: closes although the client does not read', async () => {
     const { node, end } = await stage.client();
     end.ws.pause();
-    while (node.links.sendToClient(CLIENT, LARGE) > 0) await new Promise(setImmediate);
+    await until(() => node.links.sendToClient(CLIENT, LARGE) === 0);
     node.links.closeClient(CLIENT, 'enough');
     await until(() => node.disconnectedClients === 1);
   });

@@ -2,10 +2,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toListenError } from '../../src/network/address.ts';
+import { until } from '../support/wait.ts';
 import {
   initiator,
   sendRawText,
-  until,
   useNetworkFixture,
   type TestWebSocket,
   type NetworkFixture,
@@ -100,7 +100,7 @@ describe('L1: the port refuses unknown peers', () => {
     await end.nextFrame();
     // The same holds for ends that send nothing, or only a part of the request for a WebSocket.
     const cut = ['', 'GET / HTTP/1.1\r\nHost: x\r\n'].map((text) => sendRawText(node, text));
-    while (node.links.counts.unauthenticated < 3) await new Promise(setImmediate);
+    await until(() => node.links.counts.unauthenticated >= 3);
     clock.pass(limits.slowHandshakeMs - 1_000);
     expect(node.links.counts.unauthenticated).toBe(3);
     clock.pass(1_000);
@@ -114,7 +114,7 @@ describe('L1: the port refuses unknown peers', () => {
     const node = await stage.node('beta', undefined, clock);
     const many = limits.unauthenticatedMax + 1;
     const cut = Array.from({ length: many }, () => sendRawText(node, ''));
-    while (node.links.counts.unauthenticated < many) await new Promise(setImmediate);
+    await until(() => node.links.counts.unauthenticated >= many);
     clock.pass(limits.handshakeTimeoutMs - 1_000);
     expect(node.links.counts.unauthenticated).toBe(many);
     clock.pass(1_000);

@@ -19,10 +19,10 @@ import {
   sha256,
   SteppedClock,
 } from '../../scripts/lib/fixtures/handshakes.ts';
+import { until } from '../support/wait.ts';
 import {
   initiator,
   isUp,
-  until,
   useNetworkFixture,
   type NetworkFixture,
   type NetworkTestNode,

@@ -1,6 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { isUp, listenOnLoopback, NetworkFixture, until, type NetworkTestNode } from './harness.ts';
+import { until } from '../support/wait.ts';
+import { isUp, listenOnLoopback, NetworkFixture, type NetworkTestNode } from './harness.ts';
 import { SteppedClock } from '../../scripts/lib/fixtures/handshakes.ts';
 
 /** Proxies in front of nodes. They hold the first connections, and release them together. */

@@ -16,13 +16,13 @@ import {
   secureContext,
 } from '../../src/network/tls/channel.ts';
 import type { NodeTlsSettings } from '../../src/network/tls/demultiplexer.ts';
+import { once, until, within } from '../support/wait.ts';
 import { TestCertificates } from './certificates.ts';
 import {
   initiator,
   isUp,
   listenOnLoopback,
   NetworkFixture,
-  until,
   type TestWebSocket,
   type NetworkTestNode,
 } from './harness.ts';
@@ -214,9 +214,9 @@ describe('L1: peers over TLS', () => {
       ALPNProtocols: [ALPN_WITH_CERTIFICATES],
     };
     const first = connectTls(options);
-    const session = await new Promise<Buffer>((resolve) => void first.once('session', resolve));
+    const [session] = (await once(first, 'session')) as [Buffer];
     const second = connectTls({ ...options, session });
-    await new Promise<void>((resolve) => void second.once('secureConnect', resolve));
+    await once(second, 'secureConnect');
     expect(second.isSessionReused()).toBe(false);
     for (const socket of [first, second]) socket.destroy();
   });
@@ -282,7 +282,7 @@ describe('L2: unauthenticated peers over TLS', () => {
     const tls = await certificates.of('beta');
     const beta = await stage.node('beta', LOOPBACK, new SteppedClock(), undefined, tls);
     const socket = come(beta.links.address.port).on('error', () => undefined);
-    await new Promise<void>((resolve) => void socket.once('close', () => resolve()));
+    await within(new Promise((resolve) => socket.once('close', resolve)), 'the socket to close');
     await until(() => beta.links.counts.unauthenticated === 0);
   });
 });

@@ -1,9 +1,9 @@
 /** Tests what an end may send before its proof: one request for a WebSocket, and its part of the handshake. */
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { sendRawText, until, useNetworkFixture, type NetworkFixture } from './harness.ts';
+import { once, until } from '../support/wait.ts';
+import { sendRawText, useNetworkFixture, type NetworkFixture } from './harness.ts';
 
 let stage: NetworkFixture;
 useNetworkFixture((fresh) => (stage = fresh));

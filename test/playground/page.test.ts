@@ -32,11 +32,12 @@ const VISITOR = `
   const textsOf = (selector) => $$(selector).map((element) => element.textContent);
   const button = (text) => $$('button').find((each) => each.textContent.startsWith(text));
   const until = async (find) => {
-    for (;;) {
+    for (const endMs = performance.now() + 240000; performance.now() < endMs; ) {
       const found = find();
       if (found) return found;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
+    throw new Error('waited 4 minutes for ' + find);
   };
 `;
 

@@ -1,6 +1,5 @@
 /** A second user of a data directory is refused, and must leave the directory and its lock as they are. */
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { rmSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
@@ -9,6 +8,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
 import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { lockDirectoryInProcess } from '../../src/storage/directory-claim.ts';
+import { once } from '../support/wait.ts';
 import { DIRECTORY_CONTENT, useTempDirectory } from './fixtures.ts';
 import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
 

@@ -1,7 +1,6 @@
 /** D6: what the check of LevelDB's files finds, and what a repair recovers. `disk-faults.test.ts` tests whole starts. */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -15,6 +14,7 @@ import { recordsOfWrite } from '../../src/storage/leveldb/journal.ts';
 import { checkDirectoryUnlocked } from '../../src/storage/leveldb/lock.ts';
 import { scanLogRange } from '../../src/storage/log-database.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
+import { once } from '../support/wait.ts';
 import { useTempDirectory } from './fixtures.ts';
 import { ALL_KEYS, databaseFiles, put } from '../../scripts/lib/fixtures/records.ts';
 

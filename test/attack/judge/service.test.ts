@@ -2,13 +2,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { attackDurationMs, timeLimitsOf } from '../../../scripts/attack/lab/targets.ts';
 import { measureService } from '../../../scripts/attack/load/service.ts';
 import { netClock, StallMonitor } from '../../../scripts/attack/load/stalls.ts';
 import { makeAttackResult } from '../reports.ts';
 import { LEADER_ATTACK, load, makeRound } from '../rounds.ts';
+import { until } from '../../support/wait.ts';
 
 const PHASES = {
   before: { fromMs: 0, toMs: 2_000 },
@@ -133,9 +133,9 @@ test('the monitor notices that its process did not run', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-stalls-'));
   const monitor = new StallMonitor();
   const running = monitor.run(path.join(directory, 'probe'));
-  while (monitor.samples.length === 0) await sleep(5);
+  await until(() => monitor.samples.length > 0);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
-  while (monitor.samples.length < 2) await sleep(5);
+  await until(() => monitor.samples.length > 1);
   monitor.end();
   await running;
   rmSync(directory, { recursive: true });

@@ -10,6 +10,7 @@ import {
 } from '../../../src/client/browser.ts';
 import type { Connection, ConnectionEvents, Transport } from '../../../src/client/ports.ts';
 import { nodeClientDeps, nodeTransport } from '../../../src/network/client-transport.ts';
+import { until } from '../../support/wait.ts';
 
 const servers: WebSocketServer[] = [];
 
@@ -60,7 +61,7 @@ test('the client opens only a few connections to a node at once, and each one th
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const ends = Array.from({ length: 10 }, () => record(nodeTransport, address, () => undefined));
   for (let served = 0; served < ends.length; served++) {
-    while (arrived.length < Math.min(served + 4, ends.length)) await new Promise(setImmediate);
+    await until(() => arrived.length >= Math.min(served + 4, ends.length));
     expect(arrived).toHaveLength(Math.min(served + 4, ends.length));
     arrived[served]?.destroy();
   }

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { request } from 'node:https';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
@@ -15,6 +14,7 @@ import {
   type CertificateAndKey,
 } from '../../../src/network/certificates/x509.ts';
 import { TestCertificates } from '../../network/certificates.ts';
+import { once } from '../../support/wait.ts';
 import { openOverTls } from './over-tls.ts';
 
 const DENIED = { code: 7, details: 'etcdserver: permission denied' };

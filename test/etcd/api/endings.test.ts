@@ -6,6 +6,7 @@ import { toErrorSafeFromRetry, EtcdError, etcdError } from '../../../src/etcd/ap
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { MemoryPool } from '../../../src/etcd/api/pool.ts';
 import { GRPC_STATUS } from '../../../src/etcd/api/status.ts';
+import { within } from '../../support/wait.ts';
 import { grpcFrame } from './grpc-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -42,7 +43,7 @@ test.each([
     const { http } = stage.client.open(`/etcdserverpb.KV/${name}`);
     http.pause();
     http.end(grpcFrame(Buffer.from(request)));
-    await new Promise((resolve) => http.once('response', resolve));
+    await within(new Promise((resolve) => http.once('response', resolve)), 'the response');
     const closed = new Promise((resolve) => http.once('close', resolve));
     // The last one belongs to the answer.
     ends.at(-1)?.(etcdError('busy'));

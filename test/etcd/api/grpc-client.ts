@@ -7,6 +7,10 @@ import {
   type IncomingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
+import { within } from '../../support/wait.ts';
+
+/** Long tests keep watches open that get no event for minutes. */
+const STREAM_SILENCE_MS_MAX = 240_000;
 
 /** The end of a call, as a client sees it. */
 export interface GrpcStatus {
@@ -79,7 +83,11 @@ export class GrpcStream {
     for (;;) {
       const next = this.#heard.shift();
       if (next !== undefined) return next;
-      await new Promise<void>((resolve) => (this.#wake = resolve));
+      await within(
+        new Promise<void>((resolve) => (this.#wake = resolve)),
+        'a gRPC message or status',
+        STREAM_SILENCE_MS_MAX,
+      );
     }
   }
 }

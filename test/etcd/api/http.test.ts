@@ -2,9 +2,9 @@
  * Tests that each JSON request is answered, for every way to use a connection, and that the connection can be used
  * again.
  */
-import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
+import { once } from '../../support/wait.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
 /** A connection on which a test writes raw HTTP. */

@@ -1,4 +1,4 @@
-import { on, once } from 'node:events';
+import { on } from 'node:events';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
@@ -7,6 +7,7 @@ import { WebSocket } from 'ws';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { EtcdStateReader } from '../../../src/etcd/api/state/state-reader.ts';
+import { once } from '../../support/wait.ts';
 import { fromWire, toWire } from './etcd-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 

@@ -21,7 +21,7 @@ test('a lock has one holder, and is passed on in the order of requests', async (
   };
   expect(await lock(1)).toBe('l/1');
   const second = lock(2);
-  while (!JSON.stringify(await stage.call('Range', { key: 'l/2' })).includes('kvs'));
+  await expect.poll(() => stage.call('Range', { key: 'l/2' })).toHaveProperty('kvs');
   const third = lock(3);
   await stage.call('Unlock', { key: 'l/1' });
   expect(await second).toBe('l/2');

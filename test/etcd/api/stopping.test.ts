@@ -1,11 +1,11 @@
 /** W20: tests that a server which stops answers the calls that it has accepted. */
-import { once } from 'node:events';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { encodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
+import { once } from '../../support/wait.ts';
 import { toWire } from './etcd-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -97,7 +97,7 @@ test('W20: streams answer the requests that have arrived, and end as unavailable
     body: JSON.stringify({ create_request: { key: 'YQ==' } }),
   }).then((answer) => answer.text());
   const socket = new WebSocket(`ws://${stage.server.address}/v3/watch`);
-  await new Promise((resolve) => socket.once('open', resolve));
+  await once(socket, 'open');
   socket.send('{"create_request":{"key":"YQ=="}}');
   const heard: string[] = [];
   socket.on('message', (data: Buffer) => void heard.push(data.toString()));

@@ -1,6 +1,7 @@
 /** W12: watches lose and repeat no events when answers about the state arrive late, as they do in a gateway. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { EtcdAnswer, EtcdDataQuery } from '../../../src/etcd/machine/query.ts';
+import { until } from '../../support/wait.ts';
 import type { EtcdTestStream } from './etcd-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -16,7 +17,7 @@ class Gate {
   }
 
   reached(): Promise<unknown> {
-    return vi.waitUntil(() => this.isReached);
+    return until(() => this.isReached);
   }
 }
 

@@ -94,7 +94,7 @@ test('W12: a new watch gets its own part of the events that are being read for o
   const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
   const put = { type: 'transaction', compares: [], then, else: [] } as const;
   await Promise.all([cluster.execute(put), cluster.execute(put)]);
-  await vi.waitFor(() => expect([first, second]).toEqual([[2, 3], [3]]));
+  await expect.poll(() => [first, second]).toEqual([[2, 3], [3]]);
   hub.close();
 });
 
@@ -128,7 +128,7 @@ test('W12: a watch waits for events that the server knows of and does not have y
   expect(questions).toBeLessThan(5);
   hasEvents = true;
   hub.wakeLoop();
-  await vi.waitFor(() => expect(listener.heard).toEqual([2]));
+  await expect.poll(() => listener.heard).toEqual([2]);
   hub.close();
 });
 

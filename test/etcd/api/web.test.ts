@@ -1,9 +1,9 @@
 /** W15: tests that HTTP/2 serves everything that HTTP/1 serves, with the same answers. */
-import { once } from 'node:events';
 import { Agent, request as ask, type IncomingMessage } from 'node:http';
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
+import { once } from '../../support/wait.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
 interface Asked {

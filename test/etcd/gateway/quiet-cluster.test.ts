@@ -11,6 +11,7 @@ import {
 import type { EtcdTestStream } from '../api/etcd-client.ts';
 import type { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
+import { until } from '../../support/wait.ts';
 import { voterResultOf } from './voter-results.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';
 
@@ -62,7 +63,7 @@ class Cluster {
     const stream = stage.stream('Watch');
     stream.send({ create_request: { key: 'a' } });
     await stream.next();
-    await vi.waitUntil(() => this.isAwaited);
+    await until(() => this.isAwaited);
     this.isSlow = true;
     return stream;
   }

@@ -1,5 +1,4 @@
 /** Tests this server with Node's own HTTP/2 client, which is nghttp2. */
-import { once } from 'node:events';
 import { connect, type ClientHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { duplexPair, type Duplex } from 'node:stream';
@@ -8,6 +7,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { serveHttp2 } from '../../../src/etcd/http2/accept.ts';
 import { encodeHpackHeaders } from '../../../src/etcd/http2/hpack.ts';
+import { once } from '../../support/wait.ts';
 
 const OK = encodeHpackHeaders({ ':status': '200' });
 

@@ -1,10 +1,9 @@
 import { connect, type Socket } from 'node:net';
-import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { DASHBOARD_HTML } from '../../../src/monitoring/port/document.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { ClusterOverview } from '../../../src/monitoring/health/overview.ts';
-import { until } from '../../network/harness.ts';
+import { once, until } from '../../support/wait.ts';
 import { AdminPortFixture } from './admin-port-fixture.ts';
 
 const LOST = { node3: { forMs: 41_000 }, node4: { forMs: 7_000 } };

@@ -1,9 +1,8 @@
-import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { ServerSentEventHub } from '../../../src/monitoring/port/event-streams.ts';
-import { until } from '../../network/harness.ts';
+import { once, until, within } from '../../support/wait.ts';
 import { AdminPortFixture } from './admin-port-fixture.ts';
 
 interface Told {
@@ -26,7 +25,8 @@ async function listen(stage: AdminPortFixture, enough: number, lastId?: string) 
     });
   const lastSeen = (): string => [...text.matchAll(/^id: (.*)$/gmu)].at(-1)?.[1] ?? '';
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  while (told().length < enough || lastSeen() === '') text += (await reader.read()).value ?? '';
+  while (told().length < enough || lastSeen() === '')
+    text += (await within(reader.read(), `${enough} events after ${text}`)).value ?? '';
   stop.abort();
   return { told: told(), lastId: lastSeen() };
 }

@@ -1,6 +1,5 @@
 /** W14: tests that the owner of a certificate does not depend on how often its socket was asked for it. */
 import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
@@ -11,6 +10,7 @@ import {
 } from '../../../src/network/certificates/authority.ts';
 import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
 import { findClientNameInCert } from '../../../src/network/tls/owner.ts';
+import { once } from '../../support/wait.ts';
 
 const FAMILY = 'spiffe://test';
 

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { SnapshotBuilderFixture } from './builder-fixture.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, i) => `\u0002${String(i).padStart(2, '0')}`);
@@ -39,7 +39,7 @@ function nodeWithRecords(): SnapshotBuilderFixture {
 }
 
 async function builtBy(node: SnapshotBuilderFixture): Promise<readonly number[]> {
-  await vi.waitFor(() => expect([node.frozen, node.builder.bytes]).toEqual([0, 0]));
+  await expect.poll(() => [node.frozen, node.builder.bytes]).toEqual([0, 0]);
   return node.built;
 }
 
