@@ -149,7 +149,7 @@ describe('member', () => {
     expect(out).toMatch(/^n1 {4}127\.0\.0\.1:7001 {2}leader {7}0 {2}[0-9a-f]{16} .* up +no$/mu);
     expect(out).toMatch(/^n3 .* silent +no$/mu);
     expect(err).toBe(
-      `n3 does not answer (connection refused)\n${FOUR} cannot be removed: ${WEAKER}\n`,
+      `n3 does not answer (connection refused)\nno other voter may fail: 3 of 4 are healthy, and all are needed\n${FOUR} cannot be removed: ${WEAKER}\n`,
     );
     // With three of four nodes the cluster works, but `why` still names the missing one.
     const why = await stage.out('why', 'stalled');
