@@ -31,7 +31,7 @@ import {
   type ChangeTexts,
   type SignedChange,
 } from './signed-change.ts';
-import { fetchAllStatuses, buildClusterView } from '../status.ts';
+import { fetchAllStatuses, buildClusterView, statusTimeoutMs } from '../status.ts';
 
 export type ChangeStep =
   /**
@@ -325,7 +325,9 @@ export class Reconfigurer {
       if (nowMs - askedMs >= PROGRESS_POLL_MS) {
         askedMs = nowMs;
         const ids = links.all.map(({ id }) => id);
-        const reports = await fetchAllStatuses(this.#deps.reads, ids, {}, true);
+        const timeoutMs = statusTimeoutMs(until.deadlineMs - nowMs);
+        const options = { signal: until.signal, timeoutMs };
+        const reports = await fetchAllStatuses(this.#deps.reads, ids, options, true);
         if (this.#outcomeOf(joint) !== null) break;
         const nodes = progressOfJoiningNodes(buildClusterView(identity, reports));
         const text = JSON.stringify(nodes);
