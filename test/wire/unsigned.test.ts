@@ -80,9 +80,10 @@ test('M1: the handshake has only the frames that the rule accounts for', () => {
   );
 });
 
-test('M1: only liveness, round trips and the announcements of earlier releases use control frames', () => {
+test('M1: only liveness, round trips, the delivery of large answers and the announcements of earlier releases use control frames', () => {
   expect(filesWith(/\.p[io]ng\(|\.(?:on|once)\('p[io]ng'/u)).toEqual([
     'network/connection.ts',
     'network/peer-traffic.ts',
+    'network/send-queue.ts',
   ]);
 });
