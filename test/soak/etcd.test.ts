@@ -189,8 +189,7 @@ const OTHERS: Record<string, Operation['run']> = {
     const isNew = !streams.has(`Watch.watch ${-1 - caller}`);
     const [stream, own] = [streamOf('Watch.watch', -1 - caller), nameOf('changing', caller)];
     if (isNew) await exchange('Watch.watch', stream, { create_request: { key: own } });
-    // The first 50 values fill the 4 MiB of history that a gateway keeps.
-    await call('KV.put', { key: own, value: Buffer.alloc(90_000) });
+    await call('KV.put', { key: own, value });
     decode('Watch.watch', await stream.next());
   },
   'a connection that comes and goes': async () => {

@@ -21,6 +21,7 @@ export const SMALL_CACHES = {
   clientRequestsMax: 128,
   pendingPerClientMax: 64,
   adminSamplesMax: 64,
+  gatewayHistoryBytesMax: 16_384,
 };
 
 v8.setFlagsFromString('--expose-gc');

@@ -2,14 +2,13 @@
  * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
  * further queries.
  */
+import { limits } from '../../base/limits.ts';
 import type { RevisionCounters, EtcdAnswerOfType } from '../machine/query.ts';
 import { endOfRevision, isEarlierWrite, type KeyWrite, type WriteId } from '../machine/write.ts';
 
 type History = EtcdAnswerOfType<'history'>;
 
-/** The size of the history that is kept for watches that are a little behind. */
-const BYTES_MAX = 4_194_304;
-const BYTES_AFTER_EVICTION = 0.875 * BYTES_MAX;
+const SHARE_AFTER_EVICTION = 0.875;
 const WRITE_BYTES = 256;
 
 function bytesOf({ key, value }: KeyWrite): number {
@@ -45,14 +44,15 @@ export class RecentHistoryCache {
       this.#writes.push(own);
       this.#bytes += bytesOf(own);
     }
-    if (this.#bytes > BYTES_MAX) this.#evict();
+    if (this.#bytes > limits.gatewayHistoryBytesMax) this.#evict();
   }
 
   /** Evicts whole revisions, and more than necessary, because each eviction moves all other writes. */
   #evict(): void {
+    const bytesMax = SHARE_AFTER_EVICTION * limits.gatewayHistoryBytesMax;
     let count = 0;
     for (const write of this.#writes) {
-      if (this.#bytes <= BYTES_AFTER_EVICTION && !isEarlierWrite(write, this.#from)) break;
+      if (this.#bytes <= bytesMax && !isEarlierWrite(write, this.#from)) break;
       this.#from = endOfRevision(write.revision);
       this.#bytes -= bytesOf(write);
       count++;
