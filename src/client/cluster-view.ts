@@ -9,7 +9,12 @@ import { limits } from '../base/limits.ts';
 import { formatAge, describeNetworkError } from '../base/text.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../consensus/model/ids.ts';
-import { blockingSetSize, quorumSize, type FaultModel } from '../consensus/model/quorum.ts';
+import {
+  blockingSetSize,
+  crashOnlyFaultModel,
+  quorumSize,
+  type FaultModel,
+} from '../consensus/model/quorum.ts';
 import type { LinkStatus, StatusReport } from '../wire/report.ts';
 
 /** The nodes of a cluster, and how many may be faulty. */
@@ -106,7 +111,8 @@ function whyStuck(view: ClusterView, id: NodeId): string | null {
     return 'is cut off from the other nodes';
   const isLate = ({ lateClocks = [] }: StatusReport): boolean =>
     lateClocks.some(({ node }) => node === id);
-  if (isConfirmedByEnoughNodes(view, id, isLate))
+  // N2 does not apply to plain Raft, whose followers accept entries of any time.
+  if (view.faults !== crashOnlyFaultModel && isConfirmedByEnoughNodes(view, id, isLate))
     return 'cannot accept new entries, because its clock is behind';
   const stuckMs = ({ stuckVoters = [] }: StatusReport): number =>
     stuckVoters.find(({ node }) => node === id)?.forMs ?? 0;

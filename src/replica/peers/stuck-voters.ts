@@ -84,11 +84,12 @@ export class StuckVoterDetector {
       acceptedBy,
       crashOnlyFaultModel,
     );
+    // N2: no honest voter is further ahead, so a higher claim does not excuse a voter from later entries.
+    const plausibleMax = Math.max(committed.index, ofMajority) + 2 * limits.acceptAheadMax;
     for (const voter of this.#voters.values()) {
       // A voter owes only what a majority has reported. If this node misses the Responses of many, the fault is its own.
       const isBehind = voter.accepted < Math.min(committed.index, ofMajority);
-      // N2: no honest voter is so far ahead of the others, so this claim does not excuse it from later entries.
-      const isInvented = voter.accepted > ofMajority + 2 * limits.acceptAheadMax;
+      const isInvented = voter.accepted > plausibleMax;
       const isOwed = progress.length > 0 && timeMs > voter.sinceMs && (isBehind || isInvented);
       voter.owedMs = isOwed ? voter.owedMs + elapsedMs : 0;
     }

@@ -31,6 +31,11 @@ test.each([
   expect(diagnoseStall(view, view)).toBeNull();
 });
 
+test('in plain Raft, a voter helps a quorum whatever its clock says', () => {
+  const view = viewOf({ node1: LATE, node2: LATE, node4: LATE }, { node3: 'refused' }, 'raft');
+  expect(nodeHealth(view, 'node4' as NodeId)).toEqual({ state: 'up', fault: null });
+});
+
 test('if all disks hang, the diagnosis names each', () => {
   const view = viewOf({ node1: HANGS, node2: HANGS, node3: HANGS, node4: HANGS });
   const { code, text = '' } = diagnoseStall(view, view) ?? {};

@@ -74,6 +74,12 @@ test('a node that misses the Responses of a quorum blames nobody', () => {
   expect(after(60)).toEqual([]);
 });
 
+test('a voter at the commit index is not stuck, however far the others are behind', () => {
+  const { commit, after } = observer();
+  commit(10_000, [SECOND]);
+  expect(after(60)).toEqual([]);
+});
+
 test('a voter owes no Response to entries from before its link', () => {
   const { detector, commit, after } = observer();
   commit(6);
