@@ -86,6 +86,7 @@ test.each([
   'get -h',
   'put a --help',
   'put a b -h',
+  'increment a -h',
   'member add -h',
 ])('%s prints help', async (line) => {
   expect(await run(line.split(' '))).toMatchObject({
