@@ -1,6 +1,7 @@
 /** W25: locks under retries and cancellations, and the server's copy of their queues. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { etcdError } from '../../../src/etcd/api/errors.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdServicesFixture, nextTurn, TestCaller, turnsUntil, upTo } from './services-fixture.ts';
 
@@ -124,6 +125,28 @@ test('W25: a free lock is granted while watches get no events', async () => {
   await server.call('unlock', await server.call('lock', { name, lease: 1 }));
   expect(await server.call('lock', { name, lease: 2 })).toHaveProperty('key');
 });
+
+test.for(['lagging watches', 'a new epoch'] as const)(
+  'W25: waiters keep their positions if a new call cannot read the queue again, after %s',
+  async (cause) => {
+    const node = await MemoryNode.open();
+    const known = { sealed: [], epoch: 1 };
+    using server = new EtcdServicesFixture(node, { ...node.client, known });
+    await server.grantAll([1, 2, 3]);
+    await server.call('lock', { name, lease: 1 });
+    const waiter = lock(server, 2);
+    await turns();
+    const ask = node.ask.bind(node);
+    node.ask = () => Promise.reject(etcdError('timed-out'));
+    if (cause === 'a new epoch') known.epoch++;
+    await expect(server.call('lock', { name, lease: 3 })).rejects.toThrow('request timed out');
+    node.ask = ask;
+    await turns();
+    expect([waiter.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2']]);
+    await server.call('unlock', { key: keyOf(1) });
+    await expect.poll(() => waiter.outcome, { timeout: 5_000 }).toBe('holds');
+  },
+);
 
 const step = fc.record({
   action: fc.constantFrom('retry', 'retry', 'unlock'),

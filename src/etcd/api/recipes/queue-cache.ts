@@ -77,7 +77,7 @@ export class CachedLockQueue {
     return this.#watch?.isOver === false && this.#loadedIn === this.#source;
   }
 
-  /** @throws EtcdError */
+  /** Replaces the copy. If that fails, the calls that wait keep following the old one. @throws EtcdError */
   load(): Promise<void> {
     return (this.#loading ??= retryOnLostRevisionView({}, () => this.#read()).finally(() => {
       this.#loading = null;
@@ -86,7 +86,6 @@ export class CachedLockQueue {
 
   async #read(): Promise<void> {
     const { state, hub } = this.#deps;
-    this.close();
     const source = this.#source;
     const keys = this.#range;
     const { revision, writes } = await readRange(state.view('known', { isOver: false }), {
@@ -95,6 +94,7 @@ export class CachedLockQueue {
       limit: Infinity,
       withValues: false,
     });
+    this.close();
     this.#keys.clear();
     this.#apply(
       writes.toSorted((a, b) => a.created - b.created),
@@ -152,10 +152,11 @@ export class CachedLockQueue {
     });
   }
 
-  /** Like `changed`, for a write to the key that the cluster has executed already. */
+  /** Like `changed`, for a write to the key that the cluster has executed already. @throws EtcdError */
   async catchUpWith(key: Uint8Array): Promise<void> {
-    const stop = this.#deps.time.after(LAG_MS_MAX, () => this.close());
-    await this.changed(key, new AbortController().signal).finally(stop);
+    const lag = new AbortController();
+    const stop = this.#deps.time.after(LAG_MS_MAX, () => lag.abort());
+    await this.changed(key, lag.signal).then(stop, () => this.load());
   }
 
   /** Stops following the writes, and wakes all calls. */
