@@ -19,13 +19,13 @@ interface System {
   version?: (before: string | null) => string | null;
 }
 
-function otherBuild(label: string, links?: 'encrypted'): System {
+function otherBuild(label: string, variant?: Parameters<typeof otherBuildStarter>[1]): System {
   return {
     label,
     starter: (before) => {
       if (before === null)
         throw new RangeError("the subject 'before' needs --before DIR, a built clone of Tangaroa");
-      return otherBuildStarter(before, links);
+      return otherBuildStarter(before, variant);
     },
     client: 'library',
     version: (before) => before && `in ${before} (commit ${commitOf(before)})`,
@@ -36,8 +36,12 @@ const SYSTEMS: Readonly<Record<string, System>> = {
   tangaroa: { label: 'Tangaroa', starter: () => tangaroaStarter({}), client: 'library' },
   before: otherBuild('the other build'),
   'before-encrypted': {
-    ...otherBuild('the other build, encrypted', 'encrypted'),
+    ...otherBuild('the other build, encrypted', { links: 'encrypted' }),
     isEncrypted: true,
+  },
+  'before-etcd-api': {
+    ...otherBuild('the other build’s etcd API', { service: 'etcd' }),
+    client: 'grpc',
   },
   encrypted: {
     label: 'Tangaroa, encrypted',

@@ -43,11 +43,13 @@ export async function startEtcdApi(
   directory: string,
   nodes: number,
   context: ClusterStartContext,
+  command: URL = TANGAROA_PROGRAM,
 ): Promise<RunningCluster> {
   const ports = await findFreePorts('127.0.0.1', nodes);
   const names = nodeNames(nodes);
   const endpoints = names.map((name, at) => ({ name, url: `http://127.0.0.1:${ports[at]}` }));
   const start = tangaroaStarter({
+    command,
     service: 'etcd',
     driver: ETCD_DRIVER,
     extraTarget: { endpoints },
@@ -56,16 +58,17 @@ export async function startEtcdApi(
   return start(directory, nodes, context);
 }
 
-/** The nodes and the client library of another clone. Throws a `RangeError` if it is not built. */
+/** The nodes and the client library of another clone, or its etcd API. Throws a `RangeError` if it is not built. */
 export function otherBuildStarter(
   clone: string,
-  links?: ClusterVariant['links'],
+  { links, service }: Pick<ClusterVariant, 'links' | 'service'> = {},
 ): BenchSubject['start'] {
   try {
     // The package's own manifest says where its library is.
     const library = createRequire(resolve(clone, 'package.json')).resolve('tangaroa');
     const command = pathToFileURL(resolve(clone, 'dist/cli/main.js'));
     accessSync(command);
+    if (service === 'etcd') return (...args) => startEtcdApi(...args, command);
     return tangaroaStarter({
       command,
       links,
