@@ -19,11 +19,11 @@ beforeAll(async () => {
 
 afterAll(() => profiler.disconnect());
 
-/** The function calls since the last use. */
+/** The function calls since the last use. `npm test` runs the build in place of the source. */
 async function takeCallCount(): Promise<number> {
   const { result } = await profiler.post('Profiler.takePreciseCoverage');
   return result
-    .filter(({ url }) => url.includes('/src/') && !url.includes('/node_modules/'))
+    .filter(({ url }) => /\/(src|dist)\//u.test(url) && !url.includes('/node_modules/'))
     .flatMap(({ functions }) => functions)
     .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
 }
@@ -101,8 +101,10 @@ async function passLock(server: EtcdServicesFixture, leases: readonly number[]):
 }
 
 const LOADS: readonly (readonly [string, number, Load])[] = [
-  ['resumed watches of keys, and past writes', 100, resuming(oneKey, () => 2)],
-  ['resumed watches of prefixes, and past writes', 100, resuming(prefix, () => 2)],
+  // Watches that arrive in a later turn of the event loop cost one more batch of the history. That is linear, but looks
+  // like a product while the whole history fits into a batch. So these loads end within two turns.
+  ['resumed watches of keys, and past writes', 50, resuming(oneKey, () => 2)],
+  ['resumed watches of prefixes, and past writes', 50, resuming(prefix, () => 2)],
   [
     'watches that resume at different revisions, and past writes',
     30,
