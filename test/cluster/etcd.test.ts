@@ -45,7 +45,7 @@ test('a node serves etcd clients, also after a kill and damage to files that oth
   });
 });
 
-test('a node that cannot serve etcd clients says what is missing', async () => {
+test('a node that cannot serve etcd clients says what is missing', { tags: 'long' }, async () => {
   const copy = path.join(cluster.cwd, 'copy');
   cpSync(cluster.dataDirectory('node1'), copy, { recursive: true });
   const flags = ['--log-level', 'silent', '--listen', '127.0.0.1:0'];

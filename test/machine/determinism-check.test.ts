@@ -93,20 +93,26 @@ test('A4: a command that is not deterministic is rejected near a limit, too', as
   expect(await runChecked(apply, ['201 large'])).toEqual(['not-deterministic']);
 });
 
-test('A4: a scan and a transaction of the key-value service pass if their bytes suffice for only one run', async () => {
-  const executor = await open(memoryDatabase(), withDeterminismCheck(keyValueMachine()));
-  const names = Array.from({ length: 110 }, (_, n) => `${100 + n}`);
-  const value = 'x'.repeat(limits.valueBytesMax);
-  await runCommands(executor, ...names.map((name) => put(name, value)));
-  const compares = names.map((name) => ({ type: 'exists', key: key(name), exists: true }) as const);
-  const requests = [
-    [...names.slice(0, 9).map((name) => put(name, 'v')), scan('100', '109', 99)],
-    [{ type: 'transaction', compares, then: names.map(remove), else: [] } as const],
-  ].map((commands, n) => request({ client: BOB, first: 1n + 99n * BigInt(n), commands }));
-  const results = [];
-  for (const each of requests) {
-    const entry = { ...entryAt(executor.applied.index + 1, [each]), isMetered: true };
-    results.push(resultsOf((await executor.apply(entry))[0]).at(-1));
-  }
-  expect(results).toMatchObject([{ items: { length: 9 }, next: null }, { succeeded: true }]);
-});
+test(
+  'A4: a scan and a transaction of the key-value service pass if their bytes suffice for only one run',
+  { tags: 'long' },
+  async () => {
+    const executor = await open(memoryDatabase(), withDeterminismCheck(keyValueMachine()));
+    const names = Array.from({ length: 110 }, (_, n) => `${100 + n}`);
+    const value = 'x'.repeat(limits.valueBytesMax);
+    await runCommands(executor, ...names.map((name) => put(name, value)));
+    const compares = names.map(
+      (name) => ({ type: 'exists', key: key(name), exists: true }) as const,
+    );
+    const requests = [
+      [...names.slice(0, 9).map((name) => put(name, 'v')), scan('100', '109', 99)],
+      [{ type: 'transaction', compares, then: names.map(remove), else: [] } as const],
+    ].map((commands, n) => request({ client: BOB, first: 1n + 99n * BigInt(n), commands }));
+    const results = [];
+    for (const each of requests) {
+      const entry = { ...entryAt(executor.applied.index + 1, [each]), isMetered: true };
+      results.push(resultsOf((await executor.apply(entry))[0]).at(-1));
+    }
+    expect(results).toMatchObject([{ items: { length: 9 }, next: null }, { succeeded: true }]);
+  },
+);

@@ -26,7 +26,7 @@ import {
   type TestWebSocket,
   type NetworkTestNode,
 } from './harness.ts';
-import { SteppedClock, LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
+import { CONFIGURATION, SteppedClock, LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
 let stage: NetworkFixture;
 let certificates: TestCertificates;
@@ -100,8 +100,11 @@ describe('L1: peers over TLS', () => {
     const current = { ...shown.credentials.current, pem, context: secureContext(pem) };
     const credentials = { current, onChange: () => undefined, check: () => Promise.resolve() };
     const alpha = await node('alpha', good);
-    const beta = await node('beta', { ...shown, credentials } as unknown as NodeTlsSettings);
+    const clock = new SteppedClock();
+    const tls = { ...shown, credentials } as unknown as NodeTlsSettings;
+    const beta = await stage.node('beta', LOOPBACK, clock, undefined, tls);
     // Alpha dials, and beta does so, too, when it has waited.
+    clock.jump(CONFIGURATION.parameters.electionTimeoutMs + 1);
     await until(() => logged(alpha, 'dial-failed').some((line) => line.includes(why)));
     await until(() => logged(alpha, 'handshake-rejected').some((line) => line.includes(why)));
     await until(() => logged(beta, 'dial-failed').some((line) => line.includes(why)));

@@ -19,7 +19,7 @@ function begin() {
   return { cluster, client, durationOf };
 }
 
-test('A7: deletes that follow large ones are repeated in batches', async () => {
+test('A7: deletes that follow large ones are repeated in batches', { tags: 'long' }, async () => {
   const { client, durationOf } = begin();
   const keys = Array.from({ length: 2_020 }, (_, n) => `key/${n}`);
   for (const key of keys.slice(0, 20))

@@ -110,10 +110,13 @@ async function exercise(database: StateDatabase, level: RawLevelDb, seed: number
 }
 
 describe('D7: under the accesses of a node', () => {
-  test.each([1, 2])('the guarded database behaves like a map, with seed %i', async (seed) => {
+  async function exerciseGuarded(seed: number): Promise<void> {
     const level = await openLevel();
     await exercise(new SafeLevelDb(level, TABLE_BYTES), level, seed);
-  });
+  }
+
+  test('the guarded database behaves like a map', () => exerciseGuarded(1));
+  test('it does so with another seed', { tags: 'long' }, () => exerciseGuarded(2));
 
   // If this fails after an update, check whether classic-level has both fixes: 20fb601 and 13e3c4e of google/leveldb.
   test('LevelDB without the guard splits a key across tables', async () => {

@@ -33,12 +33,13 @@ async function expectToServeThroughPeak(...[, setting, call, inFlight, perSecond
 }
 
 describe('C14: at twice the capacity, most of the capacity serves calls that succeed', () => {
-  test.each<Load>([
-    ['gets over a narrow link', NARROW, get, 4, 22],
-    ['puts over a narrow link', { ...NARROW, bytesPerMs: 500 }, put(10_000), 16, 45],
-  ])('%s', expectToServeThroughPeak);
+  test.each<Load>([['gets over a narrow link', NARROW, get, 4, 22]])(
+    '%s',
+    expectToServeThroughPeak,
+  );
 
   test.each<Load>([
+    ['puts over a narrow link', { ...NARROW, bytesPerMs: 500 }, put(10_000), 16, 45],
     ['large puts', { ...NARROW, valueBytes: 300_000 }, put(300_000), 1, 3],
     ['large gets', { ...NARROW, valueBytes: 100_000 }, get, 1, 2],
     ['scans', NARROW, scan, 2, 4],
@@ -97,7 +98,7 @@ describe('C14: a burst succeeds', { tags: 'long' }, () => {
   });
 });
 
-test('C14: calls that wait through an election succeed', async () => {
+test('C14: calls that wait through an election succeed', { tags: 'long' }, async () => {
   const cluster = await LoadedCluster.start({ valueBytes: 1_000, bytesPerMs: 2_000 });
   const { timed } = cluster;
   await cluster.offer(put(1_000), 200, 500);
