@@ -3,11 +3,11 @@ import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { createJsonLog } from '../../src/platform/log.ts';
+import { until } from '../support/wait.ts';
 
 const { O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 let directory: string;
@@ -28,19 +28,19 @@ interface Line {
 async function linesUntil(code: string, fd: number): Promise<readonly Line[]> {
   const bytes = Buffer.alloc(65_536);
   let text = '';
-  for (;;) {
+  const hasArrived = (): boolean => {
     try {
       text += bytes.toString('utf8', 0, readSync(fd, bytes));
     } catch {
       // The pipe is still empty.
     }
-    if (text.endsWith('\n') && text.includes(`"code":"${code}"`))
-      return text
-        .trimEnd()
-        .split('\n')
-        .map((line) => JSON.parse(line) as Line);
-    await sleep(5);
-  }
+    return text.endsWith('\n') && text.includes(`"code":"${code}"`);
+  };
+  await until(hasArrived, { what: `a line with the code ${code}` });
+  return text
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Line);
 }
 
 test('a reader that stalls loses lines and gets their count, but never blocks the node', async () => {
