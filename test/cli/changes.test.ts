@@ -181,7 +181,7 @@ describe('member', () => {
     expect(silent.err).toContain('n5: it does not answer (connection refused)\n');
     expect(silent.err).toMatch(/change cancel --cluster \S+ reverts it\n$/u);
     stage.cluster.join();
-    stage.cluster.steps = true;
+    stage.cluster.step();
     const done = await stage.run('change', 'show', '--wait', '1m', '--json');
     const changes = ['n1, n2, n3, n4 and n5 vote; f is 1'];
     const [first = ''] = done.out.split('\n');
