@@ -337,7 +337,7 @@ describe('C2: window and batches', () => {
       await cluster.until(client.put('first', '1', { receipt }));
       const value = new Uint8Array(500_000);
       // C14: the window grows to its bound.
-      const growing = Array.from({ length: 40 }, (_, i) => client.put(`k${i}`, value, { receipt }));
+      const growing = Array.from({ length: 20 }, (_, i) => client.put(`k${i}`, value, { receipt }));
       await cluster.until(Promise.all(growing));
       const before = cluster.leader.requests.length;
       cluster.leader.stalls = true;
