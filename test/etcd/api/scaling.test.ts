@@ -101,10 +101,8 @@ async function passLock(server: EtcdServicesFixture, leases: readonly number[]):
 }
 
 const LOADS: readonly (readonly [string, number, Load])[] = [
-  // Watches that arrive in a later turn of the event loop cost one more batch of the history. That is linear, but looks
-  // like a product while the whole history fits into a batch. So these loads end within two turns.
-  ['resumed watches of keys, and past writes', 50, resuming(oneKey, () => 2)],
-  ['resumed watches of prefixes, and past writes', 50, resuming(prefix, () => 2)],
+  ['resumed watches of keys, and past writes', 200, resuming(oneKey, () => 2)],
+  ['resumed watches of prefixes, and past writes', 100, resuming(prefix, () => 2)],
   [
     'watches that resume at different revisions, and past writes',
     30,

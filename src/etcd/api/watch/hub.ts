@@ -24,6 +24,8 @@ import type { EtcdWatch } from './watch.ts';
 const PROGRESS_MS = 5_000;
 const RETRY_MS = 100;
 const SEALING_KEY_RETRY_MS = 1_000;
+/** W22: while so many lagging watches arrive in each turn, the hub lets them gather, but only for so many turns. */
+const BURST = { watchesMin: 64, turnsMax: 256 } as const;
 export const NO_WATCH_ID = -1n;
 
 export interface WatchHubDeps {
@@ -59,6 +61,8 @@ export class WatchHub {
   readonly #stop: () => void;
   #stopProgressTimer: (() => void) | null = null;
   #isDue = false;
+  #newLagging = 0;
+  #burstTurns = 0;
   /** W13: the node replaced its state by one from its peers, so earlier events may have been wrong. */
   #isReplaced = false;
   #isClosed = false;
@@ -99,6 +103,7 @@ export class WatchHub {
       this.#stopProgressTimer ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
     }
     this.#place(watch);
+    if (watch.group !== this.#synced) this.#newLagging++;
   }
 
   /** Puts a watch that has no group into the one for its revision. */
@@ -165,7 +170,8 @@ export class WatchHub {
       try {
         if (this.#isReplaced) await this.#cancelAll();
         if (this.#watches.size > 0) await this.#follow();
-        await this.#catchUp();
+        if (this.#awaitsBurst()) this.#isDue = true;
+        else await this.#catchUp();
       } catch (error) {
         this.#deps.log('debug', 'etcd-watches-failed', etcdErrorMessage(error));
         await sleepOnClock(this.#deps.time, RETRY_MS);
@@ -179,6 +185,14 @@ export class WatchHub {
           this.#wake = resolve;
         });
     }
+  }
+
+  /** Whether a burst of watches is still arriving. Serving each part of it would read the same history for each. */
+  #awaitsBurst(): boolean {
+    const waits = this.#newLagging >= BURST.watchesMin && this.#burstTurns < BURST.turnsMax;
+    this.#burstTurns = waits ? this.#burstTurns + 1 : 0;
+    this.#newLagging = 0;
+    return waits;
   }
 
   async #follow(): Promise<void> {
