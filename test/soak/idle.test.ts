@@ -23,9 +23,11 @@ test.for(['tangaroa', 'raft'])(
     cluster.startNode('node1', `--etcd=${etcd}`, `--admin=${admin}`);
     cluster.startNode('node2');
     const files = [`--cluster=${cluster.files.directory}`, '--key=writer'];
-    cluster.spawn('gateway', ['gateway', ...files, `--etcd=${gateway}`]);
+    // Plain Raft has no gateways.
+    const hasGateway = protocol === 'tangaroa';
+    if (hasGateway) cluster.spawn('gateway', ['gateway', ...files, `--etcd=${gateway}`]);
     const serves = async (): Promise<void> => {
-      for (const port of [etcd, gateway]) {
+      for (const port of hasGateway ? [etcd, gateway] : [etcd]) {
         const put = { method: 'POST', body: '{"key":"a2V5"}' };
         const answer = await fetch(`http://127.0.0.1:${port}/v3/kv/put`, put);
         expect(await answer.text()).toContain('revision');
@@ -33,8 +35,10 @@ test.for(['tangaroa', 'raft'])(
     };
     const poll = { timeout: PATIENT.timeoutMs, interval: 200 };
     await vi.waitFor(serves, poll);
+    // A node ticks, checks its links, watches its disk and takes samples.
+    expect((await cluster.advance(10_000)).get('node1')).toBeGreaterThanOrEqual(4);
     for (const { name, stepMs, count } of SPANS) {
-      const run = (): Promise<void> => cluster.advance(stepMs);
+      const run = (): Promise<unknown> => cluster.advance(stepMs);
       expect(await cluster.findGrowth({ run, count, callers: 1 }), name).toEqual([]);
     }
     await vi.waitFor(serves, poll);

@@ -3,6 +3,7 @@
  * their clocks.
  */
 import process from 'node:process';
+import nodeTimers from 'node:timers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BroadcastChannel, isMainThread, threadId } from 'node:worker_threads';
 import { measureRetained, SMALL_CACHES } from './retained.mjs';
@@ -16,7 +17,7 @@ const { limits = {} } = await load('base/limits');
 Object.assign(ENTRY_CACHE_LIMITS, { entriesMax: 8 });
 Object.assign(limits, SMALL_CACHES);
 
-/** Replaces the clocks and timers by ones that can jump ahead. Returns the function that makes them jump. */
+/** Replaces the clocks and timers by ones that can jump ahead. Returns the function that makes them jump, and counts the due timers. */
 function simulateTime() {
   let aheadMs = 0;
   const [monotonicMs, wallMs] = [performance.now.bind(performance), Date.now];
@@ -47,19 +48,22 @@ function simulateTime() {
       timers.set(timer, { dueMs: performance.now() + ms, fire });
       return timer;
     };
-  Object.assign(globalThis, {
+  const simulated = {
     setTimeout: start(false),
     setInterval: start(true),
     clearTimeout: clear,
     clearInterval: clear,
-  });
+  };
+  // The product takes its timers from the module when it is loaded.
+  for (const owner of [globalThis, nodeTimers]) Object.assign(owner, simulated);
   return async (/** @type {number} */ ms) => {
     aheadMs += ms;
-    for (const [timer, { dueMs, fire }] of [...timers])
-      if (dueMs <= performance.now() && timers.has(timer)) fire();
+    const due = [...timers].filter(([, { dueMs }]) => dueMs <= performance.now());
+    for (const [timer, { fire }] of due) if (timers.has(timer)) fire();
     // Lets the thread send what the timers have produced.
     await nextTurn();
     await nextTurn();
+    return due.length;
   };
 }
 

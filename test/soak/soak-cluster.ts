@@ -101,9 +101,9 @@ export class SoakCluster implements AsyncDisposable {
     return (await Promise.all(asked)).flat();
   }
 
-  /** Advances the clocks of all processes, and runs each timer that is due once. */
-  async advance(ms: number): Promise<void> {
-    await this.#ask({ type: 'advance', ms });
+  /** Advances the clocks of all processes, and runs each timer that is due once. Returns their number for each thread. */
+  async advance(ms: number): Promise<ReadonlyMap<string, number>> {
+    return new Map(await this.#ask<number>({ type: 'advance', ms }));
   }
 
   /** The clients run in this process. */
