@@ -43,6 +43,12 @@ const FRESH_SHARE = 0.1;
 /** The bounds of the time for which a batch counts after its last caller has left. */
 const ABANDONED = { targetsMin: 3, maxMs: 4_000 } as const;
 
+/**
+ * The most waiting calls once one has expired. Keeping tens of thousands for seconds, only to fail them, takes all of a
+ * process's time. Refusing them at once takes little.
+ */
+const OVERLOADED_CALLS_MAX = 4_096;
+
 export interface WaitingCall {
   readonly type: CommandType;
   readonly bytes: Uint8Array;
@@ -79,6 +85,8 @@ export class AdmissionWindow {
   #answeredBytes = 0;
   #answeredMs = -Infinity;
   #shrunkMs = -Infinity;
+  /** The timeout of the last call that has expired unsent, and when the overload last showed. */
+  #overload = { timeoutMs: 0, atMs: -Infinity };
   /** The latency without this client's queue; null before the first answer. */
   #baseMs: number | null = null;
   /** Like the base latency, but it does not rise with the queues of clients that fill a shared link. */
@@ -132,6 +140,23 @@ export class AdmissionWindow {
   /** Whether answers have arrived while a caller waited. If not, the cluster has stalled, whatever the load. */
   hasAnsweredDuring({ deadlineMs, timeoutMs }: WaitingCall['caller']): boolean {
     return this.#answeredMs > deadlineMs - timeoutMs;
+  }
+
+  /** Called when a call has waited for its whole timeout. Returns whether the load is the cause. */
+  onExpiry(caller: WaitingCall['caller']): boolean {
+    if (!this.hasAnsweredDuring(caller)) return false;
+    this.#overload = { timeoutMs: caller.timeoutMs, atMs: this.#clock.monotonicMs() };
+    return true;
+  }
+
+  /** Whether a new call must fail at once. The overload is over when no call has failed for one timeout. */
+  refuses(waitingCalls: number, timeoutMs: number): boolean {
+    const overload = this.#overload;
+    if (waitingCalls < OVERLOADED_CALLS_MAX || timeoutMs > overload.timeoutMs) return false;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs > overload.atMs + overload.timeoutMs) return false;
+    overload.atMs = nowMs;
+    return true;
   }
 
   /** Yields the calls of the next batch. */

@@ -174,7 +174,7 @@ export function noReceiptError(reason: string, detail: MissingReceiptDetail): Ta
 }
 
 export function queueFullError(waiting: number): TangaroaError {
-  const message = `${waiting} operations are already pending in this client: await some before starting more`;
+  const message = `${waiting} operations are already pending in this client, whose calls came faster than they were answered: await some before starting more`;
   return asOverloadError(clientError('overloaded', message, { retryable: true }));
 }
 

@@ -94,6 +94,19 @@ describe('C14: the window', () => {
     expect(callsAfter((calls) => 100 * calls)).toBe(24);
   });
 
+  test('keeps the queue short after a call has expired in it, until the overload is over', () => {
+    const { time, window, call, roundTrip } = windowAt();
+    const { caller } = call(10);
+    expect([window.onExpiry(caller), window.refuses(60_000, 3_000)]).toEqual([false, false]);
+    roundTrip(3_000);
+    expect(window.onExpiry(caller)).toBe(true);
+    expect([window.refuses(4_095, 3_000), window.refuses(4_096, 30_000)]).toEqual([false, false]);
+    for (const pauseMs of [0, 3_000, 3_000, 3_001]) {
+      time.nowMs += pauseMs;
+      expect(window.refuses(4_096, 3_000)).toBe(pauseMs <= 3_000);
+    }
+  });
+
   test('is large again two round trips after a stall', () => {
     const { roundTrip } = windowAt();
     roundTrip(10);

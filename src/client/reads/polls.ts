@@ -134,7 +134,10 @@ export class QuorumPoller {
   ): Promise<T | null> {
     if (!this.#canAsk(since)) return Promise.resolve(null);
     return new Promise<unknown>((resolve, reject) => {
-      this.#waiting.checkCapacity(bytes.length);
+      this.#waiting.checkCapacity(
+        bytes.length,
+        options?.timeoutMs ?? this.#deps.deadlines.defaultMs,
+      );
       const leave = (why: CancelReason): TangaroaError => this.#leave(poll, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
       // The fields are listed one by one, because an object spread here would take half of a read's time.
@@ -161,7 +164,7 @@ export class QuorumPoller {
   #leave(poll: PendingQuorumPoll, why: CancelReason): TangaroaError {
     const wasWaiting = this.#waiting.delete(poll);
     if (!wasWaiting) for (const pollRound of this.#rounds) this.#withdraw(poll, pollRound);
-    const wasQueued = wasWaiting && this.#window.hasAnsweredDuring(poll.caller);
+    const wasQueued = wasWaiting && why.type === 'timeout' && this.#window.onExpiry(poll.caller);
     return this.#deps.links.explainNoAnswer(why, { wasQueued });
   }
 

@@ -157,7 +157,10 @@ export class RequestPipeline {
       const wantsReceipt = options?.receipt === true;
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
         throw notSentError('no-receipt', 'the cluster runs plain Raft, whose nodes sign nothing');
-      this.#waiting.checkCapacity(bytes.length);
+      this.#waiting.checkCapacity(
+        bytes.length,
+        options?.timeoutMs ?? this.#deps.deadlines.defaultMs,
+      );
       const resolve = (reply: DecodedReply): void =>
         answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
       const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
@@ -313,7 +316,8 @@ export class RequestPipeline {
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
       disagreeing: request === null ? [] : this.#disagreeing(request),
       superseded: command.superseded ?? 0,
-      wasQueued: request === null && this.#window.hasAnsweredDuring(command.caller),
+      wasQueued:
+        request === null && why.type === 'timeout' && this.#window.onExpiry(command.caller),
     });
     if (request === null) return error;
     request.commands[request.commands.indexOf(command)] = null;

@@ -123,15 +123,16 @@ export class CommandQueue<
       : Math.min(2 * this.#busyPerRequestMax, limits.commandsPerRequestMax);
   }
 
-  /** @throws TangaroaError if the queue has no capacity for a command of this size */
-  checkCapacity(bytes: number): void {
+  /** @throws TangaroaError if the queue has no capacity for a command of this size and timeout */
+  checkCapacity(bytes: number, timeoutMs: number): void {
     if (bytes > this.#bytesMax)
       throw notSentError(
         'value-too-large',
         `a command has ${bytes} bytes, but the queue of this client holds at most ${this.#bytesMax} (queueBytesMax)`,
       );
     const { size } = this;
-    if (size < this.#commandsMax && this.#bytes + bytes <= this.#bytesMax) return;
+    const fits = size < this.#commandsMax && this.#bytes + bytes <= this.#bytesMax;
+    if (fits && !this.#window.refuses(size, timeoutMs)) return;
     if (this.#full?.size !== size) this.#full = { size, error: queueFullError(size) };
     throw this.#full.error;
   }
