@@ -55,6 +55,11 @@ export interface WaitingCall {
   readonly caller: Pick<WaitingCaller<never>, 'timeoutMs' | 'deadlineMs'>;
 }
 
+interface Backlog {
+  readonly calls: number;
+  readonly bytes: number;
+}
+
 /** Calls that were sent together. They occupy the window until they are answered, cancelled or presumed lost. */
 export interface OutstandingBatch {
   readonly sentBytes: number;
@@ -159,14 +164,20 @@ export class AdmissionWindow {
     return true;
   }
 
-  /** Yields the calls of the next batch. */
-  *admit<C extends WaitingCall>(waiting: Iterable<C>): Generator<C, void, undefined> {
+  /** Yields the calls of the next batch. If the whole `backlog` fits into the window, it stays one batch. */
+  *admit<C extends WaitingCall>(
+    waiting: Iterable<C>,
+    backlog: Backlog = { calls: 0, bytes: Infinity },
+  ): Generator<C, void, undefined> {
     if (!this.hasRoom) return;
+    const roomBytes = this.#windowBytes - this.#outstandingBytes;
     let bytes = 0;
     for (const call of this.#inTime(waiting)) {
       yield call;
-      bytes += call.bytes.length + Math.max(resultBytesMin(call), this.#resultBytes);
-      if (bytes >= this.#batchBytes) return;
+      const resultBytes = Math.max(resultBytesMin(call), this.#resultBytes);
+      bytes += call.bytes.length + resultBytes;
+      const fits = backlog.bytes + backlog.calls * resultBytes <= roomBytes;
+      if (bytes >= (fits ? this.#windowBytes : this.#batchBytes)) return;
     }
   }
 

@@ -68,6 +68,8 @@ export class CommandQueue<
   readonly #busy = new Set<C>();
   #busyPerRequestMax: number = limits.commandsPerRequestMax;
   #bytes = 0;
+  /** C14: whether the window has split the last request. Its second half must follow, or the window would not grow. */
+  #hasRemainder = false;
   /** The error that the calls of an overload share. */
   #full: { readonly size: number; readonly error: TangaroaError } | null = null;
 
@@ -81,8 +83,10 @@ export class CommandQueue<
     return this.#commands.size + this.#alone.size + this.#busy.size;
   }
 
+  /** Whether the next request need not wait for more commands. */
   get fillsRequest(): boolean {
     return (
+      this.#hasRemainder ||
       this.size >= limits.commandsPerRequestMax ||
       this.#bytes >= BUNDLE_BYTES_MAX ||
       this.#window.fillsBatch(this.size, this.#bytes)
@@ -159,9 +163,12 @@ export class CommandQueue<
     const { next } = this;
     if (next === undefined) return [];
     const source = this.#sourceOf(next);
-    const admitted = this.#window.admit(source.commands);
+    const admitted = this.#window.admit(source.commands, { calls: this.size, bytes: this.#bytes });
     const bundle = this.#bundle(admitted, Math.min(countMax, source.countMax), readsMax);
+    const bytesBefore = this.#bytes;
     for (const command of bundle) this.delete(command);
+    this.#hasRemainder =
+      this.size > 0 && this.#window.fillsBatch(bundle.length, bytesBefore - this.#bytes);
     // The set is copied, because V8's sets keep removed items until the next full garbage collection, which cost a
     // quarter of a write's time.
     if (this.#commands.size < 1_024) this.#commands = new Set(this.#commands);

@@ -29,7 +29,7 @@ describe('C8: a poll', () => {
     const asked = cluster.nodes.map(({ reads }) => reads.length);
     const poll = { query: QUERY, since: null, judge: alike };
     const answers = await cluster.until(
-      Promise.all(Array.from({ length: 30 }, () => client.polls.ask(poll))),
+      Promise.all(Array.from({ length: 50 }, () => client.polls.ask(poll))),
     );
     expect(new Set(answers)).toEqual(new Set([String(cluster.machine.index)]));
     expect(cluster.machine.bundles.length).toBe(ordered);

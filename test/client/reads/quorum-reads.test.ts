@@ -54,7 +54,7 @@ describe('C5: a quorum read', () => {
     const { cluster, client } = await clusterWithSession();
     const before = ordered(cluster);
     const answers = await cluster.until(
-      Promise.all(Array.from({ length: 30 }, () => client.get('a'))),
+      Promise.all(Array.from({ length: 50 }, () => client.get('a'))),
     );
     for (const answer of answers) {
       expect(text(answer.value)).toBe('1');

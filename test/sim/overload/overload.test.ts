@@ -120,3 +120,11 @@ test(
     expect(perSecond).toBeGreaterThan((0.9 * 64) / 0.3);
   },
 );
+
+test('C14: puts that fit into the window take one round trip over a long distance', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 200 });
+  cluster.timed.delay = () => 100;
+  await cluster.closedLoop(put(200), 1, 1_000);
+  const { perSecond } = await cluster.closedLoop(put(200), 256, 1_200);
+  expect(perSecond).toBeGreaterThan((0.9 * 256) / 0.4);
+});
