@@ -13,7 +13,7 @@ import type { MeasurementWindow } from './window.ts';
 
 /** About as long as a web server waits for its store. */
 export const OPEN_LOOP_TIMEOUT_MS = 3_000;
-/** The most operations in memory. Further ones are sent later, but their latency counts from when they were due. */
+/** The most operations in memory. Further ones fail unsent, because sent later they would all miss their timeout. */
 const OUTSTANDING_MAX = 65_536;
 /** How often the generator wakes up. The report includes its own lateness. */
 const WAKE_MS = 1;
@@ -52,6 +52,7 @@ export async function runOpenLoop(
   const latenessMs: number[] = [];
   let issued = 0;
   let inTime = 0;
+  let hasSentAll = true;
 
   const answered = (dueMs: number) => {
     if (performance.now() - dueMs > timeoutMs)
@@ -79,18 +80,20 @@ export async function runOpenLoop(
       .finally(() => settle(dueMs));
   };
 
-  /** Returns whether all operations that are due have been sent. */
   const issueDue = () => {
     const due = countOperationsDue(perSecond, Math.min(performance.now(), window.toMs) - startMs);
     while (issued < due && outstanding.size < OUTSTANDING_MAX) issue();
-    return issued >= due;
+    if (issued >= due) return;
+    window.failed(`not sent, because ${OUTSTANDING_MAX} operations were outstanding`, due - issued);
+    issued = due;
+    hasSentAll = false;
   };
 
   while (!window.isOver) {
     issueDue();
     await sleep(WAKE_MS);
   }
-  const hasSentAll = issueDue();
+  issueDue();
   await drain(outstanding);
   if (!hasSentAll || outstanding.size > 0) window.discardLatencies();
 

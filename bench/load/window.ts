@@ -128,8 +128,8 @@ export class MeasurementWindow {
     this.#latencies = [];
   }
 
-  failed(error: unknown): void {
-    this.#failed++;
+  failed(error: unknown, count = 1): void {
+    this.#failed += count;
     this.#failure ??= error instanceof Error ? error.message : String(error);
   }
 

@@ -55,7 +55,9 @@ test('an open loop that never sends some operations gives no latency', async () 
   const source = makeOperationSource(closedLoopWorkload('put', 1, 8));
   const load = { perSecond: 1e9, clients: [clientOf(() => Promise.resolve())], source };
   await Promise.all([openFor(20, window), runOpenLoop(load, window)]);
-  expect(mergeWindows([window.result()]).latency).toBeNull();
+  const { latency, failed } = mergeWindows([window.result()]);
+  expect(latency).toBeNull();
+  expect(failed).toBeGreaterThan(1_000_000);
 });
 
 test('an open loop shows the collapse of a system that answers everything, but too late', async () => {
