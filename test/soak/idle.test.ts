@@ -14,7 +14,7 @@ const SPANS = [
 ];
 
 test.for(['tangaroa', 'raft'])(
-  'idle nodes of %s with their etcd API and admin port, and a gateway',
+  'idle nodes of %s with their etcd API, admin port and any gateway',
   { timeout: 1_800_000 },
   async (protocol) => {
     const flags = [`--protocol=${protocol}`, '--service=etcd'];

@@ -77,8 +77,8 @@ export class CommandProposer {
 
   /**
    * Executes a command through the log. Later reads wait until this node has applied it, so that clients read their own
-   * writes (W10). The server's own work passes no `caller`. Like renewals, it waits behind no write, so whoever
-   * orders it must bound it (W23). @throws EtcdError or TangaroaError
+   * writes (W10). The server's own work passes no `caller`. Like renewals, it waits behind no write, so the code
+   * that orders it must bound it (W23). @throws EtcdError or TangaroaError
    */
   execute(command: UnsplitEtcdCommand, caller?: WaitingEtcdCaller): Promise<EtcdCommandResult> {
     const comparesSealed =
