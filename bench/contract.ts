@@ -69,6 +69,8 @@ export interface BenchRunContext {
   directory: string;
   /** Whether to leave out the next measurement, because the time limit (`--minutes`) has passed, or after Ctrl-C. */
   isLate: () => boolean;
+  /** The time until that limit. */
+  msLeft: () => number;
   /** Adds a warning to the report. */
   note: (text: string) => void;
   /** Prints a line of progress. */

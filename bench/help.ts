@@ -2,7 +2,7 @@
 import type { BenchFlag } from './arguments.ts';
 import { SYSTEM_NAMES } from './cluster/subjects.ts';
 import { KEY_DISTRIBUTIONS } from './contract.ts';
-import { CLUSTER_WARM_UP_FACTOR, ROW_WARM_UP_FACTOR } from './load/warm-up.ts';
+import { WARM_UP_LIMIT_FACTOR } from './load/warm-up.ts';
 import { REPORTS, reportsAccepting } from './reports/index.ts';
 import { TERMINAL_WIDTH, wrapText } from '../scripts/lib/text/table.ts';
 
@@ -56,11 +56,11 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       ],
       'warm-up': [
         'N',
-        `each row warms up until its cost has settled, for N to ${ROW_WARM_UP_FACTOR} N seconds (default 1). A new cluster first does so for up to ${CLUSTER_WARM_UP_FACTOR} N`,
+        `each new cluster, and then each row, warms up until the cost of an operation has settled, for N to ${WARM_UP_LIMIT_FACTOR} N seconds (default 1)`,
       ],
       minutes: [
         'N',
-        'begins no further measurement after N minutes (default 60; for --quick without a report 1.9)',
+        'begins no further measurement after N minutes (default 60; for publish 180; for --quick without a report 1.9)',
       ],
       directory: ['DIR', 'a directory on the disk to measure (default: the temporary directory)'],
     },

@@ -5,13 +5,13 @@ import '../cluster/preload.ts';
 import { serveParent } from '../../scripts/lib/processes/worker.ts';
 import type { LoadDriver } from '../contract.ts';
 import { killLeader, measureCatchUpUnderLoad, waitForCatchUp } from './kill.ts';
-import { measureWorkload, prepareCluster, warmUpRow } from './run.ts';
+import { measureWorkload, warmUp, writeKeys } from './run.ts';
 import { throttleLeader } from './throttle.ts';
 
 /** The tasks that the parent may request once the load generator is connected. */
 const TASKS = {
-  prepareCluster,
-  warmUpRow,
+  writeKeys,
+  warmUp,
   measureWorkload,
   killLeader,
   throttleLeader,

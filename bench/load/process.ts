@@ -5,10 +5,18 @@ import type { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.t
 import { WorkerProcess } from '../../scripts/lib/processes/worker.ts';
 import type { RunningCluster, Workload } from '../contract.ts';
 import { compiledModuleUrl } from '../paths.ts';
+import { closedLoopWorkload } from '../workloads.ts';
 import type { LoadRequest, LoadTasks } from './main.ts';
 import type { WindowMeasurement } from './measurement.ts';
-import type { ClusterPreparation } from './run.ts';
-import { clusterWarmUp, rowWarmUp } from './warm-up.ts';
+import { warmUpRule } from './warm-up.ts';
+
+export interface ClusterPreparation {
+  valueBytes: number;
+  /** The number of keys to write first. */
+  keys: number;
+  /** `--warm-up`. With 0 there is no warm-up. */
+  warmUpSeconds: number;
+}
 
 const PROGRAM = compiledModuleUrl('load/main');
 /** How long a new cluster may take until it has acknowledged a first write of each of hundreds of clients. */
@@ -26,6 +34,8 @@ export class LoadGenerator extends WorkerProcess<LoadRequest> {
   isClusterWarm = true;
   isPaused = false;
   readonly #cluster: RunningCluster;
+  /** The size of the single puts with which the cluster has warmed up. */
+  #warmUpValueBytes: number | null = null;
 
   constructor(cluster: RunningCluster, children: ProcessSupervisor, logFile: string) {
     super(children, 'load', PROGRAM, logFile);
@@ -56,18 +66,31 @@ export class LoadGenerator extends WorkerProcess<LoadRequest> {
     return value as Awaited<ReturnType<LoadTasks[Type]>>;
   }
 
-  async prepare(preparation: ClusterPreparation): Promise<void> {
-    const { keys, valueBytes, warmUpSeconds } = preparation;
-    const expectedMs =
-      keys * (KEY_MS + valueBytes / BYTES_PER_MS) + clusterWarmUp(warmUpSeconds).limitMs;
-    const task = { ...preparation, processes: this.#cluster.processes() };
-    this.isClusterWarm = await this.do('prepareCluster', task, expectedMs);
+  /** Writes every key, and warms the nodes up. Single puts do that soonest, because most code runs once for each entry. */
+  async prepare({ keys, valueBytes, warmUpSeconds }: ClusterPreparation): Promise<void> {
+    if (keys > 0)
+      await this.do('writeKeys', { keys, valueBytes }, keys * (KEY_MS + valueBytes / BYTES_PER_MS));
+    if (warmUpSeconds === 0) return;
+    const puts = { ...closedLoopWorkload('put', 1, valueBytes), ...(keys > 0 && { keys }) };
+    this.isClusterWarm = await this.warmUp(puts, warmUpSeconds);
+    this.#warmUpValueBytes = valueBytes;
   }
 
   /** Returns whether the cost of an operation has settled, in this warm-up and in that of the cluster. */
-  async warmUp(workload: Workload, seconds: number): Promise<boolean> {
-    const task = { workload, seconds, processes: this.#cluster.processes() };
-    return (await this.do('warmUpRow', task, rowWarmUp(seconds).limitMs)) && this.isClusterWarm;
+  async warmUp(workload: Workload, seconds: number, msLeft = Infinity): Promise<boolean> {
+    if (this.#hasWarmedUpWith(workload)) {
+      // The nodes finish the work that the previous row has left, such as a snapshot.
+      await this.measure(workload, seconds);
+      return this.isClusterWarm;
+    }
+    const { limitMs } = warmUpRule(seconds, msLeft);
+    const task = { workload, seconds, msLeft: limitMs, processes: this.#cluster.processes() };
+    return (await this.do('warmUp', task, limitMs)) && this.isClusterWarm;
+  }
+
+  #hasWarmedUpWith({ operation, loop, valueBytes }: Workload): boolean {
+    const isSingle = loop.type === 'closed' && loop.inFlight === 1;
+    return operation === 'put' && isSingle && valueBytes === this.#warmUpValueBytes;
   }
 
   /** Measures one window. `idle` are the processes of other subjects that keep running. */

@@ -1,7 +1,6 @@
 /** Prepares a cluster, warms it up and measures a window, inside the load generator. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterProcess, LoadDriver, Workload } from '../contract.ts';
-import { closedLoopWorkload } from '../workloads.ts';
 import { runClosedLoop } from './closed.ts';
 import { readDataFile } from './data-file.ts';
 import type { WindowMeasurement } from './measurement.ts';
@@ -12,21 +11,13 @@ import {
   writeRecords,
   type OperationSource,
 } from './sources.ts';
-import { clusterWarmUp, rowWarmUp, waitUntilSettled, type WarmUpRule } from './warm-up.ts';
+import { waitUntilSettled, warmUpRule } from './warm-up.ts';
 import { MeasurementWindow } from './window.ts';
 
 interface RowTask {
   workload: Workload;
   seconds: number;
   processes: readonly ClusterProcess[];
-}
-
-export interface ClusterPreparation {
-  valueBytes: number;
-  /** The number of keys to write first. */
-  keys: number;
-  /** See `clusterWarmUp`. With 0 there is no warm-up. */
-  warmUpSeconds: number;
 }
 
 const PREPARE_IN_FLIGHT = 128;
@@ -40,7 +31,10 @@ const LAST_OPERATION_MS = 15;
 /** Each window of a workload continues with the keys where the previous one ended. */
 const sources = new Map<string, OperationSource>();
 
-async function writeKeys(driver: LoadDriver, valueBytes: number, keys: number): Promise<void> {
+export async function writeKeys(
+  driver: LoadDriver,
+  { valueBytes, keys }: { valueBytes: number; keys: number },
+): Promise<void> {
   const window = new MeasurementWindow();
   window.begin();
   await runClosedLoop(driver.clients, writeEveryKey(valueBytes, keys), PREPARE_IN_FLIGHT, window);
@@ -50,38 +44,17 @@ async function writeKeys(driver: LoadDriver, valueBytes: number, keys: number): 
     throw new Error(`only ${operations} of ${keys} keys were written: ${failure}`);
 }
 
-/**
- * Writes every key, and warms the nodes up. Single puts do that soonest, because most code runs once for each entry.
- * Returns false if their cost has not settled.
- */
-export async function prepareCluster(
+/** Returns false if the cost of an operation has not settled. `seconds` is `--warm-up`. */
+export async function warmUp(
   driver: LoadDriver,
-  task: ClusterPreparation & Pick<RowTask, 'processes'>,
+  { workload, seconds, processes, msLeft }: RowTask & { msLeft: number },
 ): Promise<boolean> {
-  const { valueBytes, keys, warmUpSeconds, processes } = task;
-  if (keys > 0) await writeKeys(driver, valueBytes, keys);
-  if (warmUpSeconds === 0) return true;
-  const puts = { ...closedLoopWorkload('put', 1, valueBytes), ...(keys > 0 && { keys }) };
-  return await warmUp(driver, { workload: puts, processes }, clusterWarmUp(warmUpSeconds));
-}
-
-async function warmUp(
-  driver: LoadDriver,
-  { workload, processes }: Omit<RowTask, 'seconds'>,
-  rule: WarmUpRule,
-): Promise<boolean> {
-  const window = new MeasurementWindow(processes);
-  const settling = waitUntilSettled(() => window.nextCostSample(), rule);
-  await Promise.all([settling.then(() => window.end()), runLoop(driver, workload, window)]);
-  return await settling;
-}
-
-/** Returns false if the cost of an operation has not settled. */
-export async function warmUpRow(driver: LoadDriver, task: RowTask): Promise<boolean> {
-  const { workload, seconds } = task;
   if (workload.operation === 'import') return true;
   if (workload.loop.type === 'rest') return await sleep(seconds * 1000, true);
-  return await warmUp(driver, task, rowWarmUp(seconds));
+  const window = new MeasurementWindow(processes);
+  const settling = waitUntilSettled(() => window.nextCostSample(), warmUpRule(seconds, msLeft));
+  await Promise.all([settling.then(() => window.end()), runLoop(driver, workload, window)]);
+  return await settling;
 }
 
 /**

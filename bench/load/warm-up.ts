@@ -1,6 +1,6 @@
 /**
- * Waits until the cost of an operation has settled. V8 optimizes a program while it runs, so the first puts of a node
- * cost twice as much as later ones.
+ * Waits until the cost of an operation has settled. V8 optimizes a program while it runs, so a node's first operations
+ * cost up to twice as much as later ones. The cost falls over about 10,000 operations.
  */
 
 export interface CostSample {
@@ -16,8 +16,26 @@ export interface WarmUpRule {
   limitMs: number;
 }
 
-/** The cost has settled when it no longer falls by more than this share. */
+/** The cost has settled when it falls by at most this share. */
 const FALL_MAX = 0.05;
+/** Between shorter intervals the cost falls by less than its noise. */
+const INTERVAL_OPERATIONS = 2_500;
+/** A client that batches needs only a few requests for an interval's operations, and those vary too much. */
+const INTERVAL_MS_MIN = 1_000;
+/** A slow load, such as single puts, would otherwise need many minutes on every cluster. */
+const INTERVAL_MS_MAX = 10_000;
+/** The limit of a warm-up, as a multiple of `--warm-up`. */
+export const WARM_UP_LIMIT_FACTOR = 120;
+
+/** The rule for every subject and load. It takes at least `warmUpSeconds`, because `hasSettled` needs four intervals. */
+export function warmUpRule(warmUpSeconds: number, msLeft = Infinity): WarmUpRule {
+  const leastMs = Math.max(INTERVAL_MS_MIN, (1_000 * warmUpSeconds) / 4);
+  return {
+    endsInterval: (ms, operations) =>
+      ms >= leastMs && (operations >= INTERVAL_OPERATIONS || ms >= INTERVAL_MS_MAX),
+    limitMs: Math.min(msLeft, 1_000 * WARM_UP_LIMIT_FACTOR * warmUpSeconds),
+  };
+}
 
 /** Compares the last two intervals with the two before them. `samples` has the boundaries of all intervals. */
 function hasSettled(samples: readonly CostSample[]): boolean {
@@ -44,25 +62,4 @@ export async function waitUntilSettled(
       samples.push((from = now));
   }
   return true;
-}
-
-/** The limit of a new cluster's warm-up, as a multiple of `--warm-up`. */
-export const CLUSTER_WARM_UP_FACTOR = 120;
-/** The limit of a row's warm-up, as a multiple of `--warm-up`. */
-export const ROW_WARM_UP_FACTOR = 20;
-
-/** For single puts on a new cluster. Their cost falls slowly, over about 2,500 puts, so the intervals are long. */
-export function clusterWarmUp(warmUpSeconds: number): WarmUpRule {
-  return {
-    endsInterval: (ms, operations) => operations >= 500 || ms >= 10_000,
-    limitMs: 1_000 * CLUSTER_WARM_UP_FACTOR * warmUpSeconds,
-  };
-}
-
-/** For a row's own load. It takes at least `warmUpSeconds`, because `hasSettled` needs four intervals. */
-export function rowWarmUp(warmUpSeconds: number): WarmUpRule {
-  return {
-    endsInterval: (ms) => ms >= (1_000 * warmUpSeconds) / 4,
-    limitMs: 1_000 * ROW_WARM_UP_FACTOR * warmUpSeconds,
-  };
 }

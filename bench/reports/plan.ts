@@ -44,6 +44,8 @@ export interface MeasurementPlan {
   rows: readonly BenchRow[];
   /** What else `measure` depends on, such as the number of kills. */
   settings?: object;
+  /** The report's own default of `--minutes`. */
+  minutes?: number;
   /** Warnings for the report. */
   notes: readonly string[];
   measure: (context: BenchRunContext) => Promise<ReportData>;
@@ -70,8 +72,11 @@ export const SUBJECT_FLAGS: readonly BenchFlag[] = ['subjects', 'before'];
 export const COMPARISON_FLAGS: readonly BenchFlag[] = [...ROW_FLAGS, ...SUBJECT_FLAGS];
 
 const PACE = { rounds: 5, seconds: 5, windowSeconds: 0.4, warmUpSeconds: 1 };
-/** A cluster needs longer to warm up than to be measured, so a quick run starts each one once. */
-const QUICK = { rounds: 1, seconds: 5, warmUpSeconds: 0.45 };
+/**
+ * A cluster needs longer to warm up than to be measured, so a quick run starts each one once. The warm-up's limit of 90 s
+ * leaves time for one load within two minutes.
+ */
+const QUICK = { rounds: 1, seconds: 4, warmUpSeconds: 0.75 };
 
 /** `defaults` are the report's own, which `--quick` overrides with `quick`. */
 export function selectTiming(

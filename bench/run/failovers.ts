@@ -76,7 +76,7 @@ export async function runFailovers(
         withLoadedCluster(subject, setup, context, async (cluster, load) => {
           if (!load.isClusterWarm)
             context.note(
-              `${subject.label}: puts were still getting faster when the warm-up ended; raise --warm-up`,
+              `${subject.label}: the cost of a put had not settled when the warm-up ended; raise --warm-up`,
             );
           const throttle = await throttleOnce(cluster, load, plan);
           throttled.get(subject.id)?.push(throttle);

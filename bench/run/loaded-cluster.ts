@@ -1,10 +1,8 @@
 /** A subject's cluster together with its load generator, from their start to their end. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemOf } from '../cluster/subjects.ts';
 import type { BenchRunContext, BenchSubject, RunningCluster, Workload } from '../contract.ts';
-import { LoadGenerator } from '../load/process.ts';
-import type { ClusterPreparation } from '../load/run.ts';
+import { LoadGenerator, type ClusterPreparation } from '../load/process.ts';
 import { DEFAULT_KEY_COUNT, DEFAULT_VALUE_BYTES, hasReads } from '../workloads.ts';
 
 type ClusterSetup = { clients: number } & ClusterPreparation;
@@ -50,9 +48,7 @@ export async function startLoadedCluster(
     cluster = await subject.start(directory, subject.nodes, { ...context, clientKeys: clients });
     load = new LoadGenerator(cluster, context.children, join(directory, 'load.log'));
     await load.connect(clients);
-    // CometBFT is compiled beforehand, and would need minutes for the single puts of a warm-up.
-    const warmUpSeconds = systemOf(subject) === 'cometbft' ? 0 : preparation.warmUpSeconds;
-    await load.prepare({ ...preparation, warmUpSeconds });
+    await load.prepare(preparation);
     return { cluster, load, stop };
   } catch (error) {
     await stop();

@@ -150,9 +150,10 @@ class Round {
     const count = first.loop.type === 'closed' && first.operation !== 'import' ? windows : 1;
     const parts = rows.map((row) => ({ row, isWarm: true, windows: [] as WindowMeasurement[] }));
     this.#log(loadName(first) || first.label);
+    // A warm-up ends at the time limit. Its rows are then left out, and not measured cold.
     for (const part of parts)
       await this.#turn(part.row, async ({ load }) => {
-        part.isWarm = await load.warmUp(part.row.workload, warmUpSeconds);
+        part.isWarm = await load.warmUp(part.row.workload, warmUpSeconds, this.#context.msLeft());
       });
     for (let at = 0; at < count; at++) {
       if (at % BLOCK_WINDOWS === 0 && this.#context.isLate()) break;

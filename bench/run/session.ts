@@ -35,14 +35,14 @@ function makeRunDirectory(parent: string): string {
  */
 export async function runBenchmark(
   report: string,
-  { pace, measure, notes: planNotes }: MeasurementPlan,
+  { pace, measure, notes: planNotes, minutes: planMinutes = MINUTES }: MeasurementPlan,
   { directory, minutes, quick }: Pick<BenchOptions, 'directory' | 'minutes' | 'quick'>,
 ): Promise<BenchResult> {
   const stop = stopOnSignals();
   const machine = readHostInfo();
   const children = new ProcessSupervisor(stop);
   const own = makeRunDirectory(directory ?? tmpdir());
-  const limit = minutes ?? (quick && report === QUICK_REPORT ? QUICK_MINUTES : MINUTES);
+  const limit = minutes ?? (quick && report === QUICK_REPORT ? QUICK_MINUTES : planMinutes);
   const endMs = performance.now() + limit * 60_000;
   const notes = new Set(planNotes);
   let wasLate = false;
@@ -52,6 +52,7 @@ export async function runBenchmark(
       children,
       directory: own,
       isLate: () => (wasLate ||= stop.aborted || performance.now() > endMs),
+      msLeft: () => Math.max(0, endMs - performance.now()),
       note: (text) => void notes.add(text),
       log: (text) => void process.stderr.write(`${text}\n`),
     }).catch((error: unknown) => {

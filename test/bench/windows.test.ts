@@ -26,14 +26,20 @@ const windowOf = (operations: number, seconds = 1): WindowMeasurement => ({
 /** `startCluster` returns the function that gives the new cluster's rate in its next window. */
 async function run(
   startCluster: (name: string) => () => number,
-  { rounds = 1, windows = 12, workload = PUTS, isLate = (): boolean => false } = {},
+  {
+    rounds = 1,
+    windows = 12,
+    workload = PUTS,
+    isLate = (): boolean => false,
+    warmUp = (_: number): boolean => true,
+  } = {},
 ) {
   const running = new Set<object>();
   let runningMax = 0;
   const start = async (subject: BenchSubject) => {
     const rate = startCluster(subject === SUBJECTS.A ? 'A' : 'B');
     const load = {
-      warmUp: async () => true,
+      warmUp: async (_: unknown, __: number, msLeft: number) => warmUp(msLeft),
       setPaused: async (isPaused: boolean) => running[isPaused ? 'delete' : 'add'](load),
       measure: async (_: unknown, seconds: number) => {
         runningMax = Math.max(runningMax, running.size);
@@ -47,6 +53,7 @@ async function run(
   const context = {
     stop: { aborted: false },
     isLate,
+    msLeft: () => 17,
     log: () => undefined,
   } as unknown as BenchRunContext;
   const pace = { rounds, windows, seconds: 5, warmUpSeconds: 1 };
@@ -86,6 +93,19 @@ test('the time limit ends a load after a whole block', async () => {
   let turns = 0;
   const { rows } = await run(() => () => ++turns, { isLate: () => turns >= 5 });
   expect([turns, rows.map(({ rounds }) => rounds[0]?.blocks?.length)]).toEqual([8, [2, 2]]);
+});
+
+test('a row that has not settled says so', async () => {
+  const { rows, notes } = await run(() => () => 100, { warmUp: () => false });
+  expect(rows.map(({ rounds }) => rounds[0]?.isWarm)).toEqual([false, false]);
+  expect(notes.join()).toContain('began before the cost of an operation had settled');
+});
+
+test('a warm-up ends at the time limit, and its rows are left out', async () => {
+  const limits: number[] = [];
+  const warmUp = (msLeft: number) => limits.push(msLeft) === 0;
+  const { rows } = await run(() => () => 100, { warmUp, isLate: () => limits.length > 0 });
+  expect([limits, rows]).toEqual([[17, 17], []]);
 });
 
 /**
