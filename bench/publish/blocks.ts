@@ -2,13 +2,13 @@
 import type { Workload } from '../contract.ts';
 import { medianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { figureMatrix } from '../reports/peers.ts';
-import { closedLoopInFlight, distinctWorkloads } from '../reports/plots.ts';
+import { closedLoopInFlight, distinctWorkloads, findRow } from '../reports/plots.ts';
 import {
   ablationRows,
   comparedRows,
   ENCRYPTED_PAIR,
-  encryptedRows,
-  PLAIN_RAFT,
+  LINK_PAIRS,
+  PLAIN_PAIR,
   PRODUCT,
   PUBLISHED_PAIRS,
 } from '../reports/publish.ts';
@@ -21,15 +21,7 @@ import {
 } from '../run/result.ts';
 import { formatFactor, formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
 import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
-import { mixName } from '../workloads.ts';
-
-type Figure = readonly [title: string, key: string];
-
-const ENCRYPTED_FIGURES: readonly Figure[] = [
-  ['operations per second', 'perSecond'],
-  ['median latency, ms', 'p50Ms'],
-  ['CPU time, µs per operation', 'cpuUs'],
-];
+import { hasReads, loadName, mixName, readPercentOf } from '../workloads.ts';
 
 function markdownTable({ columns, rows }: TextTable): string {
   const lines = [
@@ -40,6 +32,16 @@ function markdownTable({ columns, rows }: TextTable): string {
   return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
+function ratioAt(
+  rows: readonly MeasuredRow[],
+  { id }: Workload,
+  pair: SubjectPair,
+  key: string,
+): string {
+  const match = subjectMatches(rows, pair).find(([base]) => base.workload.id === id);
+  return formatRatio(match === undefined ? null : rowRatio(match, key));
+}
+
 /** A table of ratios with a line for each load. Each column compares one figure of two subjects. */
 function ratioMatrix(
   rows: readonly MeasuredRow[],
@@ -47,10 +49,7 @@ function ratioMatrix(
 ): string {
   const ratioColumns = columns.map(([title, pair, key]) => ({
     title,
-    of: ({ id }: Workload) => {
-      const match = subjectMatches(rows, pair).find(([base]) => base.workload.id === id);
-      return formatRatio(match === undefined ? null : rowRatio(match, key));
-    },
+    of: (workload: Workload) => ratioAt(rows, workload, pair, key),
   }));
   const table = makeTable(
     [{ title: 'load', left: true, of: mixName }, ...ratioColumns],
@@ -83,28 +82,35 @@ function countsTable(rows: readonly MeasuredRow[]): string {
   );
 }
 
-/** The figures of the encrypted clusters, and their ratios. */
-function encryptedTable(rows: readonly MeasuredRow[]): string {
-  const [match] = subjectMatches(rows, ENCRYPTED_PAIR);
-  if (match === undefined) return 'The published run has no encrypted clusters.';
-  const columns = match.map(({ subject, figures }) => ({
-    title: subject.label,
-    of: ([, key]: Figure) => formatFigure(figures[key]),
-  }));
-  const table = makeTable(
-    [
-      { title: mixName(match[0].workload), left: true, of: ([title]: Figure) => title },
-      ...columns,
-      { title: 'ratio', of: ([, key]: Figure) => formatRatio(rowRatio(match, key)) },
+/** The throughput of Tangaroa and plain Raft on plain and on encrypted links, with the ratios in both directions. */
+function linksTable(rows: readonly MeasuredRow[]): string {
+  const matches = subjectMatches(rows, ENCRYPTED_PAIR);
+  const [first] = matches;
+  if (first === undefined) return 'The published run has no encrypted clusters.';
+  const lines = matches.flatMap(([{ workload }]) => {
+    const name = hasReads(workload) ? `${readPercentOf(workload)} % gets` : 'puts';
+    const rate = (id: string) => formatFigure(findRow(rows, id, workload.id)?.figures['perSecond']);
+    const ratio = (pair: SubjectPair) => ratioAt(rows, workload, pair, 'perSecond');
+    const cells = (pair: SubjectPair) => [rate(pair.base), rate(pair.other), ratio(pair)];
+    return [
+      [`${name}, plain links`, ...cells(PLAIN_PAIR)],
+      [`${name}, encrypted links`, ...cells(ENCRYPTED_PAIR)],
+      [`${name}, encrypted ÷ plain`, ...LINK_PAIRS.map(ratio), ''],
+    ];
+  });
+  const titles = ['plain Raft, 3 nodes', 'Tangaroa, 4 nodes', 'Tangaroa ÷ plain Raft'];
+  return markdownTable({
+    columns: [
+      { title: loadName(first[0].workload), left: true },
+      ...titles.map((title) => ({ title })),
     ],
-    ENCRYPTED_FIGURES,
-  );
-  return markdownTable(table);
+    rows: lines,
+  });
 }
 
 /** The README's first figures: a latency, two rates, and the range of the throughput beside plain Raft. */
 function headline(rows: readonly MeasuredRow[], cores: number): string {
-  const ratios = subjectMatches(rows, { base: PLAIN_RAFT, other: PRODUCT }).flatMap(
+  const ratios = subjectMatches(rows, PLAIN_PAIR).flatMap(
     (match) => rowRatio(match, 'perSecond')?.value ?? [],
   );
   if (ratios.length === 0) throw new Error('the result does not compare Tangaroa with plain Raft');
@@ -129,7 +135,6 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
 /** The blocks of each page, by their names. */
 export function publishedBlocks(result: BenchResult): Record<string, Record<string, string>> {
   const rows = comparedRows(result.rows);
-  const raft = { base: PLAIN_RAFT, other: PRODUCT };
   const titles = ['× plain Raft', '× etcd', '× CometBFT'];
   return {
     'README.md': {
@@ -144,11 +149,11 @@ export function publishedBlocks(result: BenchResult): Record<string, Record<stri
       rates: markdownTable(figureMatrix(rows, 'perSecond')),
       latencies: markdownTable(figureMatrix(rows, 'p50Ms')),
       cost: ratioMatrix(rows, [
-        ['× CPU time', raft, 'cpuUs'],
-        ['× synced writes', raft, 'syncs'],
-        ['× median latency', raft, 'p50Ms'],
+        ['× CPU time', PLAIN_PAIR, 'cpuUs'],
+        ['× synced writes', PLAIN_PAIR, 'syncs'],
+        ['× median latency', PLAIN_PAIR, 'p50Ms'],
       ]),
-      encrypted: encryptedTable(encryptedRows(result.rows)),
+      encrypted: linksTable(result.rows),
       counts: countsTable(ablationRows(result.rows)),
     },
   };

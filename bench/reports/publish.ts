@@ -19,26 +19,31 @@ import { detailSections } from './sections.ts';
 
 export const PUBLISHED_ROUNDS_MIN = 5;
 export const PRODUCT = 'tangaroa:4';
-export const PLAIN_RAFT = 'raft:3';
+const PLAIN_RAFT = 'raft:3';
 const COMPARED = [PLAIN_RAFT, 'etcd:3', 'cometbft:4', PRODUCT];
 /** The tutorial's cluster is encrypted, which makes gets cheaper (L7). */
 export const ENCRYPTED_PAIR: SubjectPair = { base: 'raft-tls:3', other: 'encrypted:4' };
+export const PLAIN_PAIR: SubjectPair = { base: PLAIN_RAFT, other: PRODUCT };
+/** Each system on encrypted links, beside itself on plain ones. */
+export const LINK_PAIRS: readonly SubjectPair[] = [
+  { base: PLAIN_RAFT, other: ENCRYPTED_PAIR.base },
+  { base: PRODUCT, other: ENCRYPTED_PAIR.other },
+];
 const ENCRYPTED = [ENCRYPTED_PAIR.base, ENCRYPTED_PAIR.other];
 const ABLATION_IN_FLIGHT = [1, 256];
 const SECONDS = 3.2;
 const READ_PERCENT = 90;
+/** The run takes about an hour on two cores, and cannot be published if its time limit ends it. */
+const MINUTES = 180;
 
 export const PUBLISHED_PAIRS: readonly SubjectPair[] = [
-  { base: PLAIN_RAFT, other: PRODUCT },
+  PLAIN_PAIR,
   { base: 'etcd:3', other: PRODUCT },
   { base: 'cometbft:4', other: PRODUCT },
 ];
 
 export const comparedRows = (rows: readonly MeasuredRow[]): MeasuredRow[] =>
   rows.filter(({ subject }) => COMPARED.includes(subject.id));
-
-export const encryptedRows = (rows: readonly MeasuredRow[]): MeasuredRow[] =>
-  rows.filter(({ subject }) => ENCRYPTED.includes(subject.id));
 
 /** The rows of the ablation. Its last step is the product itself, which is measured only once. */
 export function ablationRows(rows: readonly MeasuredRow[]): MeasuredRow[] {
@@ -65,18 +70,20 @@ export const publishReport: BenchReport = {
     const subjects = selectSubjects(options, COMPARED);
     const puts = selectWorkloadsWithManyClients(options, [1, 64, 256]);
     // With a client for each operation, no system batches, and etcd is compared on equal terms.
-    const reads = puts
-      .filter(({ clients }) => clients > 1)
-      .map((load) => makeWorkload({ ...load, operation: 'mixed', readPercent: READ_PERCENT }));
+    const unbatched = puts.filter(({ clients }) => clients > 1);
+    const reads = unbatched.map((load) =>
+      makeWorkload({ ...load, operation: 'mixed', readPercent: READ_PERCENT }),
+    );
     const readers = subjects.filter((subject) => systemOf(subject) !== 'cometbft');
     const rows = [
       ...makeRows(subjects, puts),
-      ...makeRows([...readers, ...selectSubjects(options, ENCRYPTED)], reads),
+      ...makeRows(readers, reads),
+      ...makeRows(selectSubjects(options, ENCRYPTED), [...unbatched, ...reads]),
       ...makeRows(steps, selectWorkloads(options, ABLATION_IN_FLIGHT)),
     ];
     const missing = [...missingPeers().values()];
     if (missing.length > 0) throw new Error(missing.join('. '));
-    return planRows(options, rows, { seconds: SECONDS });
+    return { ...planRows(options, rows, { seconds: SECONDS }), minutes: MINUTES };
   },
   lead: ({ rows }) => summarizeComparison(rows, PUBLISHED_PAIRS),
   sections: ({ rows }) => [
@@ -85,7 +92,7 @@ export const publishReport: BenchReport = {
       plot: () => groupedBarChart(comparedRows(rows), 'perSecond', 'operations per second'),
       table: figureMatrix(comparedRows(rows), 'perSecond'),
     },
-    ...ratioSections(rows, [...PUBLISHED_PAIRS, ENCRYPTED_PAIR]),
+    ...ratioSections(rows, [...PUBLISHED_PAIRS, ENCRYPTED_PAIR, ...LINK_PAIRS]),
     ...detailSections(rows),
   ],
 };

@@ -5,6 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
 import { writeOutputs } from '../../bench/outputs.ts';
 import { REPOSITORY_URL } from '../../bench/paths.ts';
+import { publishedBlocks } from '../../bench/publish/blocks.ts';
 import {
   PUBLISHED_RESULT_FILE,
   publishedFiles,
@@ -45,6 +46,27 @@ test('they disagree with any other run', async () => {
     'docs/ablation.svg',
     'README.md',
     'docs/measurements.md',
+  ]);
+});
+
+test('the table of links divides encrypted by plain, and Tangaroa by plain Raft', () => {
+  const rates: Record<string, number> = {
+    'raft:3': 800,
+    'raft-tls:3': 400,
+    'tangaroa:4': 100,
+    'encrypted:4': 160,
+  };
+  const rows = published.rows.map((row) => {
+    const perSecond = rates[row.subject.id] ?? 1;
+    const rounds = row.rounds.map((round) => ({ ...round, perSecond }));
+    return { ...row, rounds, figures: computeFigures(rounds) };
+  });
+  const table = publishedBlocks({ ...published, rows })['docs/measurements.md']!['encrypted']!;
+  const lines = table.replaceAll(/ \(.*?\)/gu, '').split('\n');
+  expect(lines.slice(-3)).toEqual([
+    '| 90 % gets, plain links | 800 | 100 | 0.13 |',
+    '| 90 % gets, encrypted links | 400 | 160 | 0.40 |',
+    '| 90 % gets, encrypted ÷ plain | 0.50 | 1.60 |  |',
   ]);
 });
 
