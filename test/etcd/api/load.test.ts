@@ -1,12 +1,16 @@
 /** W23, W24: what a server sends to a cluster that is slower than its programs. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { ActiveCalls } from '../../../src/etcd/api/active-calls.ts';
 import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
-import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
+import { REAL_SERVER_CLOCK, sleepOnClock } from '../../../src/etcd/api/state/clock.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
-import { decodeEtcdCommand } from '../../../src/etcd/machine/command.ts';
+import {
+  decodeEtcdCommand,
+  encodeEtcdCommand,
+  type UnsplitEtcdCommand,
+} from '../../../src/etcd/machine/command.ts';
 import { put, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdServicesFixture, nextTurn, TestCaller, turnsUntil, upTo } from './services-fixture.ts';
@@ -74,6 +78,52 @@ test('W23: a renewal waits behind few commands that may delete many keys', async
   expect(cluster.sent.indexOf('renew')).toBe(32);
   cluster.resume();
   await deletions;
+});
+
+/**
+ * Proposes a command `count` times at once, in simulated time. The cluster needs `workMs` for each, one after the other,
+ * and its answer takes `distanceMs`. It always gives its real answer to the first one.
+ */
+async function burst(
+  command: UnsplitEtcdCommand,
+  { count, workMs, distanceMs }: Readonly<Record<'count' | 'workMs' | 'distanceMs', number>>,
+): Promise<{ readonly answered: number; readonly mostOutstanding: number }> {
+  const node = await MemoryNode.open();
+  const answer = node.client.propose(encodeEtcdCommand(command));
+  await Promise.allSettled([answer]);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let [freeAtMs, outstanding, mostOutstanding, answered] = [0, 0, 0, 0];
+  const propose: ClusterClient['propose'] = async () => {
+    mostOutstanding = Math.max(mostOutstanding, ++outstanding);
+    freeAtMs = Math.max(freeAtMs, performance.now()) + workMs;
+    await sleepOnClock(REAL_SERVER_CLOCK, freeAtMs + distanceMs - performance.now());
+    outstanding--;
+    answered++;
+    return answer;
+  };
+  const proposer = new CommandProposer({ propose, windowBytes: 65_536 }, node.openState());
+  void Promise.allSettled(upTo(count).map(() => proposer.execute(command, new TestCaller())));
+  await vi.advanceTimersByTimeAsync(5_000);
+  return { answered, mostOutstanding };
+}
+
+const RANGE_DELETION = {
+  type: 'delete-some',
+  keys: { isRange: true, start: Buffer.from('a'), end: Buffer.from('b') },
+} as const;
+
+test.for([
+  ['deletions of ranges', RANGE_DELETION],
+  ['revocations of expired leases', { type: 'end', lease: 1n, renewed: null }],
+] as const)('W23: a distant cluster answers a burst of quick %s in time', async ([, command]) => {
+  const counts = await burst(command, { count: 1_200, workMs: 0, distanceMs: 200 });
+  expect(counts).toEqual({ answered: 1_200, mostOutstanding: 256 });
+});
+
+test('W23: the number of slow deletions that are outstanding does not grow', async () => {
+  const counts = await burst(RANGE_DELETION, { count: 200, workMs: 20, distanceMs: 0 });
+  expect(counts).toEqual({ answered: 200, mostOutstanding: 32 });
 });
 
 test('W23: a flood of renewals delays neither a write nor the renewal of another stream for long', async () => {

@@ -18,8 +18,8 @@ const OVERLOAD_MS = 1_000;
 const TIMED_OUT = etcdError('timed-out');
 
 export interface CallQueueTicket {
-  /** How much of the capacity the work takes; default 1. */
-  readonly weight?: number;
+  /** Called when the work begins, and returns how much of the capacity it takes; default 1. */
+  readonly weigh?: () => number;
   /** Whether the call has done a part of its work. Under overload it goes first, or that part would be wasted. */
   readonly hasBegun?: boolean;
   /** When the wait fails, by the server's clock; default: never. */
@@ -28,7 +28,7 @@ export interface CallQueueTicket {
 
 interface Waiter {
   readonly caller: WaitingEtcdCaller;
-  readonly weight: number;
+  readonly weigh: () => number;
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly resolve: () => void;
@@ -63,17 +63,17 @@ export class CallQueue {
    */
   enter(
     caller: WaitingEtcdCaller,
-    { weight = 1, hasBegun = false, untilMs = Infinity }: CallQueueTicket = {},
+    { weigh = () => 1, hasBegun = false, untilMs = Infinity }: CallQueueTicket = {},
   ): Promise<void> | null {
     if (this.#lanes.size === 0 && this.#used < this.#capacity()) {
-      this.#used += weight;
+      this.#used += weigh();
       return null;
     }
     this.#stopSweeping ??= this.#time.every(SWEEP_MS, () => this.#sweep());
     const lane = this.#lanes.get(caller.connection) ?? { begun: [], fresh: [] };
     this.#lanes.set(caller.connection, lane);
     return new Promise((resolve, reject) => {
-      const waiter = { caller, weight, sinceMs: this.#time.now(), untilMs, resolve, reject };
+      const waiter = { caller, weigh, sinceMs: this.#time.now(), untilMs, resolve, reject };
       (hasBegun ? lane.begun : lane.fresh).push(waiter);
     });
   }
@@ -84,7 +84,7 @@ export class CallQueue {
       const nowMs = this.#time.now();
       const waiter = this.#take(nowMs);
       if (this.#dropIfOver(waiter, nowMs)) continue;
-      this.#used += waiter.weight;
+      this.#used += waiter.weigh();
       waiter.resolve();
     }
   }

@@ -4,6 +4,7 @@
  * can be dropped without abandoning a request (W24).
  */
 import { randomBytes } from 'node:crypto';
+import { partitionPoint } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import {
@@ -33,8 +34,11 @@ const WINDOWS = 1.5;
 const WINDOW_BYTES_MAX: number = limits.clientQueueBytesMax / 2;
 /** The client's window also counts results, which have about this size. */
 const RESULT_BYTES = 32;
-/** W23: about this many commands that scan are outstanding. Each is short, but may delete a thousand keys (W5). */
-const SCANNING_COMMANDS_MAX = 32;
+/**
+ * W23: a command that scans is short, but may delete a thousand keys (W5). So only as many are outstanding as the cluster
+ * has executed in the last period, within these bounds. A fixed number would limit quick ones over a long distance.
+ */
+const SCANS = { min: 32, max: 256, periodMs: 500 } as const;
 
 function mayScan(command: UnsplitEtcdCommand): boolean {
   if (command.type === 'transaction') return transactionRanges(command).length > 0;
@@ -59,6 +63,8 @@ export class CommandProposer {
   readonly #time: ServerClock;
   readonly #writes: CallQueue;
   readonly #pieces = new LargeTransactionSender();
+  /** When the cluster answered the last commands that scan, oldest first. */
+  readonly #scannedMs: number[] = [];
 
   constructor(
     client: Pick<ClusterClient, 'propose' | 'known' | 'windowBytes'>,
@@ -73,6 +79,17 @@ export class CommandProposer {
 
   get #capacityBytes(): number {
     return WINDOWS * (this.#client.windowBytes ?? WINDOW_BYTES_MAX);
+  }
+
+  /** The part of the capacity that a command takes if it scans. */
+  get #scanBytes(): number {
+    const sinceMs = this.#time.now() - SCANS.periodMs;
+    const recent = this.#scannedMs.length - partitionPoint(this.#scannedMs, (ms) => ms < sinceMs);
+    return Math.ceil(this.#capacityBytes / Math.max(SCANS.min, recent));
+  }
+
+  #countScan(): void {
+    if (this.#scannedMs.push(this.#time.now()) > SCANS.max) this.#scannedMs.shift();
   }
 
   /**
@@ -121,11 +138,10 @@ export class CommandProposer {
     const hasBegun = (caller?.writes ?? 0) > 0 && command.type !== 'renew';
     const waiter = hasBegun ? { isOver: false, connection: caller?.connection } : caller;
     const isQueued = waiter !== undefined && command.type !== 'renew';
-    const scanWeight = mayScan(command)
-      ? Math.ceil(this.#capacityBytes / SCANNING_COMMANDS_MAX)
-      : 0;
-    const weight = Math.max(bytes.length + RESULT_BYTES, scanWeight);
-    const turn = isQueued ? this.#writes.enter(waiter, { weight, hasBegun, untilMs }) : null;
+    const isScan = isQueued && mayScan(command);
+    let weight = bytes.length + RESULT_BYTES;
+    const weigh = (): number => (weight = Math.max(weight, isScan ? this.#scanBytes : 0));
+    const turn = isQueued ? this.#writes.enter(waiter, { weigh, hasBegun, untilMs }) : null;
     if (turn !== null) await turn;
     const propose = (one: Uint8Array): Answer => this.#propose(one, untilMs, waiter);
     try {
@@ -137,6 +153,7 @@ export class CommandProposer {
         throw etcdError('not-sealed');
       countWrites(caller, 1);
       const { index, result } = await this.#pieces.send(bytes, propose);
+      if (isScan) this.#countScan();
       const done = decodeCommandResult(result);
       if (!done.ok)
         throw new EtcdError('INTERNAL', `etcdserver: unreadable result: ${done.reason}`);
@@ -144,6 +161,7 @@ export class CommandProposer {
       return done.value;
     } catch (error) {
       if (wasNotApplied(error)) countWrites(caller, -1);
+      if (isScan && wasNotApplied(error) && error.code === 'rejected') this.#countScan();
       throw error;
     } finally {
       if (isQueued) this.#writes.leave(weight);
