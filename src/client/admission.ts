@@ -154,9 +154,13 @@ export class AdmissionWindow {
     return true;
   }
 
-  /** Whether a new call must fail at once. The overload is over when no call has failed for one timeout. */
+  /**
+   * Whether a new call must fail at once. The overload is over when no call has failed for one timeout, or when a call
+   * finds the queue empty. Otherwise the refusals of each large burst would prolong it until the next one.
+   */
   refuses(waitingCalls: number, timeoutMs: number): boolean {
     const overload = this.#overload;
+    if (waitingCalls === 0) overload.atMs = -Infinity;
     if (waitingCalls < OVERLOADED_CALLS_MAX || timeoutMs > overload.timeoutMs) return false;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs > overload.atMs + overload.timeoutMs) return false;
@@ -299,8 +303,9 @@ export class AdmissionWindow {
   tick(nowMs: number): void {
     for (const [batch, { untilMs, onLost }] of this.#abandoned) {
       if (nowMs < untilMs) continue;
+      const isLight = this.#outstandingBytes <= SMALL_WINDOW_BYTES && !batch.filledWindow;
       this.cancel(batch);
-      this.#shrink(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
+      if (!isLight) this.#shrink(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
       onLost();
     }
   }

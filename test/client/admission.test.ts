@@ -232,6 +232,49 @@ describe('C14: a client', () => {
     expect(client.windowBytes).toBe(windowBytes);
   });
 
+  test('keeps its window after a small call that got no answer', async () => {
+    const { cluster, client, clock } = await clusterWithSession();
+    const { windowBytes } = client;
+    cluster.leader.stalls = true;
+    await cluster.failureOf(client.put('a', '1', { timeoutMs: 1_000 }));
+    await clock.advance(5_000);
+    expect(client.windowBytes).toBe(windowBytes);
+  });
+
+  test('keeps its window while the cluster is down', async () => {
+    const { cluster, client } = await clusterWithSession();
+    const { windowBytes } = client;
+    for (const number of [3, 4]) cluster.node(number).stop();
+    cluster.leader.stalls = true;
+    for (let i = 0; i < 5; i++)
+      await cluster.failureOf(client.put('k', LARGE, { timeoutMs: 2_000 }));
+    expect(client.windowBytes).toBe(windowBytes);
+  });
+
+  test('takes a large burst again once its queue has emptied', async () => {
+    const { cluster, client } = await clusterWithSession(undefined, { timeoutMs: 1_000 });
+    const first = client.put('k', LARGE);
+    const behind = Promise.allSettled([client.put('k', LARGE), client.put('k', LARGE)]);
+    cluster.plan = () => [200];
+    await cluster.until(first);
+    cluster.leader.stalls = true;
+    cluster.plan = () => [1];
+    expect((await cluster.until(behind)).at(-1)).toMatchObject({
+      reason: { message: expect.stringContaining('came faster') as string },
+    });
+    cluster.leader.stalls = false;
+    cluster.goOn();
+    const burst = Array.from({ length: 4_100 }, () => client.put('k', '1'));
+    expect(await cluster.until(Promise.all(burst))).toHaveLength(4_100);
+  });
+
+  test('C5: orders the waiting gets in the log, too, if no round succeeds', async () => {
+    const { cluster, client } = await clusterWithSession(undefined, { timeoutMs: 2_000 });
+    cluster.mute(3, 4);
+    const gets = Array.from({ length: 500 }, () => client.get('a'));
+    expect(await cluster.until(Promise.all(gets))).toHaveLength(500);
+  });
+
   test('sends the calls that have waited through a long election', async () => {
     const { cluster, client, clock } = await clusterWithSession(undefined, { timeoutMs: 3_000 });
     cluster.plan = () => [50];

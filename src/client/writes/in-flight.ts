@@ -170,6 +170,9 @@ export class InFlightRequests {
 
   /** Called when the last caller of a request has left. */
   abandon(request: InFlightRequest): void {
+    const { identity, links } = this.#deps;
+    // C14: without a quorum, a missing answer says nothing about the load.
+    if (!identity.isQuorum(links.serving().map(({ id }) => id))) return this.cancel(request);
     this.requests.delete(request);
     this.#abandoned.add(request);
     this.#window.abandon(request.batch, () => this.#abandoned.delete(request));
