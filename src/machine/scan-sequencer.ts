@@ -23,12 +23,12 @@ const PAGE_BYTES = 131_072;
 const MICROTASKS_AT_END = { read: 4, closeAfter: { 'last-rows': 7, 'empty-page': 5 } } as const;
 
 declare function setImmediate(callback: () => void): unknown;
-/** Taken at the import, because a program's tests may fake it later. */
-const defer: typeof setImmediate = setImmediate;
+/** Taken at the import, because a program's tests may fake it later. Browsers lack it, and the playground loads this file. */
+const realSetImmediate = typeof setImmediate === 'undefined' ? null : setImmediate;
 
 /** Resolves when all pending promise callbacks have run. It reads no clock, and built-in machines never need it. */
 export function nextTurn(): Promise<void> {
-  return new Promise((resolve) => void defer(resolve));
+  return new Promise((resolve) => void (realSetImmediate ?? setImmediate)(resolve));
 }
 
 async function afterMicrotasks<T>(count: number, value: T): Promise<T> {
