@@ -12,7 +12,8 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import process from 'node:process';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { RecoveredState } from '../../src/consensus/model/record.ts';
 import { createDataDirectory, openDataDirectory } from '../../src/storage/data-directory.ts';
 import { LogError } from '../../src/storage/log-errors.ts';
@@ -162,4 +163,21 @@ test('the directory of a running node: its next write fails', async () => {
 test('the journal of a running node: its next write fails, and no promise is lost', async () => {
   await deleteWhileRunning(() => file(JOURNAL));
   expect((await live(path)).term).toEqual(termRecord(2).record);
+});
+
+/** The working directory changes between two writes of a node whose path is relative. */
+test.for([
+  // The absolute path also fails below a directory that the node's user may not enter, such as /root.
+  ['is renamed', (from: string) => rename(from, `${from}.renamed`)],
+  ['is left', () => Promise.resolve(process.chdir(tmpdir()))],
+] as const)('nothing is lost if the working directory %s', async ([, change]) => {
+  const [before, working] = [process.cwd(), await mkdtemp(join(parent, 'working-'))];
+  onTestFinished(() => process.chdir(before));
+  await rename(path, join(working, 'node'));
+  process.chdir(working);
+  await using data = await openDataDirectory('node');
+  const { store } = await openWhole(data.log, { ...LOG_OPTIONS, mark: data.mark });
+  await store.write([termRecord(2)]);
+  await change(working);
+  await expect(store.write([termRecord(3)])).resolves.toBeUndefined();
 });

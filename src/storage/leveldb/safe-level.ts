@@ -15,7 +15,7 @@
  * `test/storage/classic-level.test.ts` checks each assumption about classic-level.
  */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import { maxOf } from '../../base/collections.ts';
@@ -161,8 +161,8 @@ export class SafeLevelDb extends SafeLevelDbReader {
    * libuv thread.
    */
   #flushing: Promise<void> | null = null;
-  /** The path of the current journal, once the directory was synced after its creation. LevelDB does not do that itself. */
-  #journal: string | null = null;
+  /** The paths of the current journal, once the directory was synced after its creation. LevelDB does not do that itself. */
+  #journal: readonly string[] | null = null;
   /** Writes, and the starts of flushes, run one after another. */
   #queue: Promise<unknown> = Promise.resolve();
   #enqueued = 0;
@@ -221,7 +221,7 @@ export class SafeLevelDb extends SafeLevelDbReader {
           await batch.write({ sync }).catch((error: unknown) => this.failure.raise(error));
           for (const reader of this.#readers) reader.countWrite();
           // D1: writes to a deleted file succeed, but are gone at the next start.
-          if (sync && !existsSync(this.#journal ?? '')) await this.#failForDeletedJournal();
+          if (sync && this.#journal?.some(existsSync) !== true) await this.#failForDeletedJournal();
         }),
     };
   }
@@ -251,12 +251,16 @@ export class SafeLevelDb extends SafeLevelDbReader {
     }
   }
 
-  /** Makes the directory entry of the newest journal durable, and returns its path; null if there is none. */
-  async #listJournal(): Promise<string | null> {
+  /**
+   * Makes the directory entry of the newest journal durable, and returns its paths; null if there is none. A relative
+   * path fails after a change of the working directory, and the absolute one if this user may not enter a parent.
+   */
+  async #listJournal(): Promise<readonly string[] | null> {
     const { location } = this.#level;
     await syncDirectory(location);
     const newest = (await listDatabaseFiles(location)).journals.at(-1);
-    return newest === undefined ? null : resolve(location, newest.name);
+    if (newest === undefined) return null;
+    return [join(location, newest.name), resolve(location, newest.name)];
   }
 
   /** The memtable still has the journal's writes. Flushing it saves them, unless other files are gone, too. */
