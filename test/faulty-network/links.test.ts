@@ -81,7 +81,9 @@ test('L8: a frame that takes 40 s costs Node no connection, and a browser one', 
   await using cluster = await ProxiedCluster.open({ size: 1 });
   await using inNode = await cluster.client('writer', 200_000);
   await using uploading = await cluster.client('admin', 200_000);
-  await using inBrowser = await cluster.client('reader', 200_000, standardDeps());
+  // A writer's first get opens its session. A reader would open it on the slow link, where the answers to those
+  // queries can fill the 10 s in which the large frame must begin.
+  await using inBrowser = await cluster.client('writer', 200_000, standardDeps());
   const value = 'x'.repeat(40_000);
   await uploading.put('large', value);
   for (const client of [inNode, inBrowser]) await client.get('small');
@@ -89,7 +91,8 @@ test('L8: a frame that takes 40 s costs Node no connection, and a browser one', 
   cluster.proxy('node1').bytesPerSecond = 1_000;
   const [first, second] = await Promise.all([
     inNode.get('large'),
-    inBrowser.get('large'),
+    // Replies to the repeated request follow the first one. An idle browser would drop its link during those.
+    inBrowser.get('large').finally(() => inBrowser.close()),
     uploading.put('other', value),
   ]);
   expect([first.text(), second.text()]).toEqual([value, value]);

@@ -82,6 +82,16 @@ describe('L8', () => {
     expect(results.filter((result) => result !== null)).toHaveLength(drops);
   });
 
+  test.each([
+    ['gets', 9, null],
+    ['does not get', 11, 27_000],
+  ])('after a drop, a frame %s the longer timeout behind %i s of small ones', (_, small, ms) => {
+    const link = new Link(BROWSER);
+    expect(link.wait(40_000, 0)).toBe(27_000);
+    for (let frames = 0; frames < small; frames++) link.wait(1_000, 0);
+    expect(link.wait(40_000, 0)).toBe(ms);
+  });
+
   test('a browser on a fast link notices each of several drops within 30 s', () => {
     const link = new Link(BROWSER);
     for (let drops = 0; drops < 3; drops++) {
