@@ -6,7 +6,7 @@
 import dns, { type LookupAllOptions } from 'node:dns';
 import { isIP } from 'node:net';
 import process from 'node:process';
-import { clearInterval, monotonicMs, setInterval, setTimeout } from '../platform/clock.ts';
+import { clearInterval, monotonicMs, setInterval } from '../platform/clock.ts';
 import { errorCode } from '../platform/error-code.ts';
 
 /** How long a dial waits for the lookup before it takes the last good addresses. */
@@ -70,8 +70,8 @@ export class NameResolver {
     else {
       name.nextDirectMs = monotonicMs() + SLOW_MS;
       this.#queued.add(name);
-      this.#startQueued();
     }
+    this.#startQueued();
     return name;
   }
 
@@ -104,8 +104,8 @@ export class NameResolver {
     name.isSuspect = failure !== undefined || monotonicMs() - startMs >= SLOW_MS;
     this.#running.delete(name);
     for (const settle of name.waiters) settle(failure);
-    // A process that has nothing else to do exits instead.
-    setTimeout(() => this.#startQueued(), 0).unref();
+    // Each lookup can delay an exit, so the queue advances only while a dial waits.
+    if ([...this.#queued].some(({ waiters }) => waiters.size > 0)) this.#startQueued();
   }
 
   /**

@@ -85,8 +85,23 @@ test('L6: names that have failed or were slow share one slot, and a name that on
   expect(running()).toEqual(['failed', 'waited']);
   await end('waited', OLD);
   expect(running()).toEqual(['failed']);
+  void resolve('slow');
   await end('failed', OLD);
   expect(running()).toEqual(['slow']);
+});
+
+test('L6: lookups that no dial awaits stay queued, so they cannot delay an exit, and keep their turn', async () => {
+  const { resolve, running, end } = stage();
+  await Promise.all(['a', 'b', 'c', 'd', 'e'].map((name) => resolve(name, 1)));
+  await end('a', OLD);
+  expect(running()).toEqual(['b']);
+  const last = resolve('e');
+  expect(running()).toEqual(['b', 'c']);
+  await end('b', OLD);
+  expect(running()).toEqual(['c', 'd']);
+  await end('c', OLD);
+  await end('e', NEW);
+  expect(await last).toEqual([NEW]);
 });
 
 test('L6: while two names hold both threads, a direct query finds a third', async () => {
