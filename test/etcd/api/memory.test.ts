@@ -123,14 +123,16 @@ test('a queued range request is dropped when its caller disconnects', async () =
   });
   const lists = Array.from({ length: 100 }, () => stage.client.open(RANGE));
   for (const { http } of lists) http.end(grpcFrame(ALL));
-  await vi.waitFor(() => expect(asked).toHaveBeenCalledTimes(8));
+  // The server's own work makes queries, too.
+  const ranges = () => asked.mock.calls.filter(([{ type }]) => type === 'range').length;
+  await expect.poll(ranges).toBe(2);
   for (const { http } of lists) http.close();
   for (const list of lists) await list.next();
   // The answer comes on the same connection, so the server has received all of it.
   await stage.call('Health.Check', { service: 'unknown' });
   go();
   expect(await stage.call('Range', { key: 'a10', keys_only: true })).toMatchObject({ count: '1' });
-  expect(asked.mock.calls.length).toBeLessThan(40);
+  expect(ranges()).toBe(3);
 });
 
 test('W17: incomplete requests and callers that do not read block no other callers', async () => {
