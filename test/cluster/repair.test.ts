@@ -8,16 +8,16 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
-/** A text that LevelDB does not compress. */
+/** A text that LevelDB does not compress, except that its ends and their neighbours may repeat earlier bytes. */
 const RARE = 'kQ7zVb3Wm9Xt';
 
-/** Flips a bit in every copy of `text` in the log. */
+/** Flips a bit in the middle of `text`, in every file of the log that has it. */
 function damage(directory: string, text: string): number {
   let found = 0;
   for (const name of readdirSync(directory).filter((each) => /\.(?:log|ldb)$/u.test(each))) {
     const file = path.join(directory, name);
     const bytes = readFileSync(file);
-    const at = bytes.indexOf(text);
+    const at = bytes.indexOf(text.slice(3, -3));
     if (at < 0) continue;
     bytes[at] = (bytes[at] as number) ^ 1;
     writeFileSync(file, bytes);
@@ -30,7 +30,7 @@ test('a flipped bit in a committed entry', async () => {
   await using cluster = await RealCluster.make();
   await cluster.start();
   for (const value of ['one', RARE, 'three'])
-    await cluster.run(['put', value, `${value}-${'x'.repeat(40)}`]);
+    expect((await cluster.run(['put', value, `${value}-${'x'.repeat(40)}`])).code).toBe(0);
   await cluster.convergedDigests();
   for (const [id, where] of [
     ['node2', 'journal'],
