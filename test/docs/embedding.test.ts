@@ -37,7 +37,7 @@ test('they compile under strict', async () => {
 });
 
 test('the machine passes its test', async () => {
-  expect(await folder.run('--test')).toContain('# fail 0');
+  expect(await folder.run('--test', '--test-reporter=tap')).toContain('# pass 1\n# fail 0');
 });
 
 test('nodes and client run', async () => {
