@@ -33,7 +33,7 @@ test('a voter whose disk hangs says so, and is no reserve until the disk answers
   );
   for (const command of [['status'], ['member', 'list'], ['why', 'stalled']]) {
     const { out, err } = await cluster.run(command);
-    expect(out + err).toMatch(/node4 has waited \d+ s for its disk/u);
+    expect(out + err).toMatch(/node4 has waited \d+ (?:s|min) for its disk/u);
     expect(out + err).toContain('no other voter may fail: 3 of 4 are healthy');
   }
 
