@@ -20,8 +20,15 @@ async function runChecks(extent: 'short' | 'all', files: readonly string[], requ
 
 test('npm run check first names each missing tool, fails, and counts skipped long tests', async () => {
   const { status, lines } = await runChecks('all', [LONG_TESTS]);
-  const ofLinux = process.platform === 'linux' ? ['systemd-analyze', 'unshare', 'ip'] : [];
-  const tools = ['chromium', 'promtool', ...ofLinux, 'curl', 'bash'];
+  const ofLinux = (...names: string[]) => (process.platform === 'linux' ? names : []);
+  const tools = [
+    'chromium',
+    'promtool',
+    ...ofLinux('systemd-analyze', 'unshare', 'ip'),
+    'curl',
+    ...ofLinux('cc'),
+    'bash',
+  ];
   for (const [at, tool] of tools.entries())
     expect(lines[at]).toMatch(new RegExp(`^FAILED ${tool} .*apt-get install \\w`, 'u'));
   expect(lines.at(-1)).toMatch(new RegExp(`^1 passed, ${tools.length} failed, \\d+ skipped$`, 'u'));
