@@ -170,7 +170,7 @@ test.for([
   // The absolute path also fails below a directory that the node's user may not enter, such as /root.
   ['is renamed', (from: string) => rename(from, `${from}.renamed`)],
   ['is left', () => Promise.resolve(process.chdir(tmpdir()))],
-] as const)('nothing is lost if the working directory %s', async ([, change]) => {
+] as const)('nothing is lost if the working directory %s', async ([, disturb]) => {
   const [before, working] = [process.cwd(), await mkdtemp(join(parent, 'working-'))];
   onTestFinished(() => process.chdir(before));
   await rename(path, join(working, 'node'));
@@ -178,6 +178,6 @@ test.for([
   await using data = await openDataDirectory('node');
   const { store } = await openWhole(data.log, { ...LOG_OPTIONS, mark: data.mark });
   await store.write([termRecord(2)]);
-  await change(working);
+  await disturb(working);
   await expect(store.write([termRecord(3)])).resolves.toBeUndefined();
 });
