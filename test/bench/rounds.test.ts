@@ -39,6 +39,7 @@ test('every other round of failovers reverses the order of subjects, too', async
       children: new ProcessSupervisor(stop),
       directory: tmpdir(),
       isLate: () => false,
+      msLeft: () => Infinity,
       note: ignore,
       log: ignore,
     },

@@ -31,7 +31,7 @@ async function run(
     windows = 12,
     workload = PUTS,
     isLate = (): boolean => false,
-    warmUp = (_: number): boolean => true,
+    warmUp = (() => true) as (msLeft: number) => boolean,
   } = {},
 ) {
   const running = new Set<object>();

@@ -92,7 +92,10 @@ test('L8: a frame that takes 40 s costs Node no connection, and a browser one', 
   const [first, second] = await Promise.all([
     inNode.get('large'),
     // Replies to the repeated request follow the first one. An idle browser would drop its link during those.
-    inBrowser.get('large').finally(() => inBrowser.close()),
+    inBrowser.get('large').then(async (answer) => {
+      await inBrowser.close();
+      return answer;
+    }),
     uploading.put('other', value),
   ]);
   expect([first.text(), second.text()]).toEqual([value, value]);
