@@ -60,7 +60,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       ],
       minutes: [
         'N',
-        'begins no further measurement after N minutes (default 60; for publish 180; for --quick without a report 1.9)',
+        'begins no further measurement after N minutes (default 60; for publish 180; for --quick without a report 1.8)',
       ],
       directory: ['DIR', 'a directory on the disk to measure (default: the temporary directory)'],
     },

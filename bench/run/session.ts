@@ -12,7 +12,7 @@ import { EMPTY_REPORT_DATA, makeBenchResult, type BenchResult } from './result.t
 
 const MINUTES = 60;
 /** `--quick` must end within two minutes on a slow machine, too. */
-const QUICK_MINUTES = 1.9;
+const QUICK_MINUTES = 1.8;
 
 /** The returned signal aborts when the process is first asked to end. */
 function stopOnSignals(): AbortSignal {
