@@ -31,7 +31,7 @@ async function run(
     windows = 12,
     workload = PUTS,
     isLate = (): boolean => false,
-    warmUp = (() => true) as (msLeft: number) => boolean,
+    warmUp = (msLeft: number): boolean => msLeft > 0,
   } = {},
 ) {
   const running = new Set<object>();
