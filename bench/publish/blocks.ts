@@ -85,8 +85,9 @@ function countsTable(rows: readonly MeasuredRow[]): string {
 /** The throughput of Tangaroa and plain Raft on plain and on encrypted links, with the ratios in both directions. */
 function linksTable(rows: readonly MeasuredRow[]): string {
   const matches = subjectMatches(rows, ENCRYPTED_PAIR);
-  const [first] = matches;
-  if (first === undefined) return 'The published run has no encrypted clusters.';
+  const puts = matches.find(([{ workload }]) => !hasReads(workload));
+  // Runs of 0.7.0 have only a row with gets, and measured it cold.
+  if (puts === undefined) return 'The published run has no valid figures for encrypted links.';
   const lines = matches.flatMap(([{ workload }]) => {
     const name = hasReads(workload) ? `${readPercentOf(workload)} % gets` : 'puts';
     const rate = (id: string) => formatFigure(findRow(rows, id, workload.id)?.figures['perSecond']);
@@ -101,7 +102,7 @@ function linksTable(rows: readonly MeasuredRow[]): string {
   const titles = ['plain Raft, 3 nodes', 'Tangaroa, 4 nodes', 'Tangaroa ÷ plain Raft'];
   return markdownTable({
     columns: [
-      { title: loadName(first[0].workload), left: true },
+      { title: loadName(puts[0].workload), left: true },
       ...titles.map((title) => ({ title })),
     ],
     rows: lines,

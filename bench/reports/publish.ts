@@ -33,7 +33,7 @@ const ENCRYPTED = [ENCRYPTED_PAIR.base, ENCRYPTED_PAIR.other];
 const ABLATION_IN_FLIGHT = [1, 256];
 const SECONDS = 3.2;
 const READ_PERCENT = 90;
-/** The run takes about an hour on two cores, and cannot be published if its time limit ends it. */
+/** The run takes up to two hours on two cores, and cannot be published if its time limit ends it. */
 const MINUTES = 180;
 
 export const PUBLISHED_PAIRS: readonly SubjectPair[] = [

@@ -49,25 +49,36 @@ test('they disagree with any other run', async () => {
   ]);
 });
 
-test('the table of links divides encrypted by plain, and Tangaroa by plain Raft', () => {
-  const rates: Record<string, number> = {
-    'raft:3': 800,
-    'raft-tls:3': 400,
-    'tangaroa:4': 100,
-    'encrypted:4': 160,
-  };
-  const rows = published.rows.map((row) => {
-    const perSecond = rates[row.subject.id] ?? 1;
-    const rounds = row.rounds.map((round) => ({ ...round, perSecond }));
-    return { ...row, rounds, figures: computeFigures(rounds) };
-  });
+/** The table of links for a run in which each subject has one rate at the published loads with 64 clients. */
+function linksTableOf(rates: Record<string, number>, operations: readonly string[]): string[] {
+  const loads = published.rows.filter(
+    ({ subject, workload }) =>
+      subject.id === PRODUCT && workload.clients === 64 && operations.includes(workload.operation),
+  );
+  const rows = Object.entries(rates).flatMap(([id, perSecond]) =>
+    loads.map((row) => {
+      const rounds = row.rounds.map((round) => ({ ...round, perSecond }));
+      return { ...row, subject: { ...row.subject, id }, rounds, figures: computeFigures(rounds) };
+    }),
+  );
   const table = publishedBlocks({ ...published, rows })['docs/measurements.md']!['encrypted']!;
-  const lines = table.replaceAll(/ \(.*?\)/gu, '').split('\n');
-  expect(lines.slice(-3)).toEqual([
-    '| 90 % gets, plain links | 800 | 100 | 0.13 |',
-    '| 90 % gets, encrypted links | 400 | 160 | 0.40 |',
-    '| 90 % gets, encrypted ÷ plain | 0.50 | 1.60 |  |',
-  ]);
+  return table.replaceAll(/ \(.*?\)/gu, '').split('\n');
+}
+
+const RATES = { 'raft:3': 800, 'raft-tls:3': 400, 'tangaroa:4': 100, 'encrypted:4': 160 };
+
+test('the table of links divides encrypted by plain, and Tangaroa by plain Raft', () => {
+  expect(linksTableOf(RATES, ['put', 'mixed']).slice(2)).toEqual(
+    ['puts', '90 % gets'].flatMap((load) => [
+      `| ${load}, plain links | 800 | 100 | 0.13 |`,
+      `| ${load}, encrypted links | 400 | 160 | 0.40 |`,
+      `| ${load}, encrypted ÷ plain | 0.50 | 1.60 |  |`,
+    ]),
+  );
+});
+
+test('the cold row of a run of 0.7.0 is not published', () => {
+  expect(linksTableOf(RATES, ['mixed'])).toEqual([expect.stringContaining('no valid figures')]);
 });
 
 test.for<[string, BenchResult]>([
