@@ -69,6 +69,8 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
     why: 'a checkpoint promises a state that its voter can serve, even after a crash',
     edits: [
       ['await this.#store.write(snapshot, encoded);', 'void this.#store.write(snapshot, encoded);'],
+      // K8 checks the parts again before the node signs.
+      ['if (!isSnapshotWhole(own, parts)) return;', ''],
     ],
     seeds: 5,
     fixed: { snapshots: true, stormMs: 4000 },
