@@ -268,13 +268,6 @@ describe('C14: a client', () => {
     expect(await cluster.until(Promise.all(burst))).toHaveLength(4_100);
   });
 
-  test('C5: orders the waiting gets in the log, too, if no round succeeds', async () => {
-    const { cluster, client } = await clusterWithSession(undefined, { timeoutMs: 2_000 });
-    cluster.mute(3, 4);
-    const gets = Array.from({ length: 500 }, () => client.get('a'));
-    expect(await cluster.until(Promise.all(gets))).toHaveLength(500);
-  });
-
   test('sends the calls that have waited through a long election', async () => {
     const { cluster, client, clock } = await clusterWithSession(undefined, { timeoutMs: 3_000 });
     cluster.plan = () => [50];

@@ -84,8 +84,6 @@ export class QuorumPoller {
    * fitted. Otherwise it doubles.
    */
   #batchSize = POLLS_PER_ROUND_MAX;
-  /** When a round last had the answers of a quorum. */
-  #quorumMs = -Infinity;
   #isFlushDue = false;
   #isClosed = false;
 
@@ -276,9 +274,7 @@ export class QuorumPoller {
     const results = answers.known(resultDigest) ?? resultsIn(reply, polls.length);
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed, results });
-    const nowMs = this.#deps.clock.monotonicMs();
-    pollRound.onResponse(link.id, nowMs);
-    if (answers.isQuorum) this.#quorumMs = nowMs;
+    pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
     if (pollRound.open.size === 0) return answers.isQuorum ? this.#end(pollRound) : undefined;
     const overflowed = pollRound.settle();
     for (const poll of overflowed) this.#waiting.add(poll);
@@ -338,22 +334,11 @@ export class QuorumPoller {
     this.#window.tick(nowMs);
     for (const pollRound of [...this.#rounds]) {
       if (this.#isInTransfer(pollRound)) pollRound.awaitTransfers(nowMs);
-      if (nowMs >= pollRound.endMs) this.#onTimeout(pollRound);
+      if (nowMs >= pollRound.endMs) this.#end(pollRound);
       else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
       else if (nowMs >= pollRound.overdueMs) this.#expire(pollRound, nowMs);
     }
     if (this.#waiting.size > 0) this.#flushSoon();
-  }
-
-  /** C5: if no round reaches a quorum, the waiting polls would fail in turn, one window for each timeout. */
-  #onTimeout(pollRound: QuorumPollRound): void {
-    const { batch } = pollRound;
-    this.#end(pollRound);
-    if (batch !== null && this.#quorumMs < batch.sentMs) this.#endWaiting();
-  }
-
-  #endWaiting(): void {
-    for (const { caller } of this.#waiting.takeAll()) caller.resolve(null);
   }
 
   /** C5: whether the first answers may still be arriving. It takes f+1 voters, because a faulty one can trickle bytes. */
@@ -368,7 +353,7 @@ export class QuorumPoller {
   close(): void {
     this.#isClosed = true;
     for (const pollRound of [...this.#rounds]) this.#end(pollRound);
-    this.#endWaiting();
+    for (const { caller } of this.#waiting.takeAll()) caller.resolve(null);
   }
 }
 
