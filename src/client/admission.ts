@@ -247,7 +247,7 @@ export class AdmissionWindow {
     this.#averageLatency(tookMs);
     const answeredBytes = this.#answeredBytes - batch.answeredBytesBefore;
     // Routes, leaders and disks change, so both latencies rise if this client's own load cannot explain the delay.
-    const isLight = answeredBytes <= SMALL_WINDOW_BYTES && !batch.filledWindow;
+    const isLight = isLightLoad(answeredBytes, batch);
     this.#leastMs = isLight ? tookMs : Math.min(this.#leastMs, tookMs);
     this.#baseMs =
       isLight || batch.wasWindowSmall ? tookMs : Math.min(this.#baseMs ?? Infinity, tookMs);
@@ -303,7 +303,7 @@ export class AdmissionWindow {
   tick(nowMs: number): void {
     for (const [batch, { untilMs, onLost }] of this.#abandoned) {
       if (nowMs < untilMs) continue;
-      const isLight = this.#outstandingBytes <= SMALL_WINDOW_BYTES && !batch.filledWindow;
+      const isLight = isLightLoad(this.#outstandingBytes, batch);
       this.cancel(batch);
       if (!isLight) this.#shrink(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
       onLost();
@@ -318,6 +318,11 @@ export class AdmissionWindow {
       batch.wasWindowSmall && batch.filledWindow && this.#shrunkMs > batch.deadlineMs;
     this.#windowBytes = Math.max(wasTooLarge ? 1 : this.#smallBytes, bytes);
   }
+}
+
+/** Whether this client's own load of so many bytes is too small to explain a batch's delay or loss. */
+function isLightLoad(bytes: number, { filledWindow }: OutstandingBatch): boolean {
+  return bytes <= SMALL_WINDOW_BYTES && !filledWindow;
 }
 
 function resultBytesMin({ type }: WaitingCall): number {
