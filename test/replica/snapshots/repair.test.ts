@@ -1,6 +1,6 @@
 /** K8: tests nodes that lose files of their snapshots. */
 import { expect, test } from 'vitest';
-import { SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
+import { kindOf, SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
 
 /** All nodes name the snapshot at entry 32, and are idle after entry 34. */
 async function idleCluster() {
@@ -61,4 +61,15 @@ test('K8: a node does not truncate its log for a snapshot that has lost a part',
   node.parts.check = () => Promise.resolve(node.parts.all.clear());
   await net.run(49, 50);
   expect([node.named, peer.named]).toEqual([32, 48]);
+});
+
+test('K8: a node does not sign a snapshot again that has lost a part', async () => {
+  const {
+    net,
+    nodes: [node, peer],
+  } = await idleCluster();
+  node.parts.all.clear();
+  for (const { snapshots } of [node, peer]) snapshots.entered();
+  const signers = net.frames.filter(({ frame }) => kindOf(frame) === 'checkpoint');
+  expect(new Set(signers.map(({ from }) => from))).toEqual(new Set([peer.id]));
 });
