@@ -60,6 +60,14 @@ test('if the node runs an earlier release, a read goes through the log at once, 
   expect(readIndexQueries(cluster)).toEqual([1, 0, 0, 0]);
 });
 
+test('C5: a read leaves the log half of its time, however slow the previous round was', async () => {
+  const { cluster, client, clock } = await ofRaft();
+  await clock.until(client.put('a', '1'));
+  cluster.mute(1);
+  for (const timeoutMs of [10_000, 1_500])
+    expect((await clock.until(client.get('a', { timeoutMs }))).text()).toBe('1');
+});
+
 test('L1: the client checks the identity of nodes, so an address that now belongs to another cluster counts as a missing node', async () => {
   const { cluster, client, clock } = await ofRaft(3);
   const leave = (number: number): void => {

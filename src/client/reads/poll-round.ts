@@ -69,6 +69,8 @@ export interface QuorumPollRoundOptions {
   readonly round: number;
   /** When a long poll ends, which waits for an entry that may not be in the log yet; null for other polls. */
   readonly longPollEndMs: number | null;
+  /** Plain Raft: how long the previous round took, or waited in vain. */
+  readonly previousMs: number;
   readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
 }
 
@@ -104,7 +106,19 @@ export class QuorumPollRound {
     this.open = new Set(polls);
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
     this.#sentMs = nowMs;
-    this.endMs = options.longPollEndMs ?? nowMs + (this.isReadIndex ? POLL_TIMEOUT_MS : SILENCE_MS);
+    this.endMs =
+      options.longPollEndMs ?? nowMs + (this.isReadIndex ? this.#readIndexTimeoutMs() : SILENCE_MS);
+  }
+
+  /**
+   * C5: the timeout is short, because the log gets past a node that hangs. On a long link it must grow, because only
+   * answers widen the window (C14).
+   */
+  #readIndexTimeoutMs(): number {
+    const { polls, previousMs } = this.options;
+    const longMs = Math.min(SILENCE_MS, POLL_TIMEOUT_MS + 2 * previousMs);
+    const canWait = polls.every(({ untilMs }) => untilMs >= this.#sentMs + longMs);
+    return canWait ? longMs : POLL_TIMEOUT_MS;
   }
 
   get isLongPoll(): boolean {

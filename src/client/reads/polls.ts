@@ -84,6 +84,8 @@ export class QuorumPoller {
    * fitted. Otherwise it doubles.
    */
   #batchSize = POLLS_PER_ROUND_MAX;
+  /** How long the last round was in flight. */
+  #previousMs = 0;
   #isFlushDue = false;
   #isClosed = false;
 
@@ -207,7 +209,8 @@ export class QuorumPoller {
       ? new PollAnswerCollector(identity.configuration.voters)
       : new ReadIndexAnswerCollector(leader.current ?? links.serving()[0]);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
-    this.#send({ polls, answers, round: 1, longPollEndMs, onCounted });
+    const previousMs = this.#previousMs;
+    this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, onCounted });
   }
 
   /**
@@ -319,6 +322,7 @@ export class QuorumPoller {
     pollRound.close();
     const { batch } = pollRound;
     if (batch === null) return;
+    this.#previousMs = this.#deps.clock.monotonicMs() - batch.sentMs;
     const results = pollRound.typicalResults;
     if (results.length > 0) this.#window.onAnswer(batch, results);
     else this.#window.cancel(batch);

@@ -66,8 +66,13 @@ test(
 );
 
 describe('C14: a burst succeeds', { tags: 'long' }, () => {
-  const failuresOf = async (cluster: LoadedCluster, call: Call, count: number) => {
-    const burst = Array.from({ length: count }, () => cluster.begin(call, 30_000));
+  const failuresOf = async (
+    cluster: LoadedCluster,
+    call: Call,
+    count: number,
+    timeoutMs = 30_000,
+  ) => {
+    const burst = Array.from({ length: count }, () => cluster.begin(call, timeoutMs));
     await cluster.until(Promise.all(burst));
     return cluster.ended.flatMap(({ error }) => error?.message ?? []);
   };
@@ -89,6 +94,14 @@ describe('C14: a burst succeeds', { tags: 'long' }, () => {
   test('30,000 small puts over a long link', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1, distanceMs: 100 });
     expect(await failuresOf(cluster, put(10), 30_000)).toEqual([]);
+  });
+
+  test('C5: 1,500 gets of plain Raft, whose first round of polls times out', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1, protocol: 'raft', distanceMs: 300 });
+    expect(await failuresOf(cluster, get, 1_500, 10_000)).toEqual([]);
+    const { entries } = cluster;
+    await cluster.until(cluster.client.get('ready'));
+    expect(cluster.entries).toBe(entries);
   });
 
   test('the largest values over a slow link', async () => {
