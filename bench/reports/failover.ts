@@ -168,7 +168,7 @@ export const failoverReport: BenchReport = {
       throw new RangeError(
         `--rounds ${options.rounds} needs at least as many --kills, not ${kills}`,
       );
-    const timing = selectTiming(options, {}, { rounds: 3, seconds: 1.5, warmUpSeconds: 0.15 });
+    const timing = selectTiming(options);
     const pace = { ...timing, rounds: Math.min(timing.rounds, kills) };
     const settings = { ...pace, kills, valueBytes: options.valueBytes ?? DEFAULT_VALUE_BYTES };
     return {

@@ -78,13 +78,12 @@ const PACE = { rounds: 5, seconds: 5, windowSeconds: 0.4, warmUpSeconds: 1 };
  */
 const QUICK = { rounds: 1, seconds: 4, warmUpSeconds: 0.75 };
 
-/** `defaults` are the report's own, which `--quick` overrides with `quick`. */
+/** `defaults` are the report's own, which `--quick` overrides. */
 export function selectTiming(
   options: BenchOptions,
   defaults: Partial<typeof PACE> = {},
-  quick = QUICK,
 ): RoundTiming {
-  const base = { ...PACE, ...defaults, ...(options.quick && quick) };
+  const base = { ...PACE, ...defaults, ...(options.quick && QUICK) };
   const seconds = options.seconds ?? base.seconds;
   return {
     rounds: options.rounds ?? base.rounds,
