@@ -68,6 +68,27 @@ test('C5: a read leaves the log half of its time, however slow the previous roun
     expect((await clock.until(client.get('a', { timeoutMs }))).text()).toBe('1');
 });
 
+test('C5: reads wait longer and longer for a leader that drops them, but four seconds at most', async () => {
+  const { cluster, client, clock } = await ofRaft();
+  await clock.until(client.put('a', '1'));
+  const { waiting } = cluster.leader;
+  const ask = waiting.ask.bind(waiting);
+  waiting.ask = (read, index) =>
+    decodeReadQuery(read.query).type === 'read-index' ? undefined : ask(read, index);
+  const tickMs = 25;
+  for (let round = 0, waitedMs = 0; round < 4; round++) {
+    const timeoutMs = Math.min(4_000, 500 + 2 * waitedMs);
+    cluster.forgetRequests();
+    const get = client.get('a', { timeoutMs: 30_000 });
+    for (waitedMs = 0; !cluster.asked.includes(1) && waitedMs < 10_000; waitedMs += tickMs)
+      await clock.advance(tickMs);
+    expect(Math.abs(waitedMs - timeoutMs), `waited ${waitedMs} ms`).toBeLessThan(4 * tickMs);
+    await clock.until(get);
+    // After a failed round, reads go straight to the log for a while.
+    await clock.advance(1_000);
+  }
+});
+
 test('L1: the client checks the identity of nodes, so an address that now belongs to another cluster counts as a missing node', async () => {
   const { cluster, client, clock } = await ofRaft(3);
   const leave = (number: number): void => {
