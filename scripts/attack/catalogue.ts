@@ -1,5 +1,5 @@
 /** Every attack of the lab, by its name. */
-import { currentAttackName } from '../sim/simulator/adversary/former-names.ts';
+import { currentAttackName } from '../adversary/former-names.ts';
 import {
   ATTACK_GROUPS,
   type AttackDefinition,

@@ -10,12 +10,8 @@ import { Random } from '../../src/base/random.ts';
 import { errorText } from '../../src/base/text.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
 import { decodeText } from '../../src/platform/text-file.ts';
-import type { AttackScript, ScriptHooks } from '../sim/simulator/adversary/script-api.ts';
-import {
-  attackFromScript,
-  type ScriptedAttack,
-  type ScriptObserver,
-} from '../sim/simulator/adversary/script.ts';
+import type { AttackScript, ScriptHooks } from '../../src/library/attack-script.ts';
+import { attackFromScript, type ScriptedAttack, type ScriptObserver } from '../adversary/script.ts';
 
 /** A script and its imports as one CommonJS module. It is plain data, so threads and processes can pass it on. */
 export interface CompiledScript {

@@ -1,7 +1,7 @@
 /** `npm run sim -- --contrast`: shows what one traitor can do to plain Raft. */
 import { runSeed, SimFailure } from './simulator/run.ts';
 import type { SimPlanOverrides } from './simulator/plan.ts';
-import { getRaftAttackByName } from './simulator/raft/adversary/catalogue.ts';
+import { getRaftAttackByName } from '../adversary/raft/catalogue.ts';
 import {
   VISIBLE_ERROR_CHECKERS,
   CONTRAST_ATTACKS,

@@ -6,7 +6,7 @@ import {
   ScriptError,
   type CompiledScript,
 } from '../lib/attack-script-file.ts';
-import type { ScriptHooks } from './simulator/adversary/script-api.ts';
+import type { ScriptHooks } from '../../src/library/attack-script.ts';
 
 /** The places in the shared memory. `HOOK` is -1 between calls. */
 const [CALLS, SCRIPT, HOOK] = [0, 1, 2];

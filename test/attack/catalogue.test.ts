@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { getAttackByName } from '../../scripts/sim/simulator/adversary/catalogue.ts';
-import { getRaftAttackByName } from '../../scripts/sim/simulator/raft/adversary/catalogue.ts';
+import { getAttackByName } from '../../scripts/adversary/catalogue.ts';
+import { getRaftAttackByName } from '../../scripts/adversary/raft/catalogue.ts';
 import { limits } from '../../src/base/limits.ts';
 import { ATTACK_GROUPS, applicableProtocols } from '../../scripts/attack/attack.ts';
 import { LAB_ATTACKS, attackNamed, selectAttacks } from '../../scripts/attack/catalogue.ts';

@@ -16,7 +16,7 @@ import {
   RAFT_MESSAGES,
   REPLIES,
   TANGAROA_MESSAGES,
-} from '../../scripts/sim/simulator/adversary/script-shapes.ts';
+} from '../../scripts/adversary/script-shapes.ts';
 import { STATEMENT_KINDS } from '../../src/consensus/model/statement.ts';
 import {
   runScripted,

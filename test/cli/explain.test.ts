@@ -56,6 +56,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   // These are names of attacks, reports and changes. The other exceptions come from RFC 9266, etcdctl, transactions,
   // outcomes and Debian.
   const names = sourceOf(
+    'scripts/adversary',
     'scripts/sim/simulator',
     'scripts/attack',
     'bench/reports',

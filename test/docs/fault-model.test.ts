@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { listAllAttacks } from '../../scripts/sim/simulator/adversary/random-plans.ts';
+import { listAllAttacks } from '../../scripts/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../../scripts/sim/simulator/protocol-profiles.ts';
 import { RULES } from './rules.ts';

@@ -5,7 +5,7 @@ import {
   VERIFIER_MODULE,
   NODE_JS_MODULES,
   MODULES,
-  SIMULATOR_MODULE,
+  SIMULATOR_MODULES,
   CLI_MODULE,
 } from './modules.ts';
 
@@ -19,7 +19,7 @@ const VERIFIED_CAST =
   /\bas\s+(?:unknown\s+as\s+)?[^;(){}=]*?\bVerified\s*<|<\s*Verified\s*<[^;]*>\s*[\w(]/u;
 
 /** The product, and the tools that also run in a browser. */
-const MODULE_FOLDERS = ['src', 'scripts/playground', SIMULATOR_MODULE];
+const MODULE_FOLDERS = ['src', 'scripts/playground', ...SIMULATOR_MODULES];
 const OTHER_FOLDERS = ['bench', 'examples', 'scripts'];
 
 /** Returns one line for each error, sorted by file: `file: the error`. */
@@ -71,7 +71,9 @@ function checkFile(path: string, text: string): string[] {
   const code = text.replace(NO_CODE, (part) => (part.startsWith('`') ? bracesOf(part) : ' '));
   return [
     ...importsOf(text).flatMap((specifier) => checkImport(path, module, specifier)),
-    ...(module !== VERIFIER_MODULE && module !== SIMULATOR_MODULE && VERIFIED_CAST.test(code)
+    ...(module !== VERIFIER_MODULE &&
+    !SIMULATOR_MODULES.includes(module) &&
+    VERIFIED_CAST.test(code)
       ? [`casts to Verified, only ${VERIFIER_MODULE}/ may`]
       : []),
     ...(NODE_JS_MODULES.includes(module) ? [] : checkPure(code)),

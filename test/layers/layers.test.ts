@@ -14,6 +14,7 @@ test('nothing outside test/ imports from it', () => {
 
 test('the check finds each error in a test folder', () => {
   expect(checkModules(here('../fixtures/modules'))).toEqual([
+    'scripts/adversary/clock.ts: reads the clock (Date)',
     'scripts/playground/files.ts: imports node:fs, which only modules on Node may',
     'scripts/sim/simulator/clock.ts: reads the clock (Date)',
     'src/attic/lost.ts: belongs to no module',

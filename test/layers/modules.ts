@@ -127,8 +127,14 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'network',
       'server',
       'library/attack-script',
+      'scripts/adversary',
     ],
     packages: ['memory-level'],
+  },
+  // The traitors and their attacks, for the simulator and the attack lab.
+  'scripts/adversary': {
+    imports: [...HOST, 'etcd/machine', 'replica', 'library/attack-script', 'scripts/sim/simulator'],
+    packages: [],
   },
   // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.
   'scripts/sim/simulator/etcd': {
@@ -144,7 +150,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   },
   // A page that shows simulated clusters.
   'scripts/playground': {
-    imports: [...HOST, 'monitoring/dashboard', 'scripts/sim/simulator'],
+    imports: [...HOST, 'monitoring/dashboard', 'scripts/adversary', 'scripts/sim/simulator'],
     packages: [],
   },
   cli: {
@@ -182,6 +188,6 @@ export const NODE_JS_MODULES: readonly string[] = [
 /** The only module that may make a `Verified<T>` (convention 2). */
 export const VERIFIER_MODULE = 'crypto';
 /** The simulator's traitors lie to their own cores, so they may also mark values as verified. */
-export const SIMULATOR_MODULE = 'scripts/sim/simulator';
+export const SIMULATOR_MODULES: readonly string[] = ['scripts/adversary', 'scripts/sim/simulator'];
 /** The only module that may read arguments and the environment (convention 9). */
 export const CLI_MODULE = 'cli';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
-import { listAllAttacks } from '../../scripts/sim/simulator/adversary/random-plans.ts';
+import { listAllAttacks } from '../../scripts/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../../scripts/sim/simulator/protocol-profiles.ts';
 import { RULES } from '../docs/rules.ts';

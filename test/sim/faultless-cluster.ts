@@ -1,7 +1,7 @@
 /** Clusters without random faults, so that a test controls every fault. */
 import { Random } from '../../src/base/random.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { TraitorPlan } from '../../scripts/sim/simulator/adversary/random-plans.ts';
+import type { TraitorPlan } from '../../scripts/adversary/random-plans.ts';
 import type { ReconfigurationPlan } from '../../scripts/sim/simulator/changes/change-plan.ts';
 import { NO_NETWORK_FAULTS } from '../../scripts/sim/simulator/network.ts';
 import type { SimNode } from '../../scripts/sim/simulator/node/node.ts';

@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { TraitorPlan } from '../../scripts/sim/simulator/adversary/random-plans.ts';
+import type { TraitorPlan } from '../../scripts/adversary/random-plans.ts';
 import { reconfigurationPlanWith } from './faultless-cluster.ts';
 import {
   transmissionTime,

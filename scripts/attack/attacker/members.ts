@@ -13,13 +13,13 @@ import {
   tangaroaReplicaFactory,
   type ReplicaFactory,
 } from '../../../src/server/protocols.ts';
-import { TraitorCoordinator } from '../../sim/simulator/adversary/coordination.ts';
-import { getAttackByName } from '../../sim/simulator/adversary/catalogue.ts';
-import type { AttackScheduler } from '../../sim/simulator/adversary/base-traitor.ts';
-import { Traitor } from '../../sim/simulator/adversary/traitor.ts';
-import { getRaftAttackByName } from '../../sim/simulator/raft/adversary/catalogue.ts';
-import { ObservedRaftTraffic } from '../../sim/simulator/raft/adversary/observed-traffic.ts';
-import { RaftTraitor, tryDecodeRaftMessage } from '../../sim/simulator/raft/adversary/traitor.ts';
+import { TraitorCoordinator } from '../../adversary/coordination.ts';
+import { getAttackByName } from '../../adversary/catalogue.ts';
+import type { AttackScheduler } from '../../adversary/base-traitor.ts';
+import { Traitor } from '../../adversary/traitor.ts';
+import { getRaftAttackByName } from '../../adversary/raft/catalogue.ts';
+import { ObservedRaftTraffic } from '../../adversary/raft/observed-traffic.ts';
+import { RaftTraitor, tryDecodeRaftMessage } from '../../adversary/raft/traitor.ts';
 import { HaltedError } from '../../../src/storage/log-errors.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
 import { createWireContext } from '../../../src/wire/context.ts';

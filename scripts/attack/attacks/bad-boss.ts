@@ -1,26 +1,26 @@
 /** Attacks by a faulty leader. In plain Raft, an attacker can take the leadership at any time. */
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
-import { falseCommitAttack } from '../../sim/simulator/adversary/attacks/leader-claims.ts';
+import { falseCommitAttack } from '../../adversary/attacks/leader-claims.ts';
 import {
   makeEquivocationAttack,
   type EquivocationStyle,
-} from '../../sim/simulator/adversary/attacks/leader-equivocation.ts';
-import { invalidEntryAttack } from '../../sim/simulator/adversary/attacks/leader-invalid-entries.ts';
+} from '../../adversary/attacks/leader-equivocation.ts';
+import { invalidEntryAttack } from '../../adversary/attacks/leader-invalid-entries.ts';
 import {
   censorAttack,
   excludeVotersAttack,
   delayRequestsAttack,
   orderNothingAttack,
-} from '../../sim/simulator/adversary/attacks/leader-neglect.ts';
-import { resignAtOnceAttack } from '../../sim/simulator/adversary/attacks/leader-resign.ts';
+} from '../../adversary/attacks/leader-neglect.ts';
+import { resignAtOnceAttack } from '../../adversary/attacks/leader-resign.ts';
 import {
   wrongReadsAttack,
   wrongResultsAttack,
   falseAcknowledgementAttack,
-} from '../../sim/simulator/adversary/attacks/false-replies.ts';
-import * as falseLeaders from '../../sim/simulator/raft/adversary/attacks/false-leaders.ts';
-import * as abusiveLeaders from '../../sim/simulator/raft/adversary/attacks/abusive-leaders.ts';
+} from '../../adversary/attacks/false-replies.ts';
+import * as falseLeaders from '../../adversary/raft/attacks/false-leaders.ts';
+import * as abusiveLeaders from '../../adversary/raft/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 import { VICTIM_CLIENT } from '../lab/cluster.ts';
 import { loadRecordKey } from '../load/workload.ts';

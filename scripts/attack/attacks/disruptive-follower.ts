@@ -1,7 +1,7 @@
 /** Attacks by a follower that tries to cause endless elections, or accuses honest nodes falsely. */
-import { inflateTermsAttack } from '../../sim/simulator/adversary/attacks/leader-resign.ts';
-import { raftRewriteHistoryAttack } from '../../sim/simulator/raft/adversary/attacks/false-leaders.ts';
-import { raftResignAttack } from '../../sim/simulator/raft/adversary/attacks/abusive-leaders.ts';
+import { inflateTermsAttack } from '../../adversary/attacks/leader-resign.ts';
+import { raftRewriteHistoryAttack } from '../../adversary/raft/attacks/false-leaders.ts';
+import { raftResignAttack } from '../../adversary/raft/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 
 export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [

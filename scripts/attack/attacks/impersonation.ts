@@ -2,9 +2,9 @@
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
-import { forgeOldTermCertificate } from '../../sim/simulator/adversary/attacks/certificates-assembled.ts';
-import { RatePacer } from '../../sim/simulator/adversary/pace.ts';
-import type { TangaroaAttackDescriptor } from '../../sim/simulator/adversary/traitor.ts';
+import { forgeOldTermCertificate } from '../../adversary/attacks/certificates-assembled.ts';
+import { RatePacer } from '../../adversary/pace.ts';
+import type { TangaroaAttackDescriptor } from '../../adversary/traitor.ts';
 import type { AttackDefinition, OutsiderContext } from '../attack.ts';
 import { STOLEN_PREFIX } from '../lab/cluster.ts';
 import { loadRecordKey } from '../load/workload.ts';

@@ -2,12 +2,9 @@
  * In plain Raft, nodes trust everything that arrives over a member's link, even messages in the name of other members.
  */
 import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
-import { RatePacer } from '../../sim/simulator/adversary/pace.ts';
-import { sendEntriesAsCommitted } from '../../sim/simulator/raft/adversary/attacks/fraudulent-election.ts';
-import type {
-  RaftAttackDescriptor,
-  RaftTraitor,
-} from '../../sim/simulator/raft/adversary/traitor.ts';
+import { RatePacer } from '../../adversary/pace.ts';
+import { sendEntriesAsCommitted } from '../../adversary/raft/attacks/fraudulent-election.ts';
+import type { RaftAttackDescriptor, RaftTraitor } from '../../adversary/raft/traitor.ts';
 import { forgedRequest } from '../attacker/forgeries.ts';
 
 const PER_SECOND = 2.5;

@@ -2,7 +2,7 @@
 import { htmlDocument, htmlTable } from '../../lib/html/document.ts';
 import { element, type Markup } from '../../lib/html/svg.ts';
 import { formatHostInfo } from '../../lib/host/info.ts';
-import { currentAttackName } from '../../sim/simulator/adversary/former-names.ts';
+import { currentAttackName } from '../../adversary/former-names.ts';
 import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard, type AttackCardData } from './card.ts';
 import { RESULT_COLUMNS } from './columns.ts';

@@ -1,7 +1,7 @@
 /** The form that starts any of the simulator's attacks on the selected nodes. */
 import { htmlElement } from '../../../src/monitoring/dashboard/elements.ts';
-import { TANGAROA_ATTACKS } from '../../sim/simulator/adversary/catalogue.ts';
-import { RAFT_ATTACKS } from '../../sim/simulator/raft/adversary/catalogue.ts';
+import { TANGAROA_ATTACKS } from '../../adversary/catalogue.ts';
+import { RAFT_ATTACKS } from '../../adversary/raft/catalogue.ts';
 import { EQUIVALENT_ATTACK_PAIRS } from '../run/attack-pairs.ts';
 import type { AttackNameByProtocol } from '../run/setup.ts';
 import { createButton } from './lesson-guide.ts';

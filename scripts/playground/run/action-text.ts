@@ -1,8 +1,8 @@
 /** Formats actions as text for a link, and parses that text. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { TANGAROA_ATTACKS } from '../../sim/simulator/adversary/catalogue.ts';
-import { currentAttackName } from '../../sim/simulator/adversary/former-names.ts';
-import { RAFT_ATTACKS } from '../../sim/simulator/raft/adversary/catalogue.ts';
+import { TANGAROA_ATTACKS } from '../../adversary/catalogue.ts';
+import { currentAttackName } from '../../adversary/former-names.ts';
+import { RAFT_ATTACKS } from '../../adversary/raft/catalogue.ts';
 import {
   CLIENT_NAMES,
   PLAYGROUND_INPUT_LIMITS,

@@ -1,7 +1,7 @@
 /** Converts a route of the page to a URL fragment, and back. A link reproduces the same run for everybody. */
 import { sanitize } from '../../../src/base/text.ts';
-import { currentAttackName } from '../../sim/simulator/adversary/former-names.ts';
-import { listAllAttacks } from '../../sim/simulator/adversary/random-plans.ts';
+import { currentAttackName } from '../../adversary/former-names.ts';
+import { listAllAttacks } from '../../adversary/random-plans.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../sim/simulator/plan.ts';
 import { SIM_FEATURES } from '../../sim/simulator/features.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../../sim/simulator/protocol-profiles.ts';

@@ -9,7 +9,7 @@ import type { WireContext } from '../../../src/wire/context.ts';
 import { makeGenesis, type Genesis } from '../../../src/wire/genesis.ts';
 import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 import { entryHasherOf } from '../../../src/wire/protocol.ts';
-import type { ScriptedAttacks } from './adversary/script.ts';
+import type { ScriptedAttacks } from '../../adversary/script.ts';
 import { ConfigurationHistory } from './changes/configuration-history.ts';
 import type { CommonCheckerSet } from './checkers/checkers.ts';
 import { SimClientKeys, type SimClientKind } from './clients/client-keys.ts';

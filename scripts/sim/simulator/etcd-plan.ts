@@ -1,8 +1,8 @@
 /** Plans the etcd servers and etcd clients of a run. The rules W1, W2, … are in docs/specification/etcd-service.md. */
 import type { Random } from '../../../src/base/random.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { AttackPlan } from './adversary/attack.ts';
-import { randomAttackTrigger, type AttackCatalogue } from './adversary/random-plans.ts';
+import type { AttackPlan } from '../../adversary/attack.ts';
+import { randomAttackTrigger, type AttackCatalogue } from '../../adversary/random-plans.ts';
 
 export interface SimEtcdPlan {
   /** The honest nodes that run an etcd server. */

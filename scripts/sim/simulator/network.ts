@@ -21,7 +21,7 @@ export interface NetworkFaults extends TamperingRates {
   readonly delayMsMax: number;
   /** How many of a thousand frames take up to ten times the longest delay. */
   readonly tailPerMille: number;
-  /** For how many of a thousand reads a faulty client asks first, under the same nonce (`adversary/nonce-thief.ts`). */
+  /** For how many of a thousand reads a faulty client asks first, under the same nonce (`scripts/adversary/nonce-thief.ts`). */
   readonly nonceReusePerMille: number;
 }
 

@@ -1,7 +1,7 @@
 /** The plan of a run: its nodes, clients, faults and traitors. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { AttackPlan } from './adversary/attack.ts';
-import type { TraitorPlan } from './adversary/random-plans.ts';
+import type { AttackPlan } from '../../adversary/attack.ts';
+import type { TraitorPlan } from '../../adversary/random-plans.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { ReconfigurationPlan } from './changes/change-plan.ts';
 import type { NetworkFaults } from './network.ts';

@@ -19,9 +19,9 @@ import {
   SNAPSHOT_ATTACKS,
   TANGAROA_ATTACK_GROUPS,
   WATCH_ATTACKS,
-} from './adversary/catalogue.ts';
-import type { AttackCatalogue } from './adversary/random-plans.ts';
-import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from './raft/adversary/catalogue.ts';
+} from '../../adversary/catalogue.ts';
+import type { AttackCatalogue } from '../../adversary/random-plans.ts';
+import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from '../../adversary/raft/catalogue.ts';
 
 export interface SimProtocolSettings {
   readonly title: string;

@@ -17,7 +17,7 @@ import type { AnyReplica } from '../../../src/replica/host.ts';
 import type { Links } from '../../../src/replica/ports.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
-import type { ScriptedAttacks } from './adversary/script.ts';
+import type { ScriptedAttacks } from '../../adversary/script.ts';
 import type { CommonCheckerSet } from './checkers/checkers.ts';
 import type { ConfigurationHistory } from './changes/configuration-history.ts';
 import type { SimNodeKeys } from './node/keys.ts';

@@ -2,13 +2,13 @@
 import { utf8 } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
 import { ENTRY_CACHE_LIMITS } from '../../../src/consensus/raft/log.ts';
-import type { AttackPlan } from './adversary/attack.ts';
+import type { AttackPlan } from '../../adversary/attack.ts';
 import {
   randomTraitorPlans,
   randomAttackTrigger,
   type AttackCatalogue,
   type TraitorPlan,
-} from './adversary/random-plans.ts';
+} from '../../adversary/random-plans.ts';
 import { toCalmPlan } from './calm/plan.ts';
 import { toCensorshipPlan } from './censorship/plan.ts';
 import { randomReconfigurationPlan } from './changes/change-plan.ts';

@@ -6,7 +6,7 @@ import { Random } from '../../../src/base/random.ts';
 import { shellQuote } from '../../../src/base/text.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
-import { withScriptTwins } from './adversary/script-network.ts';
+import { withScriptTwins } from '../../adversary/script-network.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';

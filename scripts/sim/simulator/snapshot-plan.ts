@@ -1,8 +1,8 @@
 /** How a seed uses snapshots (K1 to K7). */
 import type { Random } from '../../../src/base/random.ts';
 import type { SnapshotSizeSettings } from '../../../src/replica/snapshots/ports.ts';
-import { randomAttackTrigger, type AttackCatalogue } from './adversary/random-plans.ts';
-import type { AttackPlan } from './adversary/attack.ts';
+import { randomAttackTrigger, type AttackCatalogue } from '../../adversary/random-plans.ts';
+import type { AttackPlan } from '../../adversary/attack.ts';
 
 export interface SimSnapshotPlan {
   /** Small sizes, so that logs are truncated often and snapshots have many parts. */

@@ -34,7 +34,7 @@ import { encodeBody } from '../../../src/wire/body.ts';
 import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import { fakeEd25519 } from './fake-ed25519.ts';
 import { ProofVerifier } from './proof-verifier.ts';
-import { TangaroaAdversary } from './adversary/adversary.ts';
+import { TangaroaAdversary } from '../../adversary/adversary.ts';
 import { CertificateChecker } from './checkers/certificates.ts';
 import type { InvariantChecker } from './checkers/checker.ts';
 import { CheckerSet } from './checkers/checkers.ts';

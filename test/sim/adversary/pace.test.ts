@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RatePacer } from '../../../scripts/sim/simulator/adversary/pace.ts';
+import { RatePacer } from '../../../scripts/adversary/pace.ts';
 
 function sum(pace: RatePacer, times: readonly number[]): number {
   return times.reduce((total, nowMs) => total + pace.due(nowMs), 0);

@@ -5,10 +5,10 @@
  */
 import { expect, test } from 'vitest';
 import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
-import { TANGAROA_ATTACKS } from '../../../scripts/sim/simulator/adversary/catalogue.ts';
+import { TANGAROA_ATTACKS } from '../../../scripts/adversary/catalogue.ts';
 import type { SimPlanOverrides } from '../../../scripts/sim/simulator/plan.ts';
 import { runSeed, SimFailure } from '../../../scripts/sim/simulator/run.ts';
-import { RAFT_ATTACKS } from '../../../scripts/sim/simulator/raft/adversary/catalogue.ts';
+import { RAFT_ATTACKS } from '../../../scripts/adversary/raft/catalogue.ts';
 import {
   VISIBLE_ERROR_CHECKERS,
   CONTRAST_ATTACKS,

@@ -1,7 +1,7 @@
 /** What faulty clients do to make voters answer `overloaded` to an honest client, so that none times its write (S4). */
 import { limits } from '../../../../src/base/limits.ts';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { FaultyClient } from '../adversary/faulty-client.ts';
+import type { FaultyClient } from '../../../adversary/faulty-client.ts';
 
 /** Neither is a valid command, so they leave the state small. */
 const SMALL_COMMAND: Uint8Array = new Uint8Array(1);

@@ -1,13 +1,13 @@
 /** The configuration changes of a seed. */
 import type { Random } from '../../../../src/base/random.ts';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { AttackPlan } from '../adversary/attack.ts';
+import type { AttackPlan } from '../../../adversary/attack.ts';
 import {
   randomTraitorPlans,
   randomAttackTrigger,
   type AttackCatalogue,
   type TraitorPlan,
-} from '../adversary/random-plans.ts';
+} from '../../../adversary/random-plans.ts';
 
 export interface ReconfigurationPlan {
   /** The administrator's longest pause between two changes. */

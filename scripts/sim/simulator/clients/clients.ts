@@ -9,15 +9,15 @@ import { encodeCommands, makeRequest } from '../../../../src/wire/request.ts';
 import { testSecretKey } from '../fake-ed25519.ts';
 import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { SimAdministrator } from '../changes/administrator.ts';
-import { FaultyClient } from '../adversary/faulty-client.ts';
-import { NonceThief } from '../adversary/nonce-thief.ts';
+import { FaultyClient } from '../../../adversary/faulty-client.ts';
+import { NonceThief } from '../../../adversary/nonce-thief.ts';
 import type { SimClientKind } from './client-keys.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEndpoint, SimClientEnvironment } from './environment.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
 import { randomWorkloadProfile } from './workload.ts';
-import { faultyClientAttacksOf } from '../adversary/faulty-client-attacks.ts';
+import { faultyClientAttacksOf } from '../../../adversary/faulty-client-attacks.ts';
 
 /** The first of the consecutive seeds from which clients' secret keys are derived. */
 const FIRST_CLIENT_KEY = 1_000;

@@ -29,7 +29,7 @@ import type { ProcessAddress } from '../network.ts';
 import { withCoreCheckers } from '../node/observed.ts';
 import type { SimPlan } from '../plan.ts';
 import type { SimContext, SimReplicaDeps, RunningReplica, SimProtocol } from '../protocol.ts';
-import { RaftAdversary } from './adversary/adversary.ts';
+import { RaftAdversary } from '../../../adversary/raft/adversary.ts';
 import {
   LeaderAppendOnlyChecker,
   ElectionSafetyChecker,

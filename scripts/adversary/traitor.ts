@@ -1,0 +1,67 @@
+/** A traitor's node in Tangaroa. */
+import type { Random } from '../../src/base/random.ts';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
+import type { PeerMessage } from '../../src/consensus/model/message.ts';
+import type { NodeSigner } from '../../src/crypto/sign.ts';
+import { encodePeerMessage } from '../../src/wire/peer.ts';
+import type { TriggeredAttack, AttackDescriptor, Attack } from './attack.ts';
+import { MessageForger } from './forge.ts';
+import type { TraitorCoordinator } from './coordination.ts';
+import { BaseTraitor, type AttackScheduler } from './base-traitor.ts';
+
+export type TangaroaAttack = Attack<PeerMessage, Traitor>;
+export type TangaroaAttackDescriptor = AttackDescriptor<PeerMessage, Traitor>;
+
+export interface TraitorDeps {
+  readonly coordinator: TraitorCoordinator;
+  readonly scheduler: AttackScheduler;
+  readonly random: Random;
+  readonly trace: (what: string) => void;
+}
+
+export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
+  readonly coordinator: TraitorCoordinator;
+  readonly forge: MessageForger;
+
+  constructor(
+    id: NodeId,
+    attacks: readonly TriggeredAttack<PeerMessage, Traitor>[],
+    { coordinator, ...deps }: TraitorDeps,
+  ) {
+    super(id, {
+      ...deps,
+      context: coordinator.context,
+      encode: encodePeerMessage,
+      read: (frame) => coordinator.read(frame),
+    });
+    this.coordinator = coordinator;
+    this.forge = new MessageForger(coordinator);
+    this.arm(attacks);
+    coordinator.listen(this);
+  }
+
+  protected get me(): Traitor {
+    return this;
+  }
+
+  protected override canRun({ needsNoVote }: TangaroaAttackDescriptor): boolean {
+    return needsNoVote === true || this.coordinator.traitors.includes(this.id);
+  }
+
+  get signer(): NodeSigner {
+    return this.coordinator.signer(this.id);
+  }
+
+  get accomplices(): readonly NodeId[] {
+    return this.peers.filter((id) => this.coordinator.isTraitor(id));
+  }
+
+  /** All traitors of the run, including this one. */
+  get allTraitors(): readonly Traitor[] {
+    return this.coordinator.listeners.filter((listener) => listener instanceof Traitor);
+  }
+
+  get peers(): readonly NodeId[] {
+    return this.coordinator.members.filter((id) => id !== this.id);
+  }
+}
