@@ -141,10 +141,11 @@ describe('C4: where requests go', () => {
         await clock.until(client.put('a', UNSHOWN));
         return cluster.asked;
       };
-      expect(await putAfter(400)).toEqual([2, 1, 1, 1]);
+      expect(await putAfter(400)).toEqual([1, 1, 1, 1]);
       expect(await putAfter(2)).toEqual([1, 0, 0, 0]);
-      expect(await putAfter(500)).toEqual([2, 1, 1, 1]);
-      expect(await putAfter(1_500)).toEqual([2, 1, 1, 1]);
+      expect(await putAfter(500)).toEqual([1, 1, 1, 1]);
+      expect(client.leader).toBe('n1');
+      expect(await putAfter(1_500)).toEqual([1, 1, 1, 1]);
       expect(await putAfter(2)).toEqual([1, 1, 1, 1]);
     });
 

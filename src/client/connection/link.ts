@@ -24,7 +24,7 @@ const SILENT_MS = 1_500;
 /** L6: a removed client stretches the pauses of its links by up to this factor. Its calls end them earlier. */
 const IDLE_FACTOR = 15;
 /** L8: the query that probes a silent link. Every release answers it at once, for every role, and in few bytes. */
-const PROBE_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
+export const PROBE_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
 
 type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
 

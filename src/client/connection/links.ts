@@ -23,6 +23,8 @@ interface OperationState {
   /** `unknown` for a write that was sent. A read is always `not-applied`. */
   readonly outcome?: 'not-applied' | 'unknown';
   readonly isOverloaded?: boolean;
+  /** C4: whether a large request may still be on its way to the nodes. */
+  readonly isInTransit?: boolean;
   /** Nodes that executed the request and answered differently. */
   readonly disagreeing?: readonly NodeId[];
   /** C2: how often new processes with the same key have voided the request. */
@@ -50,6 +52,8 @@ interface CallDial {
 }
 
 const UNREACHABLE_ADVICE = 'Start them, or wait for them with a longer timeout';
+const IN_TRANSIT_ADVICE =
+  'A large request may still be on its way to them: on a slow network, allow a longer timeout';
 const REJECTED_ADVICE = 'They are running but refuse this client: fix the reasons above';
 
 export class ClientLinkSet {
@@ -128,6 +132,12 @@ export class ClientLinkSet {
     );
   }
 
+  #adviceWithoutQuorum({ isInTransit = false }: OperationState): string {
+    const connected = this.all.filter(({ isUp }) => isUp).map(({ id }) => id);
+    if (isInTransit && this.#deps.identity.isQuorum(connected)) return IN_TRANSIT_ADVICE;
+    return this.#isRejected() ? REJECTED_ADVICE : UNREACHABLE_ADVICE;
+  }
+
   serving(): readonly ClientLink[] {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }
@@ -192,7 +202,7 @@ export class ClientLinkSet {
       return clientError(
         'no-quorum',
         `no quorum ${within}: ${missing.length} of ${this.all.length} nodes are unavailable: ${describeMissing(missing)}. ` +
-          (this.#isRejected() ? REJECTED_ADVICE : UNREACHABLE_ADVICE),
+          this.#adviceWithoutQuorum(state),
         { outcome, retryable: true, missing },
       );
     if (isOverloaded)

@@ -10,6 +10,7 @@ import type { SignedRequest } from '../identity.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
+import { RequestCopies } from './copies.ts';
 import type { QueuedCommand } from './queue.ts';
 import { RoundTripEstimator } from './round-trip.ts';
 import type { RequestSequenceNumbers } from './session.ts';
@@ -23,6 +24,7 @@ export interface InFlightRequest extends SignedRequest {
   /** R1: the digest of the receipt query for this request; null if the request cannot have a receipt. */
   readonly receiptQuery: Hash | null;
   readonly tally: ReplyTally;
+  readonly copies: RequestCopies;
   readonly batch: OutstandingBatch;
   readonly firstSentMs: number;
   /** C11: whether the request was broadcast to all voters from the start. */
@@ -118,16 +120,19 @@ export class InFlightRequests {
     const batch = this.#window.onSend(commands);
     const timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs(batch));
     const leader = this.#leader.current;
-    const sentTo = leader?.send(request.frame) === true ? leader : null;
-    if (sentTo === null) links.sendToAll(request.frame);
+    const copies = new RequestCopies(request.frame, this.#deps);
+    const sentTo = leader !== null && copies.sendTo(leader) ? leader : null;
+    if (sentTo === null) for (const link of links.all) copies.sendTo(link);
     const isBroadcast =
-      sentTo === null || this.#broadcast(request.frame, bundleBytes, sentTo, nowMs);
+      sentTo === null ||
+      this.#broadcast(copies, Math.max(request.frame.length, bundleBytes), sentTo, nowMs);
     this.requests.add({
       ...request,
       commands: [...commands],
       receiptQuery:
         isProvable && commands.length === 1 ? digest(encodeReceiptQuery(request.statement)) : null,
       tally: new Map(),
+      copies,
       batch,
       firstSentMs: nowMs,
       isShown: isBroadcast,
@@ -141,15 +146,15 @@ export class InFlightRequests {
   }
 
   /** C11: sends a request to the other voters, too, if they should monitor its latency. Returns whether it did. */
-  #broadcast(frame: Uint8Array, bundleBytes: number, leader: ClientLink, nowMs: number): boolean {
+  #broadcast(copies: RequestCopies, bytes: number, leader: ClientLink, nowMs: number): boolean {
     const { identity, links } = this.#deps;
     // Nodes of plain Raft do not monitor the leader's latency.
     if (!identity.trust.verifies) return false;
     const isBroadcastPending = this.find(({ isShown: isBroadcast }) => isBroadcast) !== null;
-    const bytes = Math.max(frame.length, bundleBytes);
     if (!this.#broadcasts.shouldBroadcast(bytes, isBroadcastPending, nowMs)) return false;
     const { voters } = identity.configuration;
-    for (const link of links.all) if (link !== leader && voters.includes(link.id)) link.send(frame);
+    for (const link of links.all)
+      if (link !== leader && voters.includes(link.id)) copies.sendTo(link);
     return true;
   }
 
@@ -160,7 +165,7 @@ export class InFlightRequests {
   onAnswer(request: InFlightRequest, results: readonly Uint8Array[], term?: Term): void {
     this.#window.onAnswer(request.batch, results);
     if (this.#abandoned.delete(request)) return;
-    this.requests.delete(request);
+    this.#remove(request);
     this.#leader.onAnswer(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
@@ -173,15 +178,20 @@ export class InFlightRequests {
     const { identity, links } = this.#deps;
     // C14: without a quorum, a missing answer says nothing about the load.
     if (!identity.isQuorum(links.serving().map(({ id }) => id))) return this.cancel(request);
-    this.requests.delete(request);
+    this.#remove(request);
     this.#abandoned.add(request);
     this.#window.abandon(request.batch, () => this.#abandoned.delete(request));
   }
 
   /** Ends a request that will get no answer. */
   cancel(request: InFlightRequest): void {
-    this.requests.delete(request);
+    this.#remove(request);
     this.#window.cancel(request.batch);
+  }
+
+  #remove(request: InFlightRequest): void {
+    this.requests.delete(request);
+    request.copies.releaseAll();
   }
 
   /** Called when `node` refuses the request. Sends the request to all nodes, unless they have it already. */
@@ -192,12 +202,15 @@ export class InFlightRequests {
 
   linkUp(link: ClientLink): void {
     this.#window.forgetAbandoned();
-    for (const { sentTo, frame } of this.requests) if (sentTo === null) link.send(frame);
+    for (const { sentTo, copies } of this.requests) if (sentTo === null) copies.sendTo(link);
   }
 
   linkDown(link: ClientLink): void {
     this.#window.forgetAbandoned();
-    for (const request of this.requests) if (request.sentTo === link) this.#resend(request);
+    for (const request of this.requests) {
+      request.copies.release(link);
+      if (request.sentTo === link) this.#resend(request);
+    }
   }
 
   /**
@@ -209,6 +222,8 @@ export class InFlightRequests {
     // Before the first round-trip sample, the time that this request has taken so far serves as the estimate.
     const usualMs = this.#roundTrip.smoothedMs || nowMs - request.firstSentMs;
     request.repliedAtMs = nowMs;
+    // C7: after an early reply, only a repeat gets the usual one.
+    request.copies.release(this.#deps.links.get(reply.signed.signer));
     // A request that was already resent keeps its timer, because all voters have it.
     if (isFinal(reply) && !request.isRepeated)
       request.resendAtMs = Math.min(request.resendAtMs, nowMs + usualMs);
@@ -254,6 +269,7 @@ export class InFlightRequests {
     for (const request of this.requests) {
       request.tally.clear();
       request.refusals.clear();
+      request.copies.releaseAll();
       this.#resend(request);
     }
   }
@@ -269,7 +285,7 @@ export class InFlightRequests {
       const reply = request.tally.get(link.id)?.reply;
       // C3: a reply of an earlier epoch does not count in this one.
       const hasReplied = isFinal(reply) && reply?.signed.statement.epoch === epoch;
-      if (!hasReplied) link.send(request.frame);
+      if (!hasReplied) request.copies.sendTo(link);
     }
   }
 }

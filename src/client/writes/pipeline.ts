@@ -243,6 +243,7 @@ export class RequestPipeline {
     const request = this.#inFlight.find(({ statement }) => statement.first === first);
     if (request === null) return;
     request.refusals.set(node, code);
+    request.copies.release(this.#deps.links.get(node));
     if (code === 'overloaded') return;
     const agreeing = [...request.refusals].filter(([, other]) => other === code);
     if (code === 'stopping' || !this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id)))
@@ -314,6 +315,7 @@ export class RequestPipeline {
     const error = this.#deps.links.explainNoAnswer(why, {
       outcome: request === null ? 'not-applied' : this.#abandon(request, command),
       isOverloaded: asked.some(({ refusals }) => [...refusals.values()].includes('overloaded')),
+      isInTransit: asked.some(({ copies }) => copies.isInTransit),
       disagreeing: request === null ? [] : this.#disagreeing(request),
       superseded: command.superseded ?? 0,
       wasQueued:

@@ -141,3 +141,9 @@ test('C14: puts that fit into the window take one round trip over a long distanc
   const { perSecond } = await cluster.closedLoop(put(200), 256, 1_200);
   expect(perSecond).toBeGreaterThan((0.9 * 256) / 0.4);
 });
+
+test('C4: each node gets one copy of a large put over a slow link', { tags: 'long' }, async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1, bytesPerMs: 500 });
+  for (let i = 0; i < 4; i++) await cluster.until(put(1_000_000)(cluster.client, 'k', 30_000));
+  expect(cluster.traffic.bytes).toBeLessThan(4 * 4.5 * 1_000_000);
+});
