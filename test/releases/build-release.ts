@@ -10,6 +10,7 @@ const COMMITS = {
   '0.5.0': 'f3f67818aaae6975504f1188f601d857a8a636ea',
   '0.6.0': '627cba8dc48523d7089a74bd97c314d7280c33bb',
   '0.7.0': '5b40fdcab17039b2c7741ede4be27f8663f44d90',
+  '0.8.0': 'f1905d810c2be5c4a6fcd641f9f50830a94cbd2c',
 };
 
 export interface Release {

@@ -76,13 +76,14 @@ test.for([
   ['f3f6781', LATEST, true],
   ['627cba8', LATEST, true],
   ['5b40fdc', LATEST, true],
+  ['f1905d8', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
   expect(await readAndWrite(cluster.directory, records)).toBe(canExpire);
 });
 
-test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc'])(
+test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc', 'f1905d8'])(
   'the log of %s replays to its state',
   LONG,
   async (release) => {
@@ -123,7 +124,15 @@ async function useEtcdData(release: string): Promise<void> {
   expect(await call('kv/range', { ...all, count_only: true })).toMatchObject({ count: '1' });
 }
 
-for (const release of ['d914c6d', 'c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc']) {
+for (const release of [
+  'd914c6d',
+  'c985bc1',
+  '2d4acdb',
+  'f3f6781',
+  '627cba8',
+  '5b40fdc',
+  'f1905d8',
+]) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
   test(`a backup that ${release} made`, options, () => restoreBackup(release));

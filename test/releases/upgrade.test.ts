@@ -120,6 +120,7 @@ async function underLoad(workloads: readonly Workload[], step: () => Promise<voi
 }
 
 test.for([
+  ['0.8.0', 'matches a replay of the log'],
   ['0.7.0', 'matches a replay of the log'],
   ['0.6.0', 'matches a replay of the log'],
   // A9: the upgrade alone begins the metering, so this release then refuses the log.
@@ -191,6 +192,17 @@ test.for([
         await restart(leader, 'SIGKILL', release);
       });
     }
+    // Nodes of both releases get new keys, and take a snapshot.
+    await check(async () => {
+      for (const args of [
+        ['member', 'rotate-key', 'node3'],
+        ['member', 'rotate-key', 'node4'],
+        ['backup', 'backup'],
+      ])
+        expect(await cluster.run([...args, '--key=admin', '--timeout=2m'])).toMatchObject({
+          code: 0,
+        });
+    });
     await upgrade('node3');
     await upgrade('node1');
 
