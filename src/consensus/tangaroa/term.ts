@@ -44,7 +44,10 @@ export function electionBaseKey(base: {
   return `${epoch}.${term}.${index}.${base.base.index}.${base.base.hash}`;
 }
 
-/** M4: all proofs of terms in a message. */
+/**
+ * M4: the proofs of terms in a message. `onEpochProof` handles the certificate in the proof of an epoch, because that may
+ * be for an entry which never commits (G2).
+ */
 export function termProofsIn(message: PeerMessage): readonly TermProof[] {
   switch (message.kind) {
     case 'append-entries':
