@@ -86,5 +86,7 @@ function restoreAcceptance(
   s.acceptance.accepted.push({ ticket: 0, position });
   if (s.best.rank.term !== s.term) return;
   s.acceptance.prepared.push({ ticket: 0, position: s.best.position });
-  acceptCertifiedPosition(s, s.best.position);
+  // D4: below an installed snapshot, the node cannot see that its accepted position covers the prepared one. Accepting
+  // that one again would lower the stored position.
+  if (s.best.position.index > s.chain.committed.index) acceptCertifiedPosition(s, s.best.position);
 }
