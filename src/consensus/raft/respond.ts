@@ -84,6 +84,8 @@ function majorityIndex({ log, matched, configuration }: RaftState, verified: Log
 
 /** "If commitIndex > lastApplied: apply", in order, as far as the log is durable on this node. */
 export function applyCommitted(s: RaftState): void {
+  // D4: a crash could keep the state and lose the term. A leader of a term in between would then seem to lie.
+  if (s.termTicket > s.durable) return;
   const upTo = Math.min(s.commitIndex, s.log.durable) as LogIndex;
   if (upTo <= s.log.committed.index) return;
   const entries = s.log.commit(upTo);

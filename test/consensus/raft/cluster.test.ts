@@ -172,6 +172,34 @@ test('without a leader, a node keeps requests up to its quota, defers some, and 
   expect(cluster.node(1).core.status().pending).toBe(fit);
 });
 
+test('D4: a node that crashes as it learns of a later term does not take a deposed leader for a liar', () => {
+  const cluster = new RaftTestCluster();
+  const first = (term: number): RaftMessage => ({
+    kind: 'append-entries',
+    term: term as Term,
+    previous: positionAt(1, 0),
+    previousTerm: 0 as Term,
+    entries: entriesOf(2, [term]),
+    committed: 1 as LogIndex,
+  });
+  cluster.passes = () => false;
+  const node = cluster.node(1);
+  cluster.tell(1, 2, first(1));
+  node.writes = false;
+  cluster.tell(1, 2, {
+    kind: 'append-entries',
+    term: 3 as Term,
+    previous: positionAt(2, 1),
+    previousTerm: 1 as Term,
+    entries: entriesOf(3, [3], 1),
+    committed: 3 as LogIndex,
+  });
+  node.crash();
+  node.start();
+  cluster.tell(1, 3, first(2));
+  expect(node.halted).toBeNull();
+});
+
 /** Plain Raft cannot prove misbehaviour, so the node halts and reports the reason. */
 test.each([
   ['two leaders of a term', 1, 1, /^Two nodes lead term 1: n2 and n3\. /u],
