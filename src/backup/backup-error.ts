@@ -9,7 +9,7 @@ export const BACKUP_ERRORS = {
   'not-proven':
     'fewer than f+1 voters have signed the state, or a signature in the log of a node is invalid',
   forked:
-    'the logs prove that more nodes have lied than the cluster tolerates: an operator must decide which one is right',
+    'from restore: the logs prove that more nodes have lied than the cluster tolerates, and an operator must decide which one is right. From a node, it may be a false alarm: see "A node reports a fork" in docs/operations.md',
   'backup-too-slow':
     'the nodes deleted the state before all of it was copied, three times; the copied parts are kept for the next attempt',
   'no-snapshot': 'the nodes could not take a snapshot: their logs say why (snapshot-failed)',

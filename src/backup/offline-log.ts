@@ -8,6 +8,7 @@ import { sanitizeRemoteText } from '../base/text.ts';
 import {
   certifiedPosition,
   certificateRankOf,
+  type CommitCertificate,
   type EpochProof,
 } from '../consensus/model/certificate.ts';
 import { positionOf, parentPosition, type Entry } from '../consensus/model/entry.ts';
@@ -43,8 +44,10 @@ import {
   type LogOwnerIdentity,
   type SingletonRecord,
 } from '../storage/log-records.ts';
-import { readEpochsFromLog, recoverLog } from '../storage/log-recovery.ts';
+import { readEpochsFromLog } from '../storage/log-epochs.ts';
+import { recoverLog } from '../storage/log-recovery.ts';
 import type { WireContext } from '../wire/context.ts';
+import { decodePeerMessage } from '../wire/peer.ts';
 import {
   decodeAcceptedRecord,
   decodeCompactionRecord,
@@ -94,6 +97,8 @@ export interface StoppedNodeLog extends StoppedNodeLogCopy {
   readonly snapshot: CertifiedSnapshot | null;
   /** The hashes that the log's commit certificates prove, by index. */
   readonly certified: ReadonlyMap<LogIndex, Hash>;
+  /** E5: the valid certificates that the node stored when it halted. They may be newer than those of the log (D4). */
+  readonly haltCertificates: readonly CommitCertificate[];
   readonly warnings: readonly string[];
 }
 
@@ -155,12 +160,11 @@ export async function readStoppedNodeLog(
       path,
       'holds a truncated log, but no signed snapshot of the entries before it',
     );
-  const certified = await verifyCommitCertificates(
-    copy,
-    verifiersByEpoch(epochs, verifier),
-    verifier,
-    others === null,
+  const checkerOf = verifiersByEpoch(epochs, verifier);
+  const haltCertificates = commitCertificatesIn(halt?.proof ?? [], context).filter(
+    (one) => checkCertificate(one, checkerOf(epochs.configuration.epoch)) === null,
   );
+  const certified = await verifyCommitCertificates(copy, checkerOf, verifier, others === null);
   const promises: Promises = {
     term: await readRecord(TERM_RECORD, decodeTermRecord),
     accepted: await readRecord(ACCEPTED_POSITION_RECORD, decodeAcceptedRecord),
@@ -199,8 +203,18 @@ export async function readStoppedNodeLog(
   };
   const recovered = await recover(promises);
   const { owner } = meta;
-  const proven = { epochs, known, base, snapshot, certified };
+  const proven = { epochs, known, base, snapshot, certified, haltCertificates };
   return { ...copy, ...proven, node: owner.id, owner, recovered, warnings };
+}
+
+function commitCertificatesIn(
+  messages: readonly Uint8Array[],
+  context: WireContext,
+): readonly CommitCertificate[] {
+  return messages.flatMap((bytes) => {
+    const decoded = decodePeerMessage(bytes, context);
+    return decoded.ok && decoded.value.kind === 'proof' ? (decoded.value.body.commit ?? []) : [];
+  });
 }
 
 /**

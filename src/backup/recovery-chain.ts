@@ -6,6 +6,7 @@
  */
 import { maxOf } from '../base/collections.ts';
 import {
+  certifiedHeader,
   certifiedPosition,
   certificateRankOf,
   type Certificate,
@@ -18,8 +19,8 @@ import {
   type Entry,
   type HashedHeader,
 } from '../consensus/model/entry.ts';
-import { hashHeader } from '../consensus/model/header.ts';
-import { compareEpochTerm, type LogIndex } from '../consensus/model/ids.ts';
+import { hashHeader, type EntryHeader } from '../consensus/model/header.ts';
+import { compareEpochTerm, type Epoch, type LogIndex } from '../consensus/model/ids.ts';
 import {
   compareCertificateRanks,
   type Position,
@@ -53,6 +54,8 @@ export interface RecoveryChain extends VerifiedLogPrefix {
   readonly certified: LogIndex;
   /** The best chain of each other node. */
   readonly others: readonly VerifiedLogPrefix[];
+  /** The logs of which nothing shows whether the chain contains what they have committed, because they end too early. */
+  readonly uncompared: readonly StoppedNodeLog[];
 }
 
 /**
@@ -70,8 +73,7 @@ export async function chooseRecoveryChain(
   const { configuration, current } = epochs;
   const keyring = new Keyring({ configuration, genesis: current });
   const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
-  // Only logs of the newest epoch are compared, because a log of an earlier epoch has no entries beyond that epoch's
-  // end.
+  // Only logs of the newest epoch are ranked, because a log of an earlier epoch has no entries beyond that epoch's end.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
   const ranked: RankedChain[] = [];
@@ -105,10 +107,44 @@ export async function chooseRecoveryChain(
     epochs,
     configuration: ending === undefined ? configuration : configurationOfEntry(ending),
     certified,
+    uncompared: await compareCommitted(best, logs, verifier),
     others: others.filter(
       ({ log }, i) => log !== best.log && others.findIndex((each) => each.log === log) === i,
     ),
   };
+}
+
+/**
+ * E5: checks that the chain contains what each log has committed, in whatever epoch. Returns the logs that end before
+ * the chain begins, unless they lead to the end of their epoch, whose proof every log keeps (G5).
+ * @throws BackupError `forked`
+ */
+async function compareCommitted(
+  chain: VerifiedLogPrefix,
+  logs: readonly StoppedNodeLog[],
+  verifier: BackupVerifyContext,
+): Promise<readonly StoppedNodeLog[]> {
+  const uncompared: StoppedNodeLog[] = [];
+  const { epochs, base } = chain.log;
+  for (const log of logs) {
+    const { genesis, committed, recent, tail } = log.recovered;
+    const { epoch } = log.epochs.configuration;
+    if (epochs.beginningOf(epoch).hash !== genesis.hash)
+      throw forkError(chain, positionOf(genesis));
+    const end = epochs.proofOf((epoch + 1) as Epoch)?.entry;
+    // G2: no log keeps the `term` entries above the end of an epoch, although they may have a certificate.
+    const isDropped = ({ kind, index }: EntryHeader): boolean =>
+      kind === 'term' && index > (end?.header.index ?? Infinity);
+    const witnessed = log.haltCertificates
+      .filter((one) => !isDropped(certifiedHeader(one)))
+      .map(certifiedPosition)
+      .filter(({ index }) => index <= chain.last.header.index);
+    const leadsToEnd = [...recent, ...tail].some(({ hash }) => hash === end?.hash);
+    for (const position of leadsToEnd ? witnessed : [committed, ...witnessed])
+      if (!(await containsPosition(chain, position, verifier))) throw forkError(chain, position);
+    if (!leadsToEnd && committed.index < (base?.header.index ?? 0)) uncompared.push(log);
+  }
+  return uncompared;
 }
 
 interface RankedChain {

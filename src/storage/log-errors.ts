@@ -95,6 +95,8 @@ export class OwnerMismatchError extends LogError {
 }
 
 const ADVICE_BY_HALT_CODE: Readonly<Record<string, string>> = {
+  forked:
+    'keep the directory, and compare the logs to rule out a false alarm (docs/operations.md, "A node reports a fork")',
   'restored-copy': 'move the directory away, and let the node rejoin with a new key',
 };
 

@@ -106,6 +106,23 @@ test('two chains with signatures of quorums prove that too many nodes were fault
   for (const { hash } of [itemAt(CHAIN, 3), opening]) expect(message).toContain(hash);
 });
 
+test('E5: a certificate that only a halt has stored proves a fork, if a quorum signed it', async () => {
+  const haltedAt = async (entry: Entry, signers: number) => {
+    const { responses, ...rest } = certificateOf(cluster, 'commit', [entry]);
+    const commit = { ...rest, responses: responses.slice(0, signers) };
+    const body = { term: { type: 'genesis' }, commit } as const;
+    const proof = [cluster.signer(itemAt(cluster.nodes, 3)).signBody({ kind: 'proof', body })];
+    const halt = { type: 'halt', code: 'forked', text: 'Forked.', proof } as const;
+    return choose(
+      await stoppedLogOf(2, CHAIN),
+      await stoppedLogOf(3, [...CHAIN.slice(0, 3), entry], halt),
+    );
+  };
+  await expect(haltedAt(conflictingEntry(5), 3)).rejects.toMatchObject({ code: 'forked' });
+  await expect(haltedAt(conflictingEntry(5), 2)).resolves.toMatchObject({ uncompared: [] });
+  await expect(haltedAt(itemAt(CHAIN, 3), 3)).resolves.toMatchObject({ uncompared: [] });
+});
+
 /** The log of a node that installed a snapshot from its peers. The snapshot ends with `named` as entry 4. */
 async function cutLog(named: Entry): Promise<StoppedNodeLog> {
   const { header } = itemAt(CHAIN, 2);
