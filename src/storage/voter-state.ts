@@ -17,6 +17,7 @@ import {
   encodeEntryRecord,
 } from '../wire/record.ts';
 import { readLogValue, scanLogRange, type LogDatabase } from './log-database.ts';
+import { findSuccessorOfOwner, readEpochsFromLog } from './log-epochs.ts';
 import {
   DamageError,
   GenesisMismatchError,
@@ -99,6 +100,8 @@ export interface DurableVoterState extends Pick<
   RecoveredState,
   'term' | 'accepted' | 'prepared' | 'vote'
 > {
+  /** G4: until the node has erased its old key (G8), the owner's key is newer than the node's present one. */
+  readonly owner: LogOwnerIdentity;
   readonly writes: number;
   /** The newest epoch of the node. */
   readonly epoch: Epoch;
@@ -136,7 +139,11 @@ export async function readDurableVoterState(
   const halt = await readSingle(HALT_RECORD, decodeHaltRecord);
   if (halt !== null) throw new HaltedError(halt.code, halt.text, halt.proof);
   const meta = await readSingle(LOG_METADATA_RECORD, decodeLogMetadata);
-  if (meta !== null) checkMeta(meta, options);
+  if (meta !== null) checkCluster(meta, context);
+  const accepted = await readSingle(ACCEPTED_POSITION_RECORD, decodeAcceptedRecord);
+  const base = await readSingle(LOG_START_RECORD, decodeCompactionRecord);
+  const recorded = { owner: meta?.owner ?? options.owner, accepted, base };
+  const owner = await verifyOwner(database, recorded, options);
   const writes = (await readSingle(WRITE_COUNT_RECORD, decodeWriteCount)) ?? 0;
   if (writes < mark.writes)
     throw new DamageError(
@@ -146,13 +153,10 @@ export async function readDurableVoterState(
   if (meta === null) checks.note(LOG_METADATA_RECORD.key, await makeLog(database, options));
 
   const term = await readSingle(TERM_RECORD, decodeTermRecord);
-  const accepted = await readSingle(ACCEPTED_POSITION_RECORD, decodeAcceptedRecord);
   const prepared = await readSingle(PREPARE_CERTIFICATE_RECORD, decodeCertificateRecord);
   const vote = await readSingle(VOTE_RECORD, decodeVoteRecord);
   if (term === null && (accepted !== null || prepared !== null))
     throw new DamageError(TERM_RECORD.name, 'is missing');
-
-  const base = await readSingle(LOG_START_RECORD, decodeCompactionRecord);
   if (meta?.isCut === true && base === null)
     throw new DamageError(LOG_START_RECORD.name, 'is missing');
 
@@ -166,17 +170,31 @@ export async function readDurableVoterState(
   if (older !== undefined) throw new DamageError(older.name, 'is out of date');
   const epoch = meta?.epoch ?? (0 as Epoch);
   const entryFormat = meta?.entryFormat ?? 0;
-  return { term, accepted, prepared, vote, writes, epoch, base, entryFormat, checks };
+  return { term, accepted, prepared, vote, owner, writes, epoch, base, entryFormat, checks };
 }
 
-function checkMeta(meta: LogMetadata, { context, owner, keys = () => [] }: LevelLogOptions): void {
+function checkCluster(meta: LogMetadata, context: WireContext): void {
   if (meta.clusterId !== context.clusterId)
     throw new GenesisMismatchError(
       `the log belongs to cluster ${meta.clusterId}, but the genesis document describes cluster ${context.clusterId}`,
     );
-  const isOwnersKey = (key: PublicKey): boolean => equalBytes(meta.owner.publicKey, key);
-  const isOwn = isOwnersKey(owner.publicKey) || keys().some(isOwnersKey);
-  if (meta.owner.id !== owner.id || !isOwn) throw new OwnerMismatchError(meta.owner.id, owner.id);
+}
+
+/** Returns the owner of a log. @throws OwnerMismatchError unless that is the opening node, with one of its keys */
+async function verifyOwner(
+  database: LogDatabase,
+  { owner, accepted, base }: Pick<DurableVoterState, 'owner' | 'accepted' | 'base'>,
+  options: LevelLogOptions,
+): Promise<LogOwnerIdentity> {
+  const { id, publicKey } = options.owner;
+  if (owner.id !== id) throw new OwnerMismatchError(owner.id, id);
+  const keys = [publicKey, ...(options.keys?.() ?? [])];
+  if (keys.some((key) => equalBytes(key, owner.publicKey))) return owner;
+  const epochs = await readEpochsFromLog(database, options);
+  const activeIn = Math.max(accepted?.epoch ?? 0, base?.checkpoints[0]?.statement.epoch ?? 0);
+  const successor = findSuccessorOfOwner(owner, keys, { epochs, activeIn });
+  if (successor === null) throw new OwnerMismatchError(owner.id, id);
+  return successor;
 }
 
 /** Writes the first records of a log, and returns its metadata record. */

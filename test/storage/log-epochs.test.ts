@@ -52,6 +52,70 @@ test("G4: a log belongs to its node's present key, however often that changes wh
   await expect(openWhole(database, stolen)).rejects.toMatchObject({ code: 'key-not-of-log' });
 });
 
+const withKey = (number: number, id = self) => ({
+  ...LOG_OPTIONS,
+  owner: { id, publicKey: keyOf(number) },
+});
+
+/** A log that has entered the epoch which lists key 71, as a node with `keys` writes it. */
+async function rotatedLog(...keys: readonly PublicKey[]) {
+  const database = memory();
+  const proof = rotated(new EpochHistory(cluster.genesis), keyOf(71));
+  const options = { ...LOG_OPTIONS, keys: () => keys };
+  const { store } = await openWhole(database, options);
+  await store.write([
+    { type: 'entry', entry: proof.entry },
+    termRecord(1),
+    acceptedRecord(proof.entry),
+    { type: 'epoch', proof },
+  ]);
+  /** Restarts the node, which then truncates its log at a snapshot that the voters of `epoch` have signed. */
+  const truncate = async (epoch: number) => {
+    const checkpoint = cluster.signer(self).sign({
+      kind: 'checkpoint',
+      epoch: epoch as Epoch,
+      ...positionOf(proof.entry),
+      snapshot: 'ab'.repeat(32) as Hash,
+      keepsFrom: 1 as LogIndex,
+    });
+    const reopened = await openWhole(database, options);
+    await reopened.store.compact({ header: proof.entry.header, checkpoints: [checkpoint] });
+  };
+  const record = { ...acceptedRecord(proof.entry).record, epoch: 1 as Epoch };
+  return { database, truncate, accept: () => store.write([{ type: 'accepted', record }]) };
+}
+
+const REFUSED = { code: 'key-not-of-log' };
+
+test('G4, K4: a node that restarts with both keys leaves the new one as the owner', async () => {
+  const { database, truncate } = await rotatedLog(keyOf(71));
+  await truncate(0);
+  await expect(openWhole(database, withKey(71))).resolves.toBeDefined();
+  await expect(openWhole(database, LOG_OPTIONS)).rejects.toMatchObject(REFUSED);
+});
+
+test.for(['accept', 'truncate'] as const)(
+  'D1: a log that names an erased key opens with its successor alone, if it went on to %s in the new epoch',
+  async (step) => {
+    const log = await rotatedLog();
+    await log[step](1);
+    await expect(openWhole(log.database, withKey(71))).resolves.toBeDefined();
+    for (const other of [withKey(72), withKey(71, cluster.nodes[1])])
+      await expect(openWhole(log.database, other)).rejects.toMatchObject(REFUSED);
+    const rolledBack = { ...withKey(71), mark: { ...LOG_OPTIONS.mark, writes: 3 } };
+    await expect(openWhole(log.database, rolledBack)).rejects.toThrow('write 3 is missing');
+  },
+);
+
+test('D1: a new key opens neither the log of the node that it replaced, nor a copy from before the change', async () => {
+  const replaced = await rotatedLog();
+  await replaced.truncate(0);
+  const earlier = memory();
+  await open(earlier);
+  for (const database of [replaced.database, earlier])
+    await expect(openWhole(database, withKey(71))).rejects.toMatchObject(REFUSED);
+});
+
 test('G6: promises of an epoch do not bind the node once the epoch is over', async () => {
   const database = memory();
   const proof = rotated(new EpochHistory(cluster.genesis), keyOf(71));
