@@ -76,14 +76,107 @@ test('W25: a waiter learns at once that its lease has ended', async () => {
   expect(server.waiter.outcome).toBe('etcdserver: the lease expired while waiting');
 });
 
-test('W25: a caller that leaves before it gets a free lock does not hold it', async () => {
+test('W25: a waiter whose key somebody deletes gets an error', async () => {
+  using server = await contended();
+  await server.call('deleteRange', { key: keyOf(2) });
+  await turns();
+  expect(server.waiter.outcome).toBe('etcdserver: the lease expired while waiting');
+  expect(await queueAt(server)).toEqual(['l/1']);
+});
+
+test('W25: an abandoned key that is first stays, because a retry may hold the lock', async () => {
   using server = await EtcdServicesFixture.open();
   await server.grantAll([1]);
   const gone = lock(server, 1);
   while (gone.caller.writes === 0) await Promise.resolve();
   gone.caller.leave();
   await turns();
+  expect(await queueAt(server)).toEqual(['l/1']);
+});
+
+test('W25: an abandoned key goes if the call named no lease, because no retry shares it', async () => {
+  using server = await EtcdServicesFixture.open();
+  const gone = lock(server, 0);
+  while (gone.caller.writes === 0) await Promise.resolve();
+  gone.caller.leave();
+  await turnsUntil(() => gone.outcome !== 'waits');
   expect(await queueAt(server)).toEqual([]);
+});
+
+/** Another server, whose commands reach the cluster only after `resume` once it is paused. */
+function slowServer({ node }: EtcdServicesFixture) {
+  let resumed = Promise.resolve();
+  const link = {
+    commands: 0,
+    resume: (): void => undefined,
+    pause: (): void => void (resumed = new Promise((resolve) => (link.resume = resolve))),
+  };
+  const propose: typeof node.client.propose = async (command) => {
+    link.commands++;
+    await resumed;
+    return node.client.propose(command);
+  };
+  return Object.assign(new EtcdServicesFixture(node, { ...node.client, propose }), { link });
+}
+
+/** The leases up to `staying` are queued at the server. Further ones have cancelled at `slow`, which is paused. */
+async function cancelBehind(
+  server: EtcdServicesFixture,
+  slow: ReturnType<typeof slowServer>,
+  { staying, cancelling }: Readonly<Record<'staying' | 'cancelling', number>>,
+): Promise<() => Promise<void>> {
+  await server.grantAll(upTo(staying + cancelling));
+  for (const lease of upTo(staying)) lock(server, lease);
+  await turns();
+  const calls = upTo(cancelling).map((at) => lock(slow, staying + at));
+  await turns(100);
+  slow.link.pause();
+  slow.link.commands = 0;
+  for (const { caller } of calls) caller.leave();
+  await turns();
+  return () => {
+    slow.link.resume();
+    return turnsUntil(() => calls.every(({ outcome }) => outcome !== 'waits'));
+  };
+}
+
+test('W25: a late removal spares the key of a waiter whose retry has got the lock', async () => {
+  using server = await EtcdServicesFixture.open();
+  using slow = slowServer(server);
+  const finishRemovals = await cancelBehind(server, slow, { staying: 1, cancelling: 1 });
+  await server.call('unlock', { key: keyOf(1) });
+  await server.call('lock', { name, lease: 2 });
+  await finishRemovals();
+  expect(await queueAt(server)).toEqual(['l/2']);
+});
+
+test.for([
+  { cancelling: 64, unlocked: 2, left: 'l/1', commandsMax: 64 },
+  { cancelling: 1, unlocked: 1, left: 'l/2', commandsMax: 1 },
+  { cancelling: 64, unlocked: 1, left: 'l/2', commandsMax: 128 },
+])(
+  'W25: $cancelling waiters that cancel leave the queue, although key $unlocked goes meanwhile',
+  async ({ cancelling, unlocked, left, commandsMax }) => {
+    using server = await EtcdServicesFixture.open();
+    using slow = slowServer(server);
+    const finishRemovals = await cancelBehind(server, slow, { staying: 2, cancelling });
+    await server.call('unlock', { key: keyOf(unlocked) });
+    await finishRemovals();
+    expect(await queueAt(server)).toEqual([left]);
+    expect(slow.link.commands).toBeLessThanOrEqual(commandsMax);
+  },
+);
+
+test('W25: a call that its retry has overtaken leaves their key alone', async () => {
+  using server = await contended();
+  using slow = slowServer(server);
+  slow.link.pause();
+  const late = lock(slow, 2);
+  await turns();
+  late.caller.leave();
+  slow.link.resume();
+  await turnsUntil(() => late.outcome !== 'waits');
+  expect([server.waiter.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2']]);
 });
 
 test('W25: waiters go on after the node has replaced its state', async () => {

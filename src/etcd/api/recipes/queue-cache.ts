@@ -33,6 +33,13 @@ export interface LockQueueCacheDeps {
 /** A key in a queue. Each write to the key makes a new object. */
 export type QueuedKey = Pick<KeyWrite, 'key' | 'created'>;
 
+/** The queue is a doubly linked list, so that a waiter finds its predecessor without a search (W22). */
+interface QueueLink {
+  queued: QueuedKey;
+  older: QueueLink | undefined;
+  newer: QueueLink | undefined;
+}
+
 export function lockQueueRange(name: Uint8Array): KeySelector {
   return { isRange: true, ...prefixRange(concatBytes(name, utf8('/'))) };
 }
@@ -44,7 +51,8 @@ export class CachedLockQueue {
   readonly #deps: LockQueueCacheDeps;
   readonly #range: KeySelector;
   /** The keys that existed at `revision`, oldest first. */
-  readonly #keys = new Map<string, QueuedKey>();
+  readonly #keys = new Map<string, QueueLink>();
+  #newest: QueueLink | undefined;
   /** The calls that wait, by the key whose change they await. */
   readonly #waiting = new Map<string, Set<() => void>>();
   #watch: EtcdWatch | null = null;
@@ -60,11 +68,23 @@ export class CachedLockQueue {
 
   /** The oldest key, whose owner holds the lock or leads. */
   get first(): QueuedKey | undefined {
-    return this.#keys.values().next().value;
+    return this.#keys.values().next().value?.queued;
   }
 
-  find(key: Uint8Array): QueuedKey | undefined {
-    return this.#keys.get(toBinaryString(key));
+  isFirst(key: Uint8Array): boolean {
+    return this.#keys.keys().next().value === toBinaryString(key);
+  }
+
+  has({ key, created }: QueuedKey): boolean {
+    return this.#keys.get(toBinaryString(key))?.queued.created === created;
+  }
+
+  /** The first and the last of the keys that are older than this one, which the copy need not have yet. */
+  blockersOf({ key, created }: QueuedKey): readonly QueuedKey[] {
+    const predecessor = this.#keys.get(toBinaryString(key))?.older ?? this.#newest;
+    return [...new Set([this.first, predecessor?.queued])].flatMap((other) =>
+      other !== undefined && other.created < created ? [other] : [],
+    );
   }
 
   /** Changes whenever the copy may have missed writes or got wrong ones (W13, W19). */
@@ -96,6 +116,7 @@ export class CachedLockQueue {
     });
     this.close();
     this.#keys.clear();
+    this.#newest = undefined;
     this.#apply(
       writes.toSorted((a, b) => a.created - b.created),
       revision,
@@ -116,14 +137,35 @@ export class CachedLockQueue {
     for (const { key, value, created } of writes) {
       const name = toBinaryString(key);
       // The key is copied, because it would otherwise keep the whole answer in memory.
-      if (value === null) this.#keys.delete(name);
-      else this.#keys.set(name, { key: Uint8Array.from(key), created });
+      if (value === null) this.#delete(name);
+      else this.#put(name, { key: Uint8Array.from(key), created });
       this.#wake(name);
     }
     const { first } = this;
     if (first === before) return;
     this.#wake(FIRST);
     if (first !== undefined) this.#wake(toBinaryString(first.key));
+  }
+
+  #put(name: string, queued: QueuedKey): void {
+    const known = this.#keys.get(name);
+    if (known !== undefined) {
+      known.queued = queued;
+      return;
+    }
+    const link: QueueLink = { queued, older: this.#newest, newer: undefined };
+    if (link.older !== undefined) link.older.newer = link;
+    this.#newest = link;
+    this.#keys.set(name, link);
+  }
+
+  #delete(name: string): void {
+    const link = this.#keys.get(name);
+    if (link === undefined) return;
+    if (link.older !== undefined) link.older.newer = link.newer;
+    if (link.newer !== undefined) link.newer.older = link.older;
+    else this.#newest = link.older;
+    this.#keys.delete(name);
   }
 
   #wake(name: string): void {
@@ -154,6 +196,7 @@ export class CachedLockQueue {
 
   /** Like `changed`, for a write to the key that the cluster has executed already. @throws EtcdError */
   async catchUpWith(key: Uint8Array): Promise<void> {
+    if (!this.isValid) return this.load();
     const lag = new AbortController();
     const stop = this.#deps.time.after(LAG_MS_MAX, () => lag.abort());
     await this.changed(key, lag.signal).then(stop, () => this.load());

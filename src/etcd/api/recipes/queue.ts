@@ -3,7 +3,7 @@
  * leads. etcd's client libraries use the same layout, so they can share a queue with this service.
  */
 import { concatBytes, equalBytes, toBinaryString, utf8 } from '../../../base/bytes.ts';
-import type { EtcdOperation } from '../../machine/transaction-layout.ts';
+import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import type { EtcdCaller, WaitingEtcdCaller } from '../calls.ts';
 import { asEtcdError, CALL_CANCELLED, EtcdError } from '../errors.ts';
@@ -24,6 +24,8 @@ import {
 } from './queue-cache.ts';
 
 const DEFAULT_TTL_SECONDS = 60;
+/** As in etcd, a waiter gets the same error whatever has deleted its key. */
+const KEY_DELETED = new EtcdError('UNAVAILABLE', 'etcdserver: the lease expired while waiting');
 
 export interface LockQueueDeps {
   readonly state: EtcdStateReader;
@@ -63,9 +65,7 @@ interface HeldLock {
 interface KeyClaim {
   calls: number;
   /** The entry to remove if the last call fails. */
-  abandoned: LockQueueEntry | null;
-  /** The create revision of the entry that a call has returned as the holder, and which must stay. */
-  held: number;
+  entry: LockQueueEntry | null;
   /** Settles when a removal is over. */
   removal: Promise<unknown> | null;
 }
@@ -79,8 +79,8 @@ export class LockQueues {
   }
 
   /**
-   * Adds a key for this lease to the queue, and resolves once it is first. A caller that stops waiting is removed from
-   * the queue. @throws EtcdError
+   * Adds a key for this lease to the queue, and resolves once it is first. A caller that stops waiting leaves the
+   * queue, unless its key is first by then. @throws EtcdError
    */
   async acquire(
     { name, lease: given }: { readonly name: Uint8Array; readonly lease: Int64 },
@@ -92,50 +92,95 @@ export class LockQueues {
     checkEtcdKey(key);
     checkValueSize(value);
     const put = { type: 'put', key, value, lease } as const;
-    return this.#withClaim(key, caller, async (claim) => {
-      const { entry, isNew } = await this.#join(put, caller);
-      if (isNew) claim.abandoned = entry;
-      const wait = async (joined: LockQueueEntry): Promise<HeldLock> => {
-        const revision = await this.#deps.cache.use(name, (queue) =>
-          this.#wait(queue, joined, caller, () => (claim.abandoned = joined)),
-        );
-        if (revision !== null) return { entry: joined, revision };
-        // The key is gone. If its lease is not, an earlier call at another server has removed the key that both used.
-        if (caller.isOver) throw CALL_CANCELLED;
-        claim.abandoned = (await this.#join(put, caller).catch(throwAsExpired)).entry;
-        return wait(claim.abandoned);
-      };
-      const held = await wait(entry);
-      if (caller.isOver) throw CALL_CANCELLED;
-      claim.held = held.entry.created;
-      return held;
-    });
+    // The removal is not dropped with the call, even if that has written nothing.
+    const cleaner = { isOver: false, connection: caller.connection, writes: 1 };
+    return this.#deps.cache.use(name, (queue) =>
+      this.#withClaim(
+        key,
+        (claim) => this.#joinAndWait(queue, put, claim, caller),
+        // No retry can share a lease that the server has made for this call.
+        (entry) =>
+          given.toBigInt() === 0n
+            ? this.leave(entry, cleaner)
+            : this.#leaveIfBlocked(queue, entry, cleaner),
+      ),
+    );
   }
 
-  /** Runs `work` for a key, but not during its removal. The last call that uses a key removes it, unless it is held. */
-  async #withClaim<T>(
-    key: Uint8Array,
+  async #joinAndWait(
+    queue: CachedLockQueue,
+    put: QueuePut,
+    claim: KeyClaim,
     caller: EtcdCaller,
-    work: (claim: KeyClaim) => Promise<T>,
-  ): Promise<T> {
+  ): Promise<HeldLock> {
+    let { entry, isNew } = await this.#join(put, caller);
+    for (;;) {
+      // A key that a call finds after its caller has left may belong to a retry that has overtaken it.
+      if (isNew || !caller.isOver) claim.entry = entry;
+      const revision = await this.#wait(queue, entry, caller);
+      if (caller.isOver) throw CALL_CANCELLED;
+      if (revision !== null) return { entry, revision };
+      if (isNew) throw KEY_DELETED;
+      // This call is a retry, and the server of the earlier call may have removed the key that both used.
+      ({ entry, isNew } = await this.#join(put, caller).catch(throwAsExpired));
+    }
+  }
+
+  /** Runs `work` for a key, but not during its removal. If the last call that uses the key fails, it calls `remove`. */
+  async #withClaim(
+    key: Uint8Array,
+    work: (claim: KeyClaim) => Promise<HeldLock>,
+    remove: (entry: LockQueueEntry) => Promise<unknown>,
+  ): Promise<HeldLock> {
     const id = toBinaryString(key);
-    const claim = this.#claims.get(id) ?? { calls: 0, abandoned: null, held: 0, removal: null };
+    const claim = this.#claims.get(id) ?? { calls: 0, entry: null, removal: null };
     this.#claims.set(id, claim);
     claim.calls++;
     try {
       await claim.removal;
       return await work(claim);
-    } finally {
-      const { abandoned, held, calls } = claim;
-      claim.calls--;
-      if (calls === 1 && abandoned !== null && abandoned.created !== held) {
-        claim.abandoned = null;
-        // The removal is not dropped with the call, even if that has written nothing.
-        const cleaner = { isOver: false, connection: caller.connection, writes: 1 };
-        claim.removal = this.leave(abandoned, cleaner).catch(() => undefined);
+    } catch (error) {
+      if (claim.calls === 1 && claim.entry !== null) {
+        // The caller gets the first error. A key that cannot be removed ends with its lease.
+        claim.removal = remove(claim.entry).catch(() => undefined);
+        claim.entry = null;
         await claim.removal;
       }
-      if (claim.calls === 0 && this.#claims.get(id) === claim) this.#claims.delete(id);
+      throw error;
+    } finally {
+      if (--claim.calls === 0) this.#claims.delete(id);
+    }
+  }
+
+  /**
+   * W25: deletes an entry in a transaction that shows that an older key still exists. So the entry has never been
+   * first, and no server has granted the lock for it.
+   *
+   * A comparison of the whole queue would read all its keys (W22), so the transaction names two. The holder stays when
+   * many waiters cancel together, and the predecessor stays when the lock changes hands quickly.
+   */
+  async #leaveIfBlocked(
+    queue: CachedLockQueue,
+    entry: LockQueueEntry,
+    caller: WaitingEtcdCaller,
+  ): Promise<void> {
+    for (;;) {
+      const isCopied = queue.isValid && queue.revision >= entry.created;
+      const blockers = queue.blockersOf(entry);
+      if (isCopied && (blockers.length === 0 || !queue.has(entry))) return;
+      if (blockers.length === 0) {
+        await queue.catchUpWith(entry.key);
+        continue;
+      }
+      const deletion = blockers.reduce<readonly EtcdOperation[]>(
+        (otherwise, blocker) => [ifCreatedAt(blocker, [deletionOf(entry)], otherwise)],
+        [],
+      );
+      const { steps } = await this.#deps.cluster.execute(ifCreatedAt(entry, deletion), caller);
+      const [wasGone, isDeleted] = [steps[0] === 0, steps.at(-1) === 1];
+      if (wasGone || isDeleted) return;
+      for (const blocker of blockers)
+        while (queue.has(blocker)) await queue.catchUpWith(blocker.key);
     }
   }
 
@@ -170,28 +215,23 @@ export class LockQueues {
     operation: EtcdOperation,
     caller: WaitingEtcdCaller,
   ): Promise<{ readonly hasChanged: boolean; readonly revision: number }> {
-    const keys = { isRange: false, key: entry.key } as const;
-    const number = BigInt(entry.created);
-    const compares = [{ target: 'created', keys, relation: 'equal', number }] as const;
-    const command = { type: 'transaction', compares, then: [operation], else: [] } as const;
+    const command = ifCreatedAt(entry, [operation]);
     const { steps, revision } = await this.#deps.cluster.execute(command, caller);
     return { hasChanged: steps[0] === 1, revision };
   }
 
   leave(entry: LockQueueEntry, caller: WaitingEtcdCaller): ReturnType<LockQueues['write']> {
-    return this.write(entry, { type: 'delete', keys: { isRange: false, key: entry.key } }, caller);
+    return this.write(entry, deletionOf(entry), caller);
   }
 
   /**
    * Returns a revision at which the entry is first, or null if it is gone. The copy of the queue may be old, but no
-   * older key can appear later. So an entry that is first there stays first for as long as it exists. `onBehind` is
-   * called if the entry has to wait.
+   * older key can appear later. So an entry that is first there stays first for as long as it exists.
    */
   async #wait(
     queue: CachedLockQueue,
     { key, created }: LockQueueEntry,
     caller: EtcdCaller,
-    onBehind: () => void,
   ): Promise<number | null> {
     for (;;) {
       while (!queue.isValid) await queue.load();
@@ -201,10 +241,8 @@ export class LockQueues {
         await queue.catchUpWith(key);
         continue;
       }
-      const own = queue.find(key);
-      if (own?.created !== created) return null;
-      if (own === queue.first) break;
-      onBehind();
+      if (!queue.has({ key, created })) return null;
+      if (queue.isFirst(key)) break;
       await queue.changed(key, caller.signal);
     }
     const { revision, writes } = await this.#read({ isRange: false, key }, 'known', caller);
@@ -258,7 +296,21 @@ export class LockQueues {
   }
 }
 
+function ifCreatedAt(
+  { key, created }: QueuedKey,
+  then: readonly EtcdOperation[],
+  otherwise: readonly EtcdOperation[] = [],
+): EtcdTransaction {
+  const keys = { isRange: false, key } as const;
+  const compare = { target: 'created', keys, relation: 'equal', number: BigInt(created) } as const;
+  return { type: 'transaction', compares: [compare], then, else: otherwise };
+}
+
+function deletionOf({ key }: QueuedKey): EtcdOperation {
+  return { type: 'delete', keys: { isRange: false, key } };
+}
+
 function throwAsExpired(error: unknown): never {
   if (asEtcdError(error)?.code !== GRPC_STATUS.NOT_FOUND) throw error;
-  throw new EtcdError('UNAVAILABLE', 'etcdserver: the lease expired while waiting');
+  throw KEY_DELETED;
 }
