@@ -5,16 +5,20 @@
  * Under overload, that order would begin each call just before its caller gives up, and none would succeed. So while
  * callers give up, the newest call goes first ("adaptive LIFO"). The queue learns from them how long callers wait,
  * because many name no deadline.
+ *
+ * That order itself makes the callers that it passes over give up. So they must not prolong it, unless they are more
+ * than a load within the capacity can have.
  */
 import { assert } from '../../../base/assert.ts';
+import { partitionPoint } from '../../../base/collections.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { CALL_CANCELLED, etcdError, type EtcdError } from '../errors.ts';
 import type { ServerClock } from './clock.ts';
 
 /** How often the queue looks for callers that have left. */
 const SWEEP_MS = 100;
-/** The queue counts as overloaded for this long after a caller has given up. */
-const OVERLOAD_MS = 1_000;
+/** A period of overload lasts as long as callers wait, within these bounds. */
+const PERIOD_MS = { min: 2 * SWEEP_MS, max: 1_000 } as const;
 const TIMED_OUT = etcdError('timed-out');
 
 export interface CallQueueTicket {
@@ -29,6 +33,7 @@ export interface CallQueueTicket {
 interface Waiter {
   readonly caller: WaitingEtcdCaller;
   readonly weigh: () => number;
+  readonly hasBegun: boolean;
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly resolve: () => void;
@@ -41,14 +46,51 @@ interface Lane {
   fresh: Waiter[];
 }
 
+/** Decides from the callers that give up whether the queue is overloaded. */
+class OverloadDetector {
+  /** When the last period of overload ends. Calls that arrive before may be passed over. */
+  untilMs = -Infinity;
+  /** How long the most patient of the recent callers waited, so that one early cancellation does not set it. */
+  patienceMs = 0;
+  #estimatedAtMs = -Infinity;
+  /** In the last period: the calls that were dropped, less those that began. */
+  #excess = 0;
+
+  /**
+   * Another period follows if most calls were dropped. Workers that the order of arrival would serve in time cannot
+   * cause that: each fails at most once in a deadline, and the server has capacity for more.
+   */
+  isOverloaded(nowMs: number): boolean {
+    const hasJustEnded = nowMs >= this.untilMs && nowMs < this.untilMs + PERIOD_MS.max;
+    if (hasJustEnded && this.#excess > 0) this.#beginPeriod(nowMs);
+    return nowMs < this.untilMs;
+  }
+
+  onBegin(nowMs: number): void {
+    if (this.isOverloaded(nowMs)) this.#excess--;
+  }
+
+  onDrop(sinceMs: number, nowMs: number): void {
+    const waitedMs = nowMs - sinceMs;
+    if (waitedMs >= this.patienceMs || nowMs - this.#estimatedAtMs > PERIOD_MS.max / 2)
+      [this.patienceMs, this.#estimatedAtMs] = [waitedMs, nowMs];
+    if (this.isOverloaded(nowMs)) this.#excess++;
+    else if (sinceMs >= this.untilMs) this.#beginPeriod(nowMs);
+  }
+
+  #beginPeriod(nowMs: number): void {
+    this.untilMs = nowMs + Math.min(PERIOD_MS.max, Math.max(PERIOD_MS.min, this.patienceMs));
+    this.#excess = 0;
+  }
+}
+
 export class CallQueue {
   readonly #capacity: () => number;
   readonly #time: ServerClock;
   /** By connection, in the order of their turns. No lane is empty. */
   readonly #lanes = new Map<object | undefined, Lane>();
   #used = 0;
-  /** A caller that gave up recently: when it did, and how long it had waited. */
-  #gaveUp = { atMs: -Infinity, waitedMs: 0 };
+  readonly #overload = new OverloadDetector();
   #stopSweeping: (() => void) | null = null;
 
   /** Work begins while less than `capacity` is in use. The capacity may change. */
@@ -67,13 +109,22 @@ export class CallQueue {
   ): Promise<void> | null {
     if (this.#lanes.size === 0 && this.#used < this.#capacity()) {
       this.#used += weigh();
+      if (!hasBegun) this.#overload.onBegin(this.#time.now());
       return null;
     }
     this.#stopSweeping ??= this.#time.every(SWEEP_MS, () => this.#sweep());
     const lane = this.#lanes.get(caller.connection) ?? { begun: [], fresh: [] };
     this.#lanes.set(caller.connection, lane);
     return new Promise((resolve, reject) => {
-      const waiter = { caller, weigh, sinceMs: this.#time.now(), untilMs, resolve, reject };
+      const waiter = {
+        caller,
+        weigh,
+        hasBegun,
+        sinceMs: this.#time.now(),
+        untilMs,
+        resolve,
+        reject,
+      };
       (hasBegun ? lane.begun : lane.fresh).push(waiter);
     });
   }
@@ -85,16 +136,16 @@ export class CallQueue {
       const waiter = this.#take(nowMs);
       if (this.#dropIfOver(waiter, nowMs)) continue;
       this.#used += waiter.weigh();
+      if (!waiter.hasBegun) this.#overload.onBegin(nowMs);
       waiter.resolve();
     }
   }
 
   /** Takes the next waiter of the first lane that has a promising one, or else the newest waiter. */
   #take(nowMs: number): Waiter {
-    const isOverloaded = nowMs - this.#gaveUp.atMs < OVERLOAD_MS;
     let newest: Lane | undefined;
     for (const lane of this.#lanes.values()) {
-      const waiter = isOverloaded ? this.#takePromising(lane, nowMs) : takeOldest(lane);
+      const waiter = this.#takePromising(lane, nowMs);
       if (waiter !== undefined) return this.#endTurn(lane, waiter);
       if (newest === undefined || lastArrivalMs(lane) > lastArrivalMs(newest)) newest = lane;
     }
@@ -111,21 +162,25 @@ export class CallQueue {
   }
 
   /** Takes a waiter whose caller will probably stay for the answer. One that has outlasted the others is patient. */
-  #takePromising({ begun, fresh }: Lane, nowMs: number): Waiter | undefined {
-    const { waitedMs } = this.#gaveUp;
+  #takePromising(lane: Lane, nowMs: number): Waiter | undefined {
+    const { begun, fresh } = lane;
+    const isOverloaded = this.#overload.isOverloaded(nowMs);
+    const { patienceMs, untilMs } = this.#overload;
     const [oldest] = fresh;
-    if (oldest === undefined || begun.length > 0) return begun.shift();
-    if (nowMs - oldest.sinceMs > 2 * waitedMs) return fresh.shift();
-    return nowMs - (fresh.at(-1) ?? oldest).sinceMs < waitedMs / 4 ? fresh.pop() : undefined;
+    if (oldest === undefined || (!isOverloaded && oldest.sinceMs >= untilMs))
+      return takeOldest(lane);
+    if (begun.length > 0) return begun.shift();
+    if (nowMs - oldest.sinceMs > 2 * patienceMs) return fresh.shift();
+    if (isOverloaded) return nowMs - lastArrivalMs(lane) < patienceMs / 4 ? fresh.pop() : undefined;
+    // The calls that an overload has left behind stay there, because their callers are about to give up.
+    const firstLater = partitionPoint(fresh, ({ sinceMs }) => sinceMs < untilMs);
+    return fresh.splice(firstLater, 1)[0];
   }
 
   #dropIfOver({ caller, sinceMs, untilMs, reject }: Waiter, nowMs: number): boolean {
     if (!caller.isOver && nowMs < untilMs) return false;
     reject(caller.isOver ? CALL_CANCELLED : TIMED_OUT);
-    const waitedMs = nowMs - sinceMs;
-    // The most patient of the recent callers counts, so that one early cancellation does not set the estimate.
-    if (waitedMs >= this.#gaveUp.waitedMs || nowMs - this.#gaveUp.atMs > OVERLOAD_MS / 2)
-      this.#gaveUp = { atMs: nowMs, waitedMs };
+    this.#overload.onDrop(sinceMs, nowMs);
     return true;
   }
 
