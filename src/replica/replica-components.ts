@@ -20,7 +20,7 @@ import type { NodeMetrics } from './node-metrics.ts';
 import { PeerOutbox } from './peers/outbox.ts';
 import { PeerRateLimiter } from './peers/peer-rate-limiter.ts';
 import { PeerHandler } from './peers/peer-handler.ts';
-import { StuckVoterDetector } from './peers/stuck-voters.ts';
+import { StuckVoterDetector, type AcceptanceClaim } from './peers/stuck-voters.ts';
 import type { AnyPeerMessage } from './protocol.ts';
 import { ReceiptHandler, type ReceiptHandlerDeps } from './clients/receipt-handler.ts';
 import type { ReplicaComponentDeps, ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
@@ -149,8 +149,8 @@ function createPeerSide<M extends AnyPeerMessage>(
     status: () => deps.core.status(),
     wallMs: () => deps.clock.now().wallMs,
   });
-  const onAccepted = (peer: NodeId, index: number): void => stuckVoters.accepted(peer, index);
-  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent, onAccepted });
+  const onClaim = (peer: NodeId, claim: AcceptanceClaim): void => stuckVoters.claimed(peer, claim);
+  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent, onClaim });
   return { outbox, fetches, peers, stuckVoters };
 }
 

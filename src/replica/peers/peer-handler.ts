@@ -8,6 +8,7 @@ import type { Core, CoreEvent } from '../../consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { RequestCountAndBytes } from '../machine-entry.ts';
 import type { PeerRateLimiter } from './peer-rate-limiter.ts';
+import type { AcceptanceClaim } from './stuck-voters.ts';
 import type { Links } from '../ports.ts';
 import type { AnyPeerMessage, InboundPeerMessage, PeerMessageCodec } from '../protocol.ts';
 import type { ReportCounters, QueueSizes } from '../../wire/report.ts';
@@ -23,7 +24,7 @@ export interface PeerHandlerDeps<M> {
   readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
   readonly onEvent: (event: CoreEvent<M>) => void;
   /** Called for each Response, also for those that the core does not want. */
-  readonly onAccepted?: (peer: NodeId, index: number) => void;
+  readonly onClaim?: (peer: NodeId, claim: AcceptanceClaim) => void;
 }
 
 /** A decoded message from a peer. `us` is the cost of decoding it, in microseconds. */
@@ -131,9 +132,10 @@ export class PeerHandler<M extends AnyPeerMessage> {
   }
 
   #verifyAndDeliver({ from, message, bytes, us }: DecodedArrival<M>, nowMs: number): void {
-    const { rateLimiter, core, counters, wire, onEvent, onAccepted } = this.#deps;
-    const accepted = wire.acceptedIndex?.(message, from) ?? null;
-    if (accepted !== null) onAccepted?.(from, accepted);
+    const { rateLimiter, core, counters, wire, onEvent, onClaim } = this.#deps;
+    const index = wire.acceptedIndex?.(message, from) ?? null;
+    if (index !== null)
+      onClaim?.(from, { index, verify: () => wire.verify(message, () => []).type === 'verified' });
     if (!core.wants(message, from)) {
       counters.unwanted++;
       const isWithinQuota = message.kind === 'forward' && this.#isWithinQuota(from, message, bytes);

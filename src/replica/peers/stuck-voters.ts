@@ -2,8 +2,8 @@
  * Finds voters that make no progress although entries commit, whatever the cause. The result serves only monitoring.
  *
  * The core cannot tell: it drops a Response unverified once a quorum has answered (M6), so it may never count the
- * slowest voter. This module reads all Responses, for which the link vouches (L1). A voter that lags is not stuck while
- * it advances, because it catches up when a quorum needs it.
+ * slowest voter. This module gets all Responses, and verifies the highest of each voter once a second (M1). A voter
+ * that lags is not stuck while it advances, because it catches up when a quorum needs it.
  */
 import { limits } from '../../base/limits.ts';
 import type { CoreStatus } from '../../consensus/core.ts';
@@ -13,10 +13,25 @@ import { crashOnlyFaultModel, highestValueOfQuorum } from '../../consensus/model
 import type { StatusReport } from '../../wire/report.ts';
 
 const CHECK_MS = 1_000;
+/** The signatures that a voter can cost in one check. More forged Responses than this act like a lost one. */
+const CLAIMS_MAX = 4;
 /** Longer than a node needs to report a stall of its own disk. Clusters with long timeouts wait longer. */
 const [STUCK_MS_MIN, STUCK_REQUEST_TIMEOUTS] = [15_000, 4];
 
+/** For how long a voter must owe a Response to count as stuck. */
+export function stuckAfterMs({ parameters }: Configuration): number {
+  return Math.max(STUCK_MS_MIN, STUCK_REQUEST_TIMEOUTS * parameters.requestTimeoutMs);
+}
+
+/** What a Response says, before its signature is verified. */
+export interface AcceptanceClaim {
+  readonly index: number;
+  readonly verify: () => boolean;
+}
+
 interface VoterProgress {
+  /** The newest claims since the last check. */
+  readonly claims: AcceptanceClaim[];
   /** The highest index that the voter has reported as accepted. */
   accepted: number;
   /** The wall time from which this node has received the voter's messages. Responses to older entries may be lost. */
@@ -41,16 +56,23 @@ export class StuckVoterDetector {
     this.#deps = deps;
     for (const id of deps.configuration.voters)
       if (id !== deps.self)
-        this.#voters.set(id, { accepted: 0, sinceMs: deps.wallMs(), owedMs: 0 });
+        this.#voters.set(id, { claims: [], accepted: 0, sinceMs: deps.wallMs(), owedMs: 0 });
   }
 
   /** A voter that returns gets a fresh start, because it may have caught up without a Response (D6, K6). */
   connected(peer: NodeId): void {
     const voter = this.#voters.get(peer);
     if (voter !== undefined)
-      Object.assign(voter, { accepted: 0, sinceMs: this.#deps.wallMs(), owedMs: 0 });
+      Object.assign(voter, { claims: [], accepted: 0, sinceMs: this.#deps.wallMs(), owedMs: 0 });
   }
 
+  claimed(peer: NodeId, claim: AcceptanceClaim): void {
+    const voter = this.#voters.get(peer);
+    if (voter === undefined || claim.index <= voter.accepted) return;
+    if (voter.claims.push(claim) > CLAIMS_MAX) voter.claims.shift();
+  }
+
+  /** Records an index from a verified Response. */
   accepted(peer: NodeId, index: number): void {
     const voter = this.#voters.get(peer);
     if (voter === undefined || index <= voter.accepted) return;
@@ -66,18 +88,28 @@ export class StuckVoterDetector {
   }
 
   status(): Pick<StatusReport, 'stuckVoters'> {
-    const { requestTimeoutMs } = this.#deps.configuration.parameters;
-    const limitMs = Math.max(STUCK_MS_MIN, STUCK_REQUEST_TIMEOUTS * requestTimeoutMs);
+    const limitMs = stuckAfterMs(this.#deps.configuration);
     const stuckVoters = [...this.#voters].flatMap(([node, { owedMs }]) =>
       owedMs < limitMs ? [] : [{ node, forMs: Math.round(owedMs) }],
     );
     return stuckVoters.length === 0 ? {} : { stuckVoters };
   }
 
+  #verifyClaims(): void {
+    for (const [id, { claims, accepted }] of this.#voters) {
+      const highest = claims
+        .splice(0)
+        .sort((a, b) => b.index - a.index)
+        .find(({ index, verify }) => index > accepted && verify());
+      if (highest !== undefined) this.accepted(id, highest.index);
+    }
+  }
+
   #check(elapsedMs: number): void {
     const { committed, progress, timeMs = 0 } = this.#deps.status();
     // In plain Raft only the leader gets answers, and its core counts them all.
     for (const { node, accepted } of progress) this.accepted(node, accepted);
+    this.#verifyClaims();
     const acceptedBy = (id: NodeId): number => this.#voters.get(id)?.accepted ?? committed.index;
     const ofMajority = highestValueOfQuorum(
       this.#deps.configuration.voters,

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { tickIntervalMs } from '../../../src/consensus/model/configuration.ts';
 import { ZERO_HASH, type LogIndex, type NodeId } from '../../../src/consensus/model/ids.ts';
 import { StuckVoterDetector } from '../../../src/replica/peers/stuck-voters.ts';
@@ -96,4 +96,28 @@ test('a former leader of plain Raft forgets its verdict', () => {
   expect(after(20)).toEqual([LAST]);
   now.isRaftFollower = true;
   expect(after(2)).toEqual([]);
+});
+
+test('M1: forged Responses neither accuse a voter, nor hide its genuine one, nor excuse it', () => {
+  const { detector, commit, after } = observer();
+  const forge = (index: number): void => detector.claimed(LAST, { index, verify: () => false });
+  commit(6);
+  forge(2 ** 40);
+  detector.claimed(LAST, { index: 6, verify: () => true });
+  forge(8);
+  expect(after(60)).toEqual([]);
+  commit(7);
+  forge(7);
+  expect(after(20)).toEqual([LAST]);
+});
+
+test.for([
+  ['genuine', 1],
+  ['forged', 4],
+] as const)('M6: a thousand %s Responses cost %i verifications', ([kind, expected]) => {
+  const { detector, after } = observer();
+  const verify = vi.fn(() => kind === 'genuine');
+  for (let index = 1; index <= 1_000; index++) detector.claimed(LAST, { index, verify });
+  after(5);
+  expect(verify).toHaveBeenCalledTimes(expected);
 });
