@@ -120,9 +120,11 @@ export function createNodeTransport(localAddress?: string, tls?: ClientTls): Tra
     const owner = { kind: 'node', name: node, host } as const;
     const certified = credentials ? { node: owner, credentials } : null;
     const over = isEncrypted ? encryptedDialOptions(credentials, owner) : certified;
-    let step: DialStep = 'resolving';
-    const ws = dialWebSocket(address, { localAddress }, over, (next) => (step = next));
-    return dial(ws, events, () => step);
+    const progress: DialProgress = { step: 'resolving', isGuess: false };
+    const ws = dialWebSocket(address, { localAddress }, over, (step, isGuess) =>
+      Object.assign(progress, { step, isGuess }),
+    );
+    return dial(ws, events, progress);
   };
 }
 
@@ -157,7 +159,12 @@ function blocksIn(file: string | Uint8Array, labelSuffix: string): string | Buff
   return text === '' ? Buffer.from(file as Uint8Array) : text;
 }
 
-function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialStep): Connection {
+interface DialProgress {
+  step: DialStep;
+  isGuess: boolean;
+}
+
+function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProgress): Connection {
   if (ws === null) {
     // The event is deferred, because the caller has no connection object until this function returns.
     setImmediate(() => events.closed('its address is invalid'));
@@ -207,7 +214,8 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, step: () => DialSt
   };
   // These are not enumerable. A custom transport may copy the connection, and the copy would then wait for ever.
   return Object.defineProperties(connection, {
-    isWaiting: { get: () => step() !== 'handshaking' },
-    isResolving: { get: () => step() === 'resolving' },
+    isWaiting: { get: () => progress.step !== 'handshaking' },
+    isResolving: { get: () => progress.step === 'resolving' },
+    isGuess: { get: () => progress.isGuess },
   });
 }

@@ -23,14 +23,14 @@ export interface ConnectOptions {
   /** Cancels the dial. It does not affect a socket that was returned. */
   readonly signal: AbortSignal;
   /** Called when the host is resolved. The dial continues once the returned promise is fulfilled. */
-  readonly resolved?: () => Promise<void>;
+  readonly resolved?: (addresses: readonly string[]) => Promise<void>;
 }
 
 /** Resolves the host, and connects to it. With TLS, the returned socket has only begun its handshake. */
 export async function connectTo({ host, port }: Address, options: ConnectOptions): Promise<Socket> {
   const { tls, localAddress, signal, resolved } = options;
   const addresses = await resolveHost(host, signal);
-  await resolved?.();
+  await resolved?.(addresses);
   const open = (address: string): Socket => connect({ host: address, port, localAddress });
   const socket = await connectToFirst(interleaveFamilies(addresses), open, signal);
   return tls === null ? socket : startTls(tls, socket, host);

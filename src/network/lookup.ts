@@ -40,15 +40,29 @@ export class NameResolver {
     this.#isNative = isNative;
   }
 
+  /**
+   * Whether only a direct query has found the host, while its lookup goes on. /etc/hosts or split DNS may then give it
+   * other addresses, so a failed dial says nothing about the node.
+   */
+  isGuessed(host: string): boolean {
+    const name = this.#names.get(host);
+    if (name === undefined || name.addresses.length > 0 || name.direct.length === 0) return false;
+    return this.#isPending(name);
+  }
+
+  #isPending(name: HostName): boolean {
+    return this.#queued.has(name) || this.#running.has(name);
+  }
+
   /** Returns the distinct addresses to dial, at least one. @throws the error of `dns.lookup`, or of `signal` */
-  async resolve(host: string, signal?: AbortSignal): Promise<readonly string[]> {
+  async resolve(host: string, signal?: AbortSignal, mayGuess = true): Promise<readonly string[]> {
     if (isIP(host) !== 0) return [host];
     signal?.throwIfAborted();
     const name = this.#request(host);
     return new Promise((resolve, reject) => {
       const settle = (error?: Error): void => {
         const found = [...new Set([...name.addresses, ...name.direct])];
-        if (found.length > 0) resolve(found);
+        if (found.length > 0 && (mayGuess || !this.isGuessed(host))) resolve(found);
         else if (error !== undefined) reject(error);
         else return void this.#queryDirectly(name);
         clearInterval(timer);
@@ -66,7 +80,7 @@ export class NameResolver {
     const empty = { addresses: [], direct: [], nextDirectMs: 0, isSuspect: false };
     const name = this.#names.get(host) ?? { host, waiters: new Set(), ...empty };
     this.#names.set(host, name);
-    if (this.#queued.has(name) || this.#running.has(name)) void this.#queryDirectly(name);
+    if (this.#isPending(name)) void this.#queryDirectly(name);
     else {
       name.nextDirectMs = monotonicMs() + SLOW_MS;
       this.#queued.add(name);
@@ -121,7 +135,8 @@ export class NameResolver {
       servers.resolve6(name.host),
     ]);
     const found = answers.flatMap((answer) => ('value' in answer ? answer.value : []));
-    if (found.length > 0) name.direct = found;
+    // An answer that comes after the lookup's own must not outlive it.
+    if (found.length > 0 && this.#isPending(name)) name.direct = found;
   }
 }
 
@@ -141,6 +156,18 @@ const resolver = new NameResolver();
 /** `NameResolver.resolve`, with one queue for all nodes and clients of this thread. */
 export function resolveHost(host: string, signal?: AbortSignal): Promise<readonly string[]> {
   return resolver.resolve(host, signal);
+}
+
+/** Like `resolveHost`, but waits for the system's resolver instead of a guess. */
+export function resolveHostWithoutGuess(
+  host: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  return resolver.resolve(host, signal, false);
+}
+
+export function isHostGuessed(host: string): boolean {
+  return resolver.isGuessed(host);
 }
 
 /** The address on which current releases of Node.js would listen. A link-local one is useless without its zone. */

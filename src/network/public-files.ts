@@ -12,6 +12,7 @@ import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
 import { connectTo } from './connect.ts';
+import { resolveHostWithoutGuess } from './lookup.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
 import { describeDialError, directRequest } from './web-socket.ts';
 
@@ -67,6 +68,8 @@ export async function fetchPublicFiles(
   fingerprint: string,
   signal: AbortSignal,
 ): Promise<PublicClusterFiles | string> {
+  // L6: the download is not repeated, so it must not go to a guessed address.
+  await resolveHostWithoutGuess(address.host, signal);
   const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
   const secure = await request(socket, address, fingerprint, signal).catch((error: Error) => error);
   if (!(secure instanceof Error)) return readFiles(secure, fingerprint);

@@ -7,6 +7,7 @@ import { limits } from '../base/limits.ts';
 import { isError, errorText, describeNetworkError } from '../base/text.ts';
 import { nextTick } from '../platform/clock.ts';
 import { connectTo } from './connect.ts';
+import { isHostGuessed, resolveHostWithoutGuess } from './lookup.ts';
 import { describeTlsError, type TlsDialOptions } from './tls/channel.ts';
 
 export const WEB_SOCKET_OPTIONS: ClientOptions & { readonly closeTimeout: number } = {
@@ -56,20 +57,31 @@ export type DialStep = 'resolving' | 'connecting' | 'handshaking';
 /**
  * Dials a WebSocket. Returns null if `address` is not valid in a URL. `onStep` is called when a step after the first
  * one begins. The caller must enforce a timeout for the last step; the others end by themselves.
+ * `isGuess` means that the system's resolver has not confirmed the addresses, so that a failure is no verdict (L6).
  */
 export function dialWebSocket(
   address: string,
   options: ClientOptions = {},
   tls: TlsDialOptions | null = null,
-  onStep: (step: DialStep) => void = () => undefined,
+  onStep: (step: DialStep, isGuess: boolean) => void = () => undefined,
 ): WebSocket | null {
   const canceled = new AbortController();
   const { signal } = canceled;
   let release = (): void => undefined;
-  const resolved = (): Promise<void> =>
+  let isGuess = false;
+  /** A wrong address may never answer, so the dial ends as soon as the system's resolver names another. */
+  const endIfRefuted = async (host: string, guessed: readonly string[]): Promise<void> => {
+    const found = await resolveHostWithoutGuess(host, signal).catch(() => guessed);
+    if (ws.readyState !== ws.CONNECTING || found.every((one) => guessed.includes(one))) return;
+    ws.emit('error', new Error("the system's resolver gives another address"));
+    ws.terminate();
+  };
+  const onResolved = (host: string, addresses: readonly string[]): Promise<void> =>
     new Promise((begin) => {
       signal.throwIfAborted();
-      onStep('connecting');
+      isGuess = isHostGuessed(host);
+      if (isGuess) void endIfRefuted(host, addresses);
+      onStep('connecting', isGuess);
       release = dialLimiter.acquire(address, begin);
     });
   /** Undefined until `createConnection` is called, and null until it has connected. */
@@ -80,10 +92,11 @@ export function dialWebSocket(
     created: (error: Error | null, socket?: Socket) => void,
   ): void => {
     own = null;
+    const resolved = (addresses: readonly string[]): Promise<void> => onResolved(host, addresses);
     void connectTo({ host, port }, { tls, localAddress, signal, resolved }).then(
       (socket) => {
         if (signal.aborted) return void socket.destroy();
-        onStep('handshaking');
+        onStep('handshaking', isGuess);
         own = socket.once('close', release);
         created(null, socket);
       },
@@ -96,7 +109,7 @@ export function dialWebSocket(
   /** Other code has taken the dial over. Only a plain one may continue, within the caller's timeout. */
   const onIntercepted = (): void => {
     if (ws.readyState !== ws.CONNECTING) return;
-    if (tls === null) return onStep('handshaking');
+    if (tls === null) return onStep('handshaking', false);
     ws.emit('error', new Error(TLS_BYPASSED));
     ws.terminate();
   };
@@ -123,11 +136,11 @@ export function dialWebSocket(
     throw error;
   }
   if (own === undefined) nextTick(onIntercepted);
-  ws.once('open', () => release());
-  return ws.once('close', () => {
+  const endDial = (): void => {
     canceled.abort();
     release();
-  });
+  };
+  return ws.once('open', endDial).once('close', endDial);
 }
 
 /**

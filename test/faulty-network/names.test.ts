@@ -158,6 +158,30 @@ test(
   }),
 );
 
+for (const [behavior, listed] of [
+  ['refuses', ['node3', 'node4']],
+  ['hangs', ['node4']],
+] as const)
+  test(
+    `the hosts file wins over an address in the DNS that ${behavior}, although its lookup has to wait`,
+    inPrivateNetwork(async (network) => {
+      await using cluster = await openNamedCluster(network);
+      await cluster.leader();
+      network.setHosts(`127.0.0.1 ${listed.map((id) => `${id}.test`).join(' ')}`);
+      for (const id of listed) network.zone.set(`${id}.test`, '127.0.0.2');
+      const { target, port } = cluster.proxy('node4');
+      await using wrong =
+        behavior === 'hangs' ? await FaultyProxy.open(target, port, '127.0.0.2') : null;
+      if (wrong !== null) wrong.mode = 'hang';
+      network.nameServers[0].treat = () => 'drop';
+      const status = await cluster.run(['status']);
+      expect(status.code).toBe(0);
+      expect(status.out).toMatch(/node4.*(?:follower|leader)/u);
+      const doctor = await cluster.run(['doctor', 'c/node3', cluster.listenFlag('node3')]);
+      expect(doctor.out).toMatch(/node4\.test:\d+ answers/u);
+    }),
+  );
+
 test(
   'the hosts file, search domains and changed addresses work',
   inPrivateNetwork(async (network) => {

@@ -25,6 +25,7 @@ function stage(isNative = true) {
   const resolver = new NameResolver(() => isNative);
   return {
     zone,
+    resolver,
     queries,
     running: (): string[] => lookups.map(({ host }) => host),
     /** Resolves to the addresses, or to the code of the error. */
@@ -112,6 +113,15 @@ test('L6: while two names hold both threads, a direct query finds a third', asyn
   expect(await resolve('c')).toEqual([NEW]);
   expect(await resolve('c')).toEqual([NEW]);
   expect(queries).toHaveBeenCalledTimes(1);
+});
+
+test('L6: the answer of a direct query is a guess, which the lookup replaces', async () => {
+  const { resolver, resolve, zone, end } = stage();
+  zone.set('a', [OLD]);
+  const certain = resolver.resolve('a', undefined, false);
+  expect([await resolve('a'), resolver.isGuessed('a')]).toEqual([[OLD], true]);
+  await end('a', NEW);
+  expect([await certain, resolver.isGuessed('a')]).toEqual([[NEW], false]);
 });
 
 test('L6: a larger thread pool gives more slots', () => {

@@ -165,5 +165,5 @@ export function registerCliCommands(program: CliCommand): void {
       ...STATUS_QUERY_FLAGS,
     )
     .addHelpText('after', EXAMPLES)
-    .run(cliHandlerWithClient('local', why));
+    .run(cliHandlerWithClient('local', why, { judgesNodes: true }));
 }

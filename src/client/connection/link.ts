@@ -7,7 +7,7 @@ import { dialDelayMs, handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redi
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { Random } from '../../base/random.ts';
-import { RESOLVING_REASON, type MissingNode } from '../errors.ts';
+import { GUESSING_REASON, RESOLVING_REASON, type MissingNode } from '../errors.ts';
 import type { Member } from '../../consensus/model/configuration.ts';
 import { LINK_NONCE_BYTES, type LinkSession } from '../../consensus/model/handshake.ts';
 import type { NodeId, PublicKey } from '../../consensus/model/ids.ts';
@@ -30,6 +30,7 @@ type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
 
 /** Reported for a node while the first attempt to connect to it is still running. */
 const CONNECTING: LinkFault = { reason: 'no answer yet', code: 'connecting' };
+const GUESSING: LinkFault = { reason: GUESSING_REASON, code: 'connecting' };
 const RESOLVING: LinkFault = { reason: RESOLVING_REASON, code: 'connecting' };
 const REMOVED: LinkFault = { reason: 'this client was removed', code: 'unknown-id' };
 const NEEDS_TLS =
@@ -122,7 +123,13 @@ export class ClientLink {
       : null;
   }
 
+  /** L6: whether the link tries an address that may not be the node's. */
+  get #isGuessing(): boolean {
+    return !this.isUp && 'connection' in this.#state && this.#state.connection.isGuess === true;
+  }
+
   get #whyDown(): LinkFault {
+    if (this.#isGuessing) return GUESSING;
     const [state, fault] = [this.#state, this.#fault];
     if (fault === null)
       return state.type === 'dialing' && state.connection.isResolving === true
@@ -196,7 +203,7 @@ export class ClientLink {
   drop(reason: string, code?: LinkFault['code']): void {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
-    this.#fault = { reason, ...(code && { code }) };
+    this.#fault = this.#isGuessing ? GUESSING : { reason, ...(code && { code }) };
     this.#askedMs = null;
     this.#ended++;
     const nowMs = this.#nowMs();
