@@ -187,6 +187,14 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
   {
+    name: 'granted-lock-removed',
+    rule: 'W25',
+    why: 'a retry at another server may hold the lock with the key of a failed call',
+    edits: [['this.#leaveIfBlocked(queue, entry, cleaner)', 'this.leave(entry, cleaner)']],
+    seeds: 20,
+    fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
+  },
+  {
     name: 'progress-before-events',
     rule: 'W12',
     why: 'a watch that resumes after a progress message misses no event',

@@ -11,6 +11,7 @@ import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
 import { healAllFaults, FaultInjector } from './faults.ts';
+import { assertNoStuckVoters } from './checkers/stuck-voters.ts';
 import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import { randomSimPlan } from './random-plan.ts';
@@ -19,6 +20,9 @@ import { SimCluster } from './cluster.ts';
 import { runCalmCluster } from './calm/run.ts';
 import { runCensorship } from './censorship/run.ts';
 import { runUnderLoad } from './load-run.ts';
+
+/** The wait for verdicts of `stuck` is as long as the rest of a run, so only some seeds end with it. */
+const IDLE_SEEDS_ONE_IN = 4;
 
 export interface SimRunResult {
   readonly seed: number;
@@ -193,6 +197,7 @@ async function runWorld(
   const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
   if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
     storm.exercised.set('directed endings', 1);
+  if (!hasEnding && seed % IDLE_SEEDS_ONE_IN === 0) await assertNoStuckVoters(world);
   const answered = programs?.answered ?? 0;
   return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
 }

@@ -116,7 +116,7 @@ test.for([
   ['forged', 4],
 ] as const)('M6: a thousand %s Responses cost %i verifications', ([kind, expected]) => {
   const { detector, after } = observer();
-  const verify = vi.fn(() => kind === 'genuine');
+  const verify = vi.fn<() => boolean>(() => kind === 'genuine');
   for (let index = 1; index <= 1_000; index++) detector.claimed(LAST, { index, verify });
   after(5);
   expect(verify).toHaveBeenCalledTimes(expected);

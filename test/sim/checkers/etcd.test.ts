@@ -9,6 +9,7 @@ import {
 import type { RequestToExecute, RequestOutcome } from '../../../src/machine/machine.ts';
 import { EtcdResponseChecker } from '../../../scripts/sim/simulator/checkers/etcd-answers.ts';
 import { EtcdHistoryChecker } from '../../../scripts/sim/simulator/checkers/etcd-history.ts';
+import { EtcdLockChecker } from '../../../scripts/sim/simulator/checkers/etcd-locks.ts';
 import type {
   EtcdModelItem,
   EtcdModelResponse,
@@ -157,4 +158,24 @@ test('a lease ends when it expires, or when a client revokes it', () => {
   run.history.revokes(2n);
   run.execute({ type: 'end', lease: 2n, renewed: null });
   expect(run.history.model.leases.size).toBe(0);
+});
+
+test('W25: a second holder is found, and so is a holder that loses its key before its lease', () => {
+  const run = new Run();
+  for (const lease of [1n, 2n]) {
+    run.execute({ type: 'grant', lease, ttl: 60 });
+    run.execute(txn([put(`l/${lease}`, '', lease)]));
+  }
+  const grantTo = (lease: bigint): EtcdLockChecker => {
+    const locks = new EtcdLockChecker(run.history);
+    locks.granted({ who: 'p', name: 'l', key: `l/${lease}`, lease, revision: 3 });
+    return locks;
+  };
+  expect(() => grantTo(2n)).toThrow('the lock belongs to l/1');
+  const locks = grantTo(1n);
+  run.execute({ type: 'delete-some', keys: singleKey('l/1') });
+  expect(() => locks.executed()).toThrow('p holds l/1 with a live lease');
+  run.history.revokes(1n);
+  run.execute({ type: 'end', lease: 1n, renewed: null });
+  expect(() => locks.executed()).not.toThrow();
 });

@@ -55,8 +55,11 @@ export const CHECKER_DESCRIPTIONS = {
     'each response to an etcd client shows the state at the revision in its header, and is no staler than guaranteed; no write is executed twice',
   'etcd watches': 'a watch receives each event once, in order',
   'etcd leases': 'no lease expires early, and every lease eventually expires',
+  'etcd locks':
+    'a program that got a lock or won an election has the oldest key, until it releases it or its lease ends',
   links:
     'no honest node closes its link to an honest node or client, unless the network has just forged a frame on it',
+  stuck: 'once the faults have ended, no honest node reports an honest voter as stuck',
   running: 'no honest node stops, except after a disk failure',
   calm: 'with --calm: a cluster without a faulty node holds no election, and no entry or query stalls a node, whatever clients and administrators do',
   censorship:

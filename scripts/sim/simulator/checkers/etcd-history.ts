@@ -107,7 +107,8 @@ export class EtcdHistoryChecker implements InvariantChecker {
 
   onRevision(revision: number): void {
     for (const { key, value } of this.model.events[revision] ?? []) {
-      if (value === null) continue;
+      // The keys of locks have no value.
+      if (value === null || value === '') continue;
       const before = this.#written.get(value);
       if (before !== undefined)
         throw new InvariantViolation(

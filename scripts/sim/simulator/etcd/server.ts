@@ -41,6 +41,10 @@ interface Messages {
   readonly 'Lease.leaseRevoke': ['LeaseRevokeRequest', 'LeaseRevokeResponse'];
   readonly 'Lease.leaseTimeToLive': ['LeaseTimeToLiveRequest', 'LeaseTimeToLiveResponse'];
   readonly 'Lease.leaseKeepAlive': ['LeaseKeepAliveRequest', 'LeaseKeepAliveResponse'];
+  readonly 'Lock.lock': ['LockRequest', 'LockResponse'];
+  readonly 'Lock.unlock': ['UnlockRequest', 'UnlockResponse'];
+  readonly 'Election.campaign': ['CampaignRequest', 'CampaignResponse'];
+  readonly 'Election.resign': ['ResignRequest', 'ResignResponse'];
   readonly 'Watch.watch': ['WatchRequest', 'WatchResponse'];
 }
 

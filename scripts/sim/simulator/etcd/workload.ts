@@ -1,11 +1,13 @@
 /** Starts the etcd servers and etcd clients of a run. */
 import { EtcdResponseChecker } from '../checkers/etcd-answers.ts';
 import { EtcdHistoryChecker } from '../checkers/etcd-history.ts';
+import { EtcdLockChecker } from '../checkers/etcd-locks.ts';
 import { HEALED_NETWORK_DELAY_MS } from '../features.ts';
 import type { EtcdWorkload } from '../runtime.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimEtcdServer } from './server.ts';
 import { EtcdLeaseHolder } from './lease-holder.ts';
+import { ENDLESS_TTL_SECONDS, EtcdLockClient } from './lock-client.ts';
 import type { SimEtcdClientDeps } from './checked-call.ts';
 import { EtcdWorkloadClient } from './workload-client.ts';
 import { makeCommandDecrypter, simulatedSealer } from './sealing.ts';
@@ -14,11 +16,12 @@ import { EtcdWatchClient } from './watcher.ts';
 
 const WATCHERS = 2;
 const HOLDERS = 1;
+const LOCK_CLIENTS = 3;
 
 export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
   const { plan, scheduler, random, checkers, trace } = world;
   const { etcd } = plan;
-  // If the network stays slow, many calls time out and leases take long to expire. Such runs skip the lease holders and
+  // If the network stays slow, many calls time out and leases take long to expire. Such runs skip leases, locks and
   // the final calls.
   const isSlow = plan.healedDelayMsMax > HEALED_NETWORK_DELAY_MS;
   if (etcd === null) return null;
@@ -57,6 +60,12 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
     { length: WATCHERS },
     (_, i) => new EtcdWatchClient(`watch${i + 1}`, deps()),
   );
+  const locks = new EtcdLockChecker(history);
+  checkers.add(locks);
+  const lockClients = Array.from(
+    { length: isSlow ? 0 : LOCK_CLIENTS },
+    (_, i) => new EtcdLockClient(`lock${i + 1}`, BigInt(HOLDERS + i + 1) << 32n, locks, deps()),
+  );
   const busy = new Set<string>();
   return {
     get answered() {
@@ -65,12 +74,13 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
     get missing() {
       const { revision, leases } = history.model;
       const lagging = watchers.filter((one) => one.receivedRevision < revision);
+      const expiring = [...leases].filter(([, { ttl }]) => ttl < ENDLESS_TTL_SECONDS);
       return [
         ...[...busy].map((name) => `${name} waits for an answer`),
         ...lagging.map(
           (one) => `${one.name} has received revision ${one.receivedRevision} of ${revision}`,
         ),
-        ...[...leases].map(([lease, { ttl }]) => `the lease ${lease} of ${ttl} s has not expired`),
+        ...expiring.map(([lease, { ttl }]) => `the lease ${lease} of ${ttl} s has not expired`),
       ];
     },
     resume: () => {
@@ -78,7 +88,7 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
         scheduler.after(0, () => {
           throw error;
         });
-      for (const one of [...programs, ...holders]) {
+      for (const one of [...programs, ...holders, ...lockClients]) {
         busy.add(one.name);
         one.run().then(() => void busy.delete(one.name), fail);
       }
@@ -89,7 +99,7 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
       });
     },
     pause: () => {
-      for (const one of programs) one.pause();
+      for (const one of [...programs, ...lockClients]) one.pause();
     },
   };
 }
