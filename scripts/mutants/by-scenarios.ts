@@ -260,60 +260,43 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     name: 'nothing-is-fetched',
     rule: 'N2',
     why: 'a voter that a leader leaves out, or that crashed, catches up',
-    edits: [['const open = fetchTargets(s);', 'const open = s.term > 0 ? [] : fetchTargets(s);']],
+    edits: [
+      ['const targets = fetchTargets(s);', 'const targets = s.term > 0 ? [] : fetchTargets(s);'],
+    ],
   },
   {
     name: 'needs-do-not-take-turns',
     rule: 'E3',
     why: 'quorum certificates of traitors for entries that no node serves delay nothing else',
-    edits: [['const fetchTarget = open[f.count % open.length];', 'const fetchTarget = open[0];']],
+    edits: [['const targets = fetchTargets(s);', 'const targets = fetchTargets(s).slice(0, 1);']],
   },
   {
     name: 'needs-wait-for-answers',
     rule: 'E3',
     why: 'a log that arrives one entry at a time delays nothing else',
     edits: [
-      [
-        'const fetchTarget = open[f.count % open.length];',
-        'const fetchTarget = open[f.turn % open.length];',
-      ],
+      ['!starts.has(keyOf(target, peer))', "typeof starts.get(keyOf(target, peer)) !== 'string'"],
     ],
   },
   {
     name: 'refuser-not-asked-first',
     rule: 'E3',
     why: "a candidate fetches the log of an honest voter's refusal while the term lasts",
-    edits: [
-      [
-        '(turn === 0 || !starts.has(keyOf(fetchTarget, fetchTarget.peer)))',
-        'turn === 0 && starts.size >= 0',
-      ],
-    ],
+    edits: [['!starts.has(keyOf(target, peer))', 'starts.size === 0']],
   },
   {
     name: 'unasked-answers-count',
     rule: 'E3, N2',
     why: 'a flood of unrequested answers does not delay the next fetch forever',
     edits: [
-      [
-        'if (isAnswer) onUselessFetchAnswer(s, from);',
-        'if (f.open === null) onUselessFetchAnswer(s, from);',
-      ],
-      [
-        'return open?.peer === from || hasNewData(s, body);',
-        'return open === null || open.peer.length > 0 || hasNewData(s, body);',
-      ],
+      ['if (isAnswer) onUselessFetchAnswer(s, from);', 'onUselessFetchAnswer(s, from);'],
+      ['return turns?.awaited === from ||', 'return turns !== null ||'],
     ],
   },
   {
     name: 'peers-do-not-take-turns',
     rule: 'N2, E3',
     why: 'a peer that serves nothing, or one entry at a time, does not hold a node back',
-    edits: [
-      [
-        'return others[turns % others.length] as NodeId;',
-        'return others[Math.min(0, turns)] as NodeId;',
-      ],
-    ],
+    edits: [['requests.lastTurn = ++this.#turns;', 'requests.lastTurn = this.#turns;']],
   },
 ];

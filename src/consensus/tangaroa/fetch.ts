@@ -1,9 +1,10 @@
 /**
- * Fetches missing entries (N2, F1 to F4), from one peer at a time and in ascending order. Headers link an answer's last
+ * Fetches missing entries (N2, F1 to F4, F6), from one peer at a time and in ascending order. Headers link an answer's last
  * entry to a proven position, so a node never holds unproven entries.
  */
 import { maxOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
+import { PeerTurns } from '../../base/peer-turns.ts';
 import { emitSendEffect } from '../core-state.ts';
 import { certifiedPosition, type CommitCertificate } from '../model/certificate.ts';
 import { positionOf, parentPosition, type Entry } from '../model/entry.ts';
@@ -11,6 +12,7 @@ import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
+import { highestValueOfBlockingSet } from '../model/quorum.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
@@ -25,6 +27,9 @@ import {
 import { accuseIfLeader } from './suspicion.ts';
 import { designatedLeader } from './term.ts';
 import { hashedHeadersIn } from './equivocation.ts';
+
+/** F1: the shortest and the longest timeout of a fetch while no peer answers, in heartbeat intervals. */
+const TIMEOUT_HEARTBEATS = { min: 2, max: 16 } as const;
 
 /** A known position whose entries are missing. */
 interface FetchTarget {
@@ -91,39 +96,59 @@ export function checkReplicationStall(s: TangaroaState): void {
   if (index !== s.starvedAt.index) s.starvedAt = { index, atMs: s.now.monotonicMs };
   const { heartbeatIntervalMs } = s.configuration.parameters;
   const isStuck = s.now.monotonicMs - s.starvedAt.atMs >= heartbeatIntervalMs;
-  s.starved = isStuck || s.timing.isRequestWaiting;
+  s.starved = checkLag(s, index) || isStuck || s.timing.isRequestWaiting;
 }
 
 /**
- * Sends the next fetch, if none is in flight. The missing positions take turns, so a faulty node cannot delay the
- * others by naming a position that no node serves, or by serving one entry at a time (F2). After a timeout the next
- * fetch goes to another peer, with twice the timeout. So an honest answer eventually arrives, however slow the links
- * are (F1).
+ * F6: whether this node, at `index`, still lacks what f+1 voters had accepted an election timeout ago. Otherwise a
+ * leader could keep it behind by sending it one entry in each heartbeat interval.
  */
+function checkLag(s: TangaroaState, index: number): boolean {
+  const { voters, parameters } = s.configuration;
+  const f = s.fetching;
+  if (index >= f.othersAt.index) {
+    const others = highestValueOfBlockingSet(voters, (voter) => s.tally.highestAccepted(voter));
+    f.othersAt = { index: others, atMs: s.now.monotonicMs };
+  }
+  return s.now.monotonicMs - f.othersAt.atMs >= parameters.electionTimeoutMs;
+}
+
+/** Sends the next fetch, unless one is in flight and still worth waiting for. */
 export function fetchMissingEntries(s: TangaroaState): void {
   if (s.chain.committed.index - s.applied > limits.applyLagMax) return;
   const f = s.fetching;
-  if (f.open !== null) {
-    const isDue = s.now.monotonicMs - f.open.atMs >= fetchTimeoutMs(s);
-    if (!isDue && !isLeftOutBy(s, f.open.peer)) return;
-    const start = nextStart(s, f.open.peer);
-    setNextStart(s, f.open.peer, start === 'commit index' ? start : 'own head');
-    f.open = null;
+  const nowMs = s.now.monotonicMs;
+  if (f.turns !== null && f.turns.awaited !== null) {
+    const peer = f.turns.awaited;
+    if (!f.turns.isOverdue(connectedPeers(s), nowMs) && !isLeftOutBy(s, peer)) return;
+    const start = nextStart(s, peer);
+    setNextStart(s, peer, start === 'commit index' ? start : 'own head');
+    f.turns.fail();
   }
-  if (s.now.monotonicMs < f.notBeforeMs) return;
-  const open = fetchTargets(s);
-  const fetchTarget = open[f.count % open.length];
-  if (fetchTarget === undefined) {
+  if (nowMs < f.notBeforeMs) return;
+  const targets = fetchTargets(s);
+  if (targets.length === 0) {
     f.starts.clear();
-    f.turn = 0;
+    f.turns = null;
     return;
   }
-  const peer = peerFor(s, fetchTarget);
-  f.open = { peer, atMs: s.now.monotonicMs };
-  f.count++;
-  f.asked.set(peer, keyOf(fetchTarget, peer));
-  const body = { from: firstMissing(s, fetchTarget, nextStart(s, peer)), head: fetchTarget.head };
+  const { heartbeatIntervalMs } = s.configuration.parameters;
+  f.turns ??= new PeerTurns({
+    minMs: TIMEOUT_HEARTBEATS.min * heartbeatIntervalMs,
+    maxMs: TIMEOUT_HEARTBEATS.max * heartbeatIntervalMs,
+  });
+  const chosen = chooseFetch(s, targets, f.turns.candidates(connectedPeers(s), nowMs));
+  if (chosen === null) return;
+  const [peer, target] = chosen;
+  f.counts.set(peer, (f.counts.get(peer) ?? 0) + 1);
+  f.asked.set(peer, keyOf(target, peer));
+  const body = { from: firstMissing(s, target, nextStart(s, peer)), head: target.head };
+  f.turns.onRequest(peer, body.from, nowMs);
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+}
+
+function connectedPeers({ peers, activity }: TangaroaState): readonly NodeId[] {
+  return peers.filter((peer) => activity.get(peer)?.connected !== false);
 }
 
 /**
@@ -134,11 +159,6 @@ function isLeftOutBy(s: TangaroaState, peer: NodeId): boolean {
   if (!s.timing.isRequestWaiting || peer !== designatedLeader(s, s.term)) return false;
   const head = s.tally.beyond(s.chain, ignoredVoters(s))?.statement.accepted;
   return head !== undefined && !s.chain.holds(head);
-}
-
-function fetchTimeoutMs(s: TangaroaState): number {
-  const doublings = Math.min(s.fetching.turn, limits.backoffMax);
-  return 2 * s.configuration.parameters.heartbeatIntervalMs * 2 ** doublings;
 }
 
 /**
@@ -153,20 +173,16 @@ function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId)
   return starts.get(asked.get(peer) ?? '') ?? 'own head';
 }
 
-/**
- * Records where the next fetch from this peer starts. `next` is a position if the peer's answer was useful, which also
- * resets the timeout's backoff.
- */
+/** Records where the next fetch from this peer starts. `next` is a position if the peer's answer was useful. */
 function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: EntryFetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
-  fetching.turn = typeof next === 'object' ? 0 : fetching.turn + 1;
 }
 
 /**
  * After a useless answer, the next fetch from this peer starts at the commit index. If that is useless too, the node
  * waits for a heartbeat interval.
  */
-export function onUselessFetchAnswer(s: TangaroaState, peer: NodeId): void {
+function onUselessFetchAnswer(s: TangaroaState, peer: NodeId): void {
   const next = nextStart(s, peer) === 'commit index' ? 'own head' : 'commit index';
   setNextStart(s, peer, next);
   if (next === 'commit index' && !s.chain.isFull) return;
@@ -175,21 +191,22 @@ export function onUselessFetchAnswer(s: TangaroaState, peer: NodeId): void {
 }
 
 /**
- * F2: chooses the peer to fetch from. The first choice is a peer that must have the entries if it is honest, such as
- * the voter that sent their certificate. After that, all peers take turns.
+ * F2: chooses a peer and a target. The peer that showed a target is asked for it first, once. After that, each peer is
+ * asked for the targets in turn, so a position that no node serves cannot block the others.
  */
-function peerFor(s: TangaroaState, fetchTarget: FetchTarget): NodeId {
-  const { count, turn, starts } = s.fetching;
-  if (
-    fetchTarget.peer !== null &&
-    (turn === 0 || !starts.has(keyOf(fetchTarget, fetchTarget.peer)))
-  )
-    return fetchTarget.peer;
-  const others = s.peers;
-  // Skips one peer after each full round. Targets also take turns, so otherwise the same peer could always be asked for
-  // the same target.
-  const turns = count + Math.floor(count / others.length);
-  return others[turns % others.length] as NodeId;
+function chooseFetch(
+  { fetching: { starts, counts } }: TangaroaState,
+  targets: readonly FetchTarget[],
+  candidates: readonly NodeId[],
+): readonly [NodeId, FetchTarget] | null {
+  for (const target of targets) {
+    const { peer } = target;
+    if (peer !== null && candidates.includes(peer) && !starts.has(keyOf(target, peer)))
+      return [peer, target];
+  }
+  const [peer] = candidates;
+  if (peer === undefined) return null;
+  return [peer, targets[(counts.get(peer) ?? 0) % targets.length] as FetchTarget];
 }
 
 /**
@@ -217,9 +234,20 @@ export function isRelevantFetchAnswer(
   { signed, body }: FetchedEntriesMessage,
   from: NodeId,
 ): boolean {
-  const { asked, open } = s.fetching;
+  const { asked, turns } = s.fetching;
   if (signed.signer !== from || !asked.has(from)) return false;
-  return open?.peer === from || hasNewData(s, body);
+  return turns?.awaited === from || hasNewData(s, body) || isOvertakenAnswer(s, body, from);
+}
+
+/**
+ * F1: whether this answers a fetch whose entries have arrived meanwhile. It still shows how slow the link is. Each fetch
+ * allows one such answer.
+ */
+function isOvertakenAnswer(s: TangaroaState, body: FetchedEntriesBody, from: NodeId): boolean {
+  const [first] = body.entries;
+  if (first === undefined || s.fetching.turns?.owes(from, first.header.index) !== true)
+    return false;
+  return first.header.index <= s.chain.committed.index || s.chain.entry(first.hash) !== null;
 }
 
 function hasNewData(s: TangaroaState, body: FetchedEntriesBody): boolean {
@@ -241,8 +269,7 @@ export function onFetchedEntries(
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
-  const isAnswer = f.open?.peer === from;
-  if (isAnswer) f.open = null;
+  const isAnswer = f.turns?.awaited === from;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);
   if (leader !== null) recordLeaderStatement(s, leader);
@@ -252,12 +279,16 @@ export function onFetchedEntries(
   const last = storeEntries(s, usable, certified > 0 ? certified : uncertifiedIndexLimit(s));
   const start = nextStart(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
-  if (last === null || (s.ticket === before && last.header.index <= reached)) {
+  const isUseful = last !== null && (s.ticket !== before || last.header.index > reached);
+  f.turns?.onAnswer(from, body.entries[0]?.header.index ?? 0, isUseful, s.now.monotonicMs);
+  if (!isUseful) {
     // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
     if (isAnswer) onUselessFetchAnswer(s, from);
     return checkExtendsCommitted(s, usable, proofs);
   }
-  setNextStart(s, from, positionOf(last));
+  // F3: skips the further entries of this answer's chain that other peers have served.
+  const held = body.headers.map(parentPosition).findLast((position) => s.chain.holds(position));
+  setNextStart(s, from, held ?? positionOf(last));
   if (leader !== null) recordLeaderHeadIfStored(s, leader);
   // E7: a term can have two competing chains, so a commit certificate for a higher index may belong to the other chain,
   // and prove nothing about these entries. They commit only if a chain of hashes links them to the certified entry.

@@ -176,18 +176,20 @@ export class ScriptedPeers extends PeerMessageBuilder {
     ) => (Partial<FetchedEntriesBody> & { lateMs?: number }) | null,
     everyTick: (ms: number) => void = () => {},
   ): void {
-    let seen = this.sentTo('fetch-entries').length;
+    let seen = this.history.length;
     let due: readonly { atMs: number; peer: NodeId; body: Partial<FetchedEntriesBody> }[] = [];
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       everyTick(passed);
       this.tick();
-      const fetches = this.history.filter(({ message }) => message.kind === 'fetch-entries');
-      for (const { to: peer, message } of fetches.slice(seen)) {
+      const fetches = this.history
+        .slice(seen)
+        .filter(({ message }) => message.kind === 'fetch-entries');
+      for (const { to: peer, message } of fetches) {
         const { from, head } = (message as PeerMessageOfKind<'fetch-entries'>).body;
         const { lateMs = 0, ...body } = answer(peer, from, head) ?? { lateMs: Infinity };
         due = [...due, { atMs: passed + lateMs, peer, body }];
       }
-      seen = fetches.length;
+      seen = this.history.length;
       for (const { atMs, peer, body } of due) if (atMs <= passed) this.serves(body, peer);
       due = due.filter(({ atMs }) => atMs > passed);
     }

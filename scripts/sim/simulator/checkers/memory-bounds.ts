@@ -1,4 +1,5 @@
 /** The bounds for everything that Tangaroa's core and any host keep in memory. */
+import { UNANSWERED_REQUESTS_MAX } from '../../../../src/base/answer-timer.ts';
 import { limits } from '../../../../src/base/limits.ts';
 import { ROUND_TIME_SAMPLES } from '../../../../src/consensus/tangaroa/slow-leader.ts';
 import type { QueueSizes } from '../../../../src/wire/report.ts';
@@ -57,6 +58,9 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     'history.highestBySigner': voters,
     'history.linkedAtMs': voters,
     'fetching.asked': voters,
+    'fetching.counts': voters,
+    'fetching.turns.peers': voters,
+    'fetching.turns.unanswered': UNANSWERED_REQUESTS_MAX,
     'fetching.starts': (2 * voters + 1) * voters,
     'acceptance.accepted': held,
     'acceptance.prepared': held,

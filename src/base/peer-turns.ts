@@ -1,0 +1,118 @@
+/**
+ * F2: chooses the peer for each request of a fetch. Peers take turns by time, and no answer extends a turn. So a peer
+ * that answers slowly or sparsely holds the fetch for at most two timeouts, where a silent one holds it for one.
+ */
+import { AnswerTimer } from './answer-timer.ts';
+import { backoffMs, type Backoff } from './backoff.ts';
+import { maxOf, minOf } from './collections.ts';
+
+class PeerRequests {
+  /** Requests are identified by the first index that they ask for. */
+  readonly timer: AnswerTimer<number> = new AnswerTimer();
+  /** The last request, until it is answered. */
+  pending: { readonly from: number; readonly atMs: number } | null = null;
+  /** The number of the peer's last turn; 0 if it has had none. */
+  lastTurn = 0;
+}
+
+export class PeerTurns<Peer> {
+  readonly #timeout: Backoff;
+  readonly #peers = new Map<Peer, PeerRequests>();
+  #turn: { readonly peer: Peer; readonly sinceMs: number } | null = null;
+  #turns = 0;
+  /** When the request in flight was sent; null if none is. */
+  #askedAtMs: number | null = null;
+  /** Turns that have failed since the last useful answer. */
+  #failures = 0;
+  /** The last peer that gave a useful answer in time, unless it has failed since. */
+  #lastUseful: Peer | null = null;
+
+  /** `timeout.maxMs` is the longest wait that an outage can leave behind. */
+  constructor(timeout: Backoff) {
+    this.#timeout = timeout;
+  }
+
+  get sizes(): Readonly<Record<'peers' | 'unanswered', number>> {
+    const unanswered = [...this.#peers.values()].map(({ timer }) => timer.size);
+    return { peers: this.#peers.size, unanswered: maxOf(unanswered, 0) };
+  }
+
+  /** The peer that has the request in flight. */
+  get awaited(): Peer | null {
+    return this.#askedAtMs === null ? null : (this.#turn?.peer ?? null);
+  }
+
+  /** Whether the peer owes an answer that begins at this index, however late. */
+  owes(peer: Peer, from: number): boolean {
+    return this.#peers.get(peer)?.timer.awaits(from) === true;
+  }
+
+  /** Whether the request in flight has timed out, or its link is gone. */
+  isOverdue(connected: readonly Peer[], nowMs: number): boolean {
+    if (this.#turn === null || this.#askedAtMs === null) return false;
+    return (
+      !connected.includes(this.#turn.peer) || nowMs - this.#askedAtMs >= this.#timeoutMs(connected)
+    );
+  }
+
+  /** The peers that may be asked now, the one whose turn it is first. */
+  candidates(connected: readonly Peer[], nowMs: number): readonly Peer[] {
+    for (const [peer, requests] of this.#peers)
+      if (!connected.includes(peer)) requests.pending = null;
+    if (this.#turn !== null && nowMs - this.#turn.sinceMs >= this.#timeoutMs(connected))
+      this.#turn = null;
+    // A failed turn passes back to the last useful peer, which may be the only one that has the data.
+    const first = this.#turn?.peer ?? (this.#failures > 0 ? this.#lastUseful : null);
+    const rankOf = (peer: Peer): number => (peer === first ? -1 : this.#of(peer).lastTurn);
+    // F1: a repeated request would only queue a copy behind an answer that is still on its way.
+    const isFree = (peer: Peer): boolean => {
+      const { pending, timer } = this.#of(peer);
+      return pending === null || nowMs - pending.atMs >= timer.transitMs;
+    };
+    return connected.filter(isFree).sort((a, b) => rankOf(a) - rankOf(b));
+  }
+
+  onRequest(peer: Peer, from: number, nowMs: number): void {
+    const requests = this.#of(peer);
+    if (this.#turn?.peer !== peer) {
+      this.#turn = { peer, sinceMs: nowMs };
+      requests.lastTurn = ++this.#turns;
+    }
+    this.#askedAtMs = nowMs;
+    requests.pending = { from, atMs: nowMs };
+    requests.timer.onRequest(from, nowMs);
+  }
+
+  /** Records an answer that begins at the index `from`, also a late one. */
+  onAnswer(peer: Peer, from: number, isUseful: boolean, nowMs: number): void {
+    const requests = this.#of(peer);
+    requests.timer.onAnswer(from, nowMs);
+    if (requests.pending?.from === from) requests.pending = null;
+    if (isUseful) this.#failures = 0;
+    if (peer !== this.awaited) return;
+    if (!isUseful) return this.fail();
+    this.#askedAtMs = null;
+    this.#lastUseful = peer;
+  }
+
+  /** Gives up the request in flight, and ends the turn. */
+  fail(): void {
+    if (this.#lastUseful === this.awaited) this.#lastUseful = null;
+    this.#turn = null;
+    this.#askedAtMs = null;
+    this.#failures++;
+  }
+
+  /** The fastest peer sets the timeout, so that no faulty one can lengthen it. */
+  #timeoutMs(connected: readonly Peer[]): number {
+    const transits = connected.map((peer) => this.#of(peer).timer.transitMs);
+    const fastestMs = transits.length === 0 ? 0 : minOf(transits);
+    return Math.max(backoffMs(this.#timeout, this.#failures), fastestMs);
+  }
+
+  #of(peer: Peer): PeerRequests {
+    const requests = this.#peers.get(peer) ?? new PeerRequests();
+    this.#peers.set(peer, requests);
+    return requests;
+  }
+}
