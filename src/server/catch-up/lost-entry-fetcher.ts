@@ -2,19 +2,18 @@
  * D6: fetches from peers the entries that this node's disk has lost, and answers such requests from peers. The node
  * knows the hash of the highest lost entry, so it detects a false answer, and asks again.
  */
-import { backoffMs } from '../../base/backoff.ts';
 import { errorText } from '../../base/text.ts';
 import { limits } from '../../base/limits.ts';
-import { parentPosition, type Entry } from '../../consensus/model/entry.ts';
+import { PeerTurns } from '../../base/peer-turns.ts';
+import { measureEntries, parentPosition, type Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
-import type { FetchedEntriesBody, FetchEntriesBody } from '../../consensus/model/message.ts';
+import type { FetchedEntriesBody } from '../../consensus/model/message.ts';
 import { isHashChain, isOnHashChain, hashHeaders } from '../../crypto/chain.ts';
 import type { NodeSigner } from '../../crypto/sign.ts';
 import { FetchServer } from '../../replica/peers/fetch-server.ts';
 import { PeerRateLimiter } from '../../replica/peers/peer-rate-limiter.ts';
 import type { CompactableLogStore, Links } from '../../replica/ports.ts';
 import { LostEntriesError } from '../../storage/log-errors.ts';
-import type { WireContext } from '../../wire/context.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../wire/peer.ts';
 import type { ReplicaHostComponentDeps } from '../host-deps.ts';
 
@@ -29,8 +28,9 @@ export interface LostEntryFetcherDeps extends Pick<
 
 type Gap = Pick<LostEntriesError, 'from' | 'to'>;
 
-/** How long a peer may take to answer. The time doubles once all peers have failed. */
-const ANSWER_TIMEOUT = { minMs: 1_000, maxMs: 60_000 } as const;
+/** F1: the timeout of a request while no peer answers. */
+const ANSWER_TIMEOUT = { minMs: 1_000, maxMs: 1_600 } as const;
+/** The pause after a useless answer, and while no peer can be asked. */
 const PAUSE_MS = 250;
 /** The node logs a warning after this many attempts without an answer, then after twice as many, and so on. */
 const WARN_AFTER = 4;
@@ -39,10 +39,11 @@ export class LostEntryFetcher {
   readonly #deps: LostEntryFetcherDeps;
   readonly #server: FetchServer;
   #gaps: Gap[] = [];
-  #pending: { readonly peer: NodeId; readonly body: FetchEntriesBody } | null = null;
+  readonly #turns = new PeerTurns<NodeId>(ANSWER_TIMEOUT);
+  /** How many entries each peer is asked for next. A valid answer must cover them all, at least with headers. */
+  readonly #spans = new Map<NodeId, number>();
   #nextAtMs = 0;
   #attempts = 0;
-  #failedRequests = 0;
   #end: { readonly found: () => void; readonly failed: (error: unknown) => void } | null = null;
 
   constructor(deps: LostEntryFetcherDeps) {
@@ -73,7 +74,6 @@ export class LostEntryFetcher {
   /** Resolves when all entries of the gap are durable, however long that takes. */
   find(gap: Gap): Promise<void> {
     this.#gaps = [gap];
-    this.#pending = null;
     this.#attempts = 0;
     return new Promise((found, failed) => (this.#end = { found, failed }));
   }
@@ -85,22 +85,22 @@ export class LostEntryFetcher {
     const { monotonicMs: now } = clock.now();
     const gap = this.#gaps.at(-1);
     if (gap === undefined || now < this.#nextAtMs) return;
-    if (this.#pending !== null) this.#failedRequests++;
-    this.#pending = null;
-    this.#nextAtMs = now + PAUSE_MS;
-    const peers = [...links.peers()].filter(([, { connected }]) => connected);
+    const peers = [...links.peers()].flatMap(([peer, { connected }]) => (connected ? [peer] : []));
+    if (this.#turns.isOverdue(peers, now)) this.#turns.fail();
+    if (this.#turns.awaited !== null) return;
     const { to: head } = gap;
     if (++this.#attempts >= WARN_AFTER && Number.isInteger(Math.log2(this.#attempts)))
       this.#warnOfMissing(head, peers.length);
-    const [peer] = peers[this.#failedRequests % peers.length] ?? [];
-    if (peer === undefined) return;
-    // Each failure halves the number of requested entries, because a valid answer must cover the whole range, at least
-    // with headers.
-    const span = Math.max(1, limits.fetchEntriesTarget >> Math.min(this.#failedRequests, 31));
+    const [peer] = this.#turns.candidates(peers, now);
+    if (peer === undefined) {
+      this.#nextAtMs = now + PAUSE_MS;
+      return;
+    }
+    const span = this.#spans.get(peer) ?? limits.fetchEntriesTarget;
+    // A peer that lacks one of the entries stays silent. So until it answers, it is asked only for the highest.
+    this.#spans.set(peer, 1);
     const body = { from: Math.max(gap.from, head.index - span + 1) as LogIndex, head };
-    this.#pending = { peer, body };
-    const rounds = Math.floor(this.#failedRequests / peers.length);
-    this.#nextAtMs = now + backoffMs(ANSWER_TIMEOUT, rounds);
+    this.#turns.onRequest(peer, body.from, now);
     links.sendToPeer(peer, encodePeerMessage(signer.signBody({ kind: 'fetch-entries', body })));
   }
 
@@ -124,41 +124,57 @@ export class LostEntryFetcher {
     if (message.kind === 'fetch-entries') {
       const proof = { committed: message.body.head, headers: [], leader: null, commit: null };
       this.#server.enqueue(from, { from: message.body.from, proof });
-    } else if (message.kind === 'entries' && from === this.#pending?.peer)
-      this.#onAnswer(message.body, this.#pending.body);
+    } else if (message.kind === 'entries') this.#onAnswer(from, message.body);
   }
 
-  #onAnswer(body: FetchedEntriesBody, request: FetchEntriesBody): void {
+  #onAnswer(peer: NodeId, body: FetchedEntriesBody): void {
     const { store, log, clock } = this.#deps;
-    const entries = verifiedEntriesOf(body, request, this.#deps.context);
+    const { monotonicMs: now } = clock.now();
+    const from = body.entries[0]?.header.index ?? 0;
+    // An answer must begin where it was asked to, or a faulty peer could split the gap into many small ones.
+    const entries = this.#turns.owes(peer, from) ? this.#fillGaps(body) : [];
     const [first] = entries;
-    const gap = this.#gaps.at(-1);
-    this.#nextAtMs = clock.now().monotonicMs + (first === undefined ? PAUSE_MS : 0);
-    if (first === undefined || gap === undefined) return;
-    const peer = this.#pending?.peer;
+    const isUseful = first !== undefined;
+    if (!isUseful && peer === this.#turns.awaited) this.#nextAtMs = now + PAUSE_MS;
+    this.#turns.onAnswer(peer, from, isUseful, now);
+    this.#spans.set(peer, spanAfter(body, isUseful));
+    if (!isUseful) return;
+    this.#attempts = 0;
     const text = `${peer} returned ${entries.length} lost entries`;
     log('info', 'entries-repaired', text, { peer, from: first.header.index });
-    this.#pending = null;
-    this.#gaps.pop();
-    const below = parentPosition(first.header);
-    const above = (first.header.index + entries.length) as LogIndex;
-    if (below.index >= gap.from) this.#gaps.push({ from: gap.from, to: below });
-    if (above <= gap.to.index) this.#gaps.push({ from: above, to: gap.to });
     const isLast = this.#gaps.length === 0;
     store
       .write(entries.map((entry) => ({ type: 'entry', entry }) as const))
       .then(() => (isLast ? this.#end?.found() : this.step()))
       .catch((error: unknown) => this.#end?.failed(error));
   }
+
+  /** Returns the entries of an answer that hashes link to the top of a gap, and removes them from the gaps. */
+  #fillGaps({ entries, headers }: FetchedEntriesBody): readonly Entry[] {
+    const links = [...entries, ...hashHeaders(headers, this.#deps.context.digest)];
+    if (!isHashChain(links)) return [];
+    const foundIn = ({ from, to }: Gap): readonly Entry[] =>
+      isOnHashChain(links, to)
+        ? entries.filter(({ header: { index } }) => index >= from && index <= to.index)
+        : [];
+    const found = this.#gaps.flatMap(foundIn);
+    this.#gaps = this.#gaps.flatMap((gap) => gapsAround(foundIn(gap), gap));
+    return found;
+  }
 }
 
-/** The requested entries in an answer; empty unless they form a hash chain up to the requested head. */
-function verifiedEntriesOf(
-  { entries, headers }: FetchedEntriesBody,
-  { from, head }: FetchEntriesBody,
-  { digest }: WireContext,
-): readonly Entry[] {
-  const links = [...entries, ...hashHeaders(headers, digest)];
-  if (!isHashChain(links) || !isOnHashChain(links, head)) return [];
-  return entries.filter(({ header: { index } }) => index >= from && index <= head.index);
+/** What remains of a gap below and above these consecutive entries. */
+function gapsAround(found: readonly Entry[], gap: Gap): readonly Gap[] {
+  const [first] = found;
+  if (first === undefined) return [gap];
+  const below = { from: gap.from, to: parentPosition(first.header) };
+  const above = { from: (first.header.index + found.length) as LogIndex, to: gap.to };
+  return [below, above].filter(({ from, to }) => from <= to.index);
+}
+
+/** A peer is asked for fewer entries than it sent if they did not reach the gap's top, and for more if more would fit. */
+function spanAfter({ entries }: FetchedEntriesBody, isUseful: boolean): number {
+  const isFull = 2 * measureEntries(entries).bytes >= limits.fetchBytesMax;
+  const span = isUseful ? entries.length * (isFull ? 1 : 2) : Math.floor(entries.length / 2);
+  return Math.max(1, Math.min(span, limits.fetchEntriesTarget));
 }

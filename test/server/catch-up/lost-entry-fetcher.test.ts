@@ -24,6 +24,7 @@ import {
   openWhole,
   forkOn,
 } from '../../storage/fixtures.ts';
+import { answerQueue, SLOW_LINKS } from '../../support/slow-links.ts';
 
 const entries = chain(30);
 const LOST = { from: 5 as LogIndex, to: positionOf(itemAt(entries, 19)) };
@@ -44,15 +45,21 @@ const honest =
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The queries to peers and the entries found, in order. */
+/** The queries to peers, the entries found, and the time. `delayMs` is the time of each answer; Infinity loses it. */
 async function find(
   peers: readonly Peer[],
-): Promise<{ readonly asked: readonly NodeId[]; readonly stored: readonly Entry[] }> {
+  delayMs: (peer: NodeId, nowMs: number) => number = () => 0,
+): Promise<{
+  readonly ms: number;
+  readonly asked: readonly NodeId[];
+  readonly stored: readonly Entry[];
+}> {
   const stored: Entry[] = [];
   const asked: NodeId[] = [];
-  const clock = new SteppedClock();
+  const underWay = new Set<{ atMs: number; peer: NodeId; frame: Uint8Array }>();
+  let ms = 0;
   const missing = new LostEntryFetcher({
-    clock,
+    clock: Object.assign(new SteppedClock(), { now: () => ({ monotonicMs: ms, wallMs: ms }) }),
     context: cluster.context,
     signer: cluster.signer(self),
     log: () => undefined,
@@ -67,7 +74,7 @@ async function find(
         const body = { entries: [], headers: [], leader: null, commit: null, ...answer };
         const signed = cluster.signer(peer).signBody({ kind: 'entries', body });
         if (answer !== null)
-          queueMicrotask(() => missing.peerFrame(peer, encodePeerMessage(signed)));
+          underWay.add({ atMs: ms + delayMs(peer, ms), peer, frame: encodePeerMessage(signed) });
         return true;
       },
     },
@@ -81,13 +88,17 @@ async function find(
   });
   let isFound = false;
   void missing.find(LOST).then(() => (isFound = true));
-  for (let seconds = 0; seconds < 100 && !isFound; seconds++) {
+  for (; ms < 3_000_000 && !isFound; ms += 100) {
     missing.step();
-    for (let turns = 0; turns < 20; turns++) await turn();
-    clock.pass(1_000);
+    for (const answer of underWay) {
+      if (answer.atMs > ms) continue;
+      underWay.delete(answer);
+      missing.peerFrame(answer.peer, answer.frame);
+      await turn();
+    }
   }
   expect(isFound).toBe(true);
-  return { asked, stored: stored.sort((a, b) => a.header.index - b.header.index) };
+  return { ms, asked, stored: stored.sort((a, b) => a.header.index - b.header.index) };
 }
 
 test.each([
@@ -112,6 +123,32 @@ test('a lying peer costs only one query', async () => {
 
 test('a silent peer costs only its timeout', async () => {
   expect((await find([() => null, honest(100)])).stored).toEqual(wanted);
+});
+
+test('F6: a peer that sends single entries just in time delays a repair hardly more than a silent one', async () => {
+  const delayMs = (peer: NodeId): number => (peer === others[0] ? 900 : 0);
+  const silent = await find([() => null, honest(100)], delayMs);
+  const { ms, stored } = await find([honest(1), honest(100)], delayMs);
+  expect(stored).toEqual(wanted);
+  expect(ms).toBeLessThan(3 * silent.ms);
+});
+
+test('F6: a peer cannot split the gap by entries from its middle', async () => {
+  const splits: Peer = ({ from, head }) => honest(1)({ from: (from + 1) as LogIndex, head });
+  expect((await find([splits, honest(100)])).asked).toEqual(others.slice(0, 2));
+});
+
+test('F1: after an outage, a repair soon asks for many entries at once', async () => {
+  const outageMs = 100_000;
+  const { ms } = await find([honest(100), honest(100)], (_, nowMs) =>
+    nowMs < outageMs ? Infinity : 500,
+  );
+  expect(ms - outageMs).toBeLessThan(4_000);
+});
+
+test.for(SLOW_LINKS)('F1: the largest entries are repaired over slow links: %o', async (links) => {
+  const { ms } = await find([honest(1), honest(1), honest(1)], answerQueue(links));
+  expect(ms).toBeLessThan(4 * wanted.length * links.answerMs);
 });
 
 /** The answer of a node whose log lacks an entry, or null for none. */
