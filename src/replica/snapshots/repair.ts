@@ -6,6 +6,7 @@
 import { backoffMs } from '../../base/backoff.ts';
 import type { Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex } from '../../consensus/model/ids.ts';
+import { isBlockingSet } from '../../consensus/model/quorum.ts';
 import { certifiedSnapshotOf, type CertifiedSnapshot } from './checkpoints.ts';
 import { SnapshotDownload } from './download.ts';
 import type { SnapshotManagerDeps } from './ports.ts';
@@ -112,11 +113,16 @@ export class SnapshotRepair {
     });
   }
 
-  #isUnavailable({ peersWithoutPart, progressMs }: SnapshotDownload): boolean {
-    const hasAskedAll = [...this.#deps.links.peers()].every(
-      ([peer, { connected }]) => !connected || peersWithoutPart.has(peer),
+  #isUnavailable({ peersWithoutPart, progressMs, startedMs }: SnapshotDownload): boolean {
+    const { links, epochs } = this.#deps;
+    const holders = [...links.peers()].flatMap(([peer, { connected }]) =>
+      connected && !peersWithoutPart.has(peer) ? [peer] : [],
     );
-    return this.#nowMs() - progressMs >= (hasAskedAll ? UNAVAILABLE_MS : UNANSWERED_MS);
+    if (holders.length === 0 && this.#nowMs() - progressMs >= UNAVAILABLE_MS) return true;
+    // F6: parts extend the wait only while an honest peer may have them all.
+    const mayBeServed =
+      peersWithoutPart.size === 0 || isBlockingSet(epochs.configuration.voters, new Set(holders));
+    return this.#nowMs() - (mayBeServed ? progressMs : startedMs) >= UNANSWERED_MS;
   }
 
   #mayRetry(): boolean {

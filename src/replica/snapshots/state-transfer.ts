@@ -46,6 +46,8 @@ export class StateTransfer {
   #required: CertifiedSnapshot | null = null;
   /** How often the download of each source's snapshot has stalled. */
   readonly #failures = new Map<Source, number>();
+  /** How often the download of each source's snapshot has had to yield to another snapshot. */
+  readonly #yields = new Map<Source, number>();
   /** The index of the last applied entry, and the time at which that index last changed. */
   #applied = { index: -1, sinceMs: 0 };
 
@@ -67,9 +69,10 @@ export class StateTransfer {
     this.#attempt = null;
     this.#required = null;
     this.#failures.clear();
+    this.#yields.clear();
   }
 
-  /** Begins a download, or replaces one that has stalled. Must be called regularly. */
+  /** Begins a download, or replaces one that has stalled or has had its turn. Must be called regularly. */
   review(): void {
     const nowMs = this.#deps.clock.now().monotonicMs;
     const applied = this.#deps.applied();
@@ -79,8 +82,8 @@ export class StateTransfer {
     this.#dropIfUnproven();
     // Cancel the download if the log has brought the node up to date.
     if (this.#required === null && applied >= (this.download?.of.index ?? Infinity)) this.reset();
-    if (this.#attempt !== null && !this.#hasStalled(this.#attempt, nowMs)) return;
-    const candidates = this.#candidates(nowMs);
+    const candidates =
+      this.#attempt === null ? this.#candidates(nowMs) : this.#replacements(this.#attempt, nowMs);
     if (candidates.length === 0) return;
     if (this.#attempt !== null)
       this.#failures.set(this.#attempt.source, this.#failuresOf(this.#attempt.source) + 1);
@@ -107,10 +110,34 @@ export class StateTransfer {
     return this.#failures.get(source) ?? 0;
   }
 
+  /**
+   * The snapshots that may replace this download now. F6: if peers lack its parts and offer other snapshots, a faulty
+   * peer may be the only one that serves it. So it gets a turn that no part extends. The turn doubles each time, because
+   * those peers may be the faulty ones.
+   */
+  #replacements(attempt: Attempt, nowMs: number): readonly Candidate[] {
+    const { download, source } = attempt;
+    const candidates = this.#candidates(nowMs);
+    const rivals = candidates.filter(
+      ([other, { snapshot }]) => snapshot !== download.of.snapshot && lacksPart(other, download),
+    );
+    // Any faulty peer can offer an older snapshot, so that takes f+1 voters.
+    const isContested =
+      rivals.some(([, { index }]) => index > download.of.index) ||
+      isBlockingSet(
+        this.#deps.epochs.configuration.voters,
+        new Set(rivals.flatMap(([peer]) => peer ?? [])),
+      );
+    const yields = this.#yields.get(source) ?? 0;
+    if (isContested && nowMs - download.startedMs > STALL_TIMEOUT_MS * 2 ** yields) {
+      this.#yields.set(source, yields + 1);
+      return rivals;
+    }
+    return this.#hasStalled(attempt, nowMs) ? candidates : [];
+  }
+
   #hasStalled({ download, source }: Attempt, nowMs: number): boolean {
-    const isPartMissing =
-      source === null ? download.peersWithoutPart.size > 0 : download.peersWithoutPart.has(source);
-    const timeoutMs = isPartMissing
+    const timeoutMs = lacksPart(source, download)
       ? MISSING_PART_TIMEOUT_MS
       : backoffMs(STALL_TIMEOUT, this.#failuresOf(source));
     return nowMs - download.progressMs > timeoutMs;
@@ -158,4 +185,9 @@ export class StateTransfer {
     };
     return new SnapshotDownload(stable, deps, current);
   }
+}
+
+/** Whether the source has answered that it lacks a part. For a required snapshot, any peer's answer counts. */
+function lacksPart(source: Source, { peersWithoutPart }: SnapshotDownload): boolean {
+  return source === null ? peersWithoutPart.size > 0 : peersWithoutPart.has(source);
 }
