@@ -202,7 +202,7 @@ export interface AgreedHistory {
   readonly followed: number | null;
 }
 
-/** Honest nodes that answer at the same time usually differ by at most this many revisions or entries. */
+/** Honest nodes that answer at the same time usually differ by at most this many revisions, writes or entries. */
 const NEARBY = 16;
 
 /**
@@ -221,7 +221,7 @@ export function agreedHistory(
   const history = longestAgreedPrefix(answers, faults, ends, truncateHistory);
   if (history === null) return null;
   const { revision } = history;
-  if (!isEnough && (ends[0] as WriteId).revision - revision > NEARBY) return null;
+  if (!isEnough && answers.some((answer) => goesMuchFurther(answer, history))) return null;
   const compacted = claims.map((claim) => claim.compacted);
   const applied = claims
     .filter((claim) => claim.revision <= revision)
@@ -237,6 +237,19 @@ export function agreedHistory(
     },
     followed: applied.length > faults && isSure ? followed : null,
   };
+}
+
+/** F6: a full page counts even if it has only a few more writes, because they are large, and more pages follow. */
+function goesMuchFurther(
+  answer: EtcdAnswerOfType<'history'>,
+  prefix: EtcdAnswerOfType<'history'>,
+): boolean {
+  const end = historyPageEnd(answer);
+  return (
+    end.revision - prefix.revision > NEARBY ||
+    answer.writes.length - prefix.writes.length > NEARBY ||
+    (answer.next !== null && isEarlierWrite(historyPageEnd(prefix), end))
+  );
 }
 
 /**

@@ -268,3 +268,26 @@ test('W19: a faulty node that truncates its answers does not delay range request
   expect(agreedHistory([writes, old], FAULTS)).toBe(null);
   expect(agreedHistory([writes, old, writes], FAULTS)).toMatchObject({ history: { revision: 44 } });
 });
+
+test.for([
+  { writes: 40, isFull: false, waits: true },
+  { writes: 4, isFull: true, waits: true },
+  { writes: 4, isFull: false, waits: false },
+])(
+  'W19, F6: a page of one write counts only if no answer goes much further: %o',
+  async ({ writes, isFull, waits }) => {
+    const node = await EtcdMachineFixture.openUnchecked(3);
+    await node.run(txn(Array.from({ length: writes }, (_, i) => put(`key ${i}`, 'x'))));
+    const whole = await node.ask({ type: 'history', from: endOfRevision(1) });
+    const pageOf = (length: number): VoterQueryResult =>
+      voterResultOf(node.index, {
+        ...whole,
+        writes: whole.writes.slice(0, length),
+        next: whole.writes[length] ?? null,
+      });
+    const length = isFull ? writes - 1 : writes;
+    const results = [pageOf(1), pageOf(length), pageOf(length)];
+    expect(agreedHistory(results.slice(0, 2), FAULTS) === null).toBe(waits);
+    expect(agreedHistory(results, FAULTS)?.history.writes).toHaveLength(length);
+  },
+);
