@@ -7,7 +7,7 @@ import { TangaroaError } from '../client/errors.ts';
 import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 
-/** The timeout for one chunk of a part. It doubles with each failure, because the network may be slow. */
+/** The timeout for one chunk of a part. It doubles each time it expires, because the network may be slow. */
 const CHUNK_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
 
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
@@ -16,12 +16,36 @@ const CHUNKS_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapsho
 /** The bytes of a snapshot part, or `gone` if the node does not have the part, or `failed` if the download failed. */
 type PartResponse = Uint8Array | 'gone' | 'failed';
 
+/** The time of a failed request counts this many times, and so does the time of the leader, which is the busiest node. */
+const PENALTY = 4;
+/** A failed request counts as at least this long, so that a node which fails quickly is not always asked first. */
+const FAILURE_MS_MIN = 100;
+
+/** The time that the download has spent waiting for one node. */
+class NodeTime {
+  /** How many requests have timed out since the node last served a part. */
+  timeouts = 0;
+  #finishedMs = 0;
+  readonly #open = new Set<{ readonly sinceMs: number }>();
+
+  spentMs(nowMs: number): number {
+    return [...this.#open].reduce((sum, { sinceMs }) => sum + nowMs - sinceMs, this.#finishedMs);
+  }
+
+  async measure(response: Promise<PartResponse>): Promise<PartResponse> {
+    const request = { sinceMs: performance.now() };
+    this.#open.add(request);
+    const answer = await response.finally(() => this.#open.delete(request));
+    const ms = performance.now() - request.sinceMs;
+    this.#finishedMs += typeof answer === 'string' ? PENALTY * Math.max(ms, FAILURE_MS_MIN) : ms;
+    return answer;
+  }
+}
+
 export class SnapshotPartFetcher {
   readonly #client: TangaroaClient;
   readonly #signal: AbortSignal;
-  /** How many parts a node has failed to serve since it last served one. */
-  readonly #failures = new Map<NodeId, number>();
-  #turn = 0;
+  readonly #times = new Map<NodeId, NodeTime>();
   #error: unknown = null;
 
   constructor(client: TangaroaClient, signal: AbortSignal) {
@@ -37,36 +61,43 @@ export class SnapshotPartFetcher {
   async read(digest: Hash): Promise<Uint8Array | null> {
     let isGone = false;
     for (const node of this.#nodes()) {
-      const answer = await this.#readFrom(node, digest);
+      const time = this.#timeOf(node);
+      const answer = await time.measure(this.#readFrom(node, digest));
       if (typeof answer !== 'string') {
-        this.#failures.delete(node);
+        time.timeouts = 0;
         return answer;
       }
       isGone ||= answer === 'gone';
-      this.#failures.set(node, (this.#failures.get(node) ?? 0) + 1);
     }
     if (isGone) return null;
     throw this.#error;
   }
 
   /**
-   * The order in which to ask the nodes: round robin, but the leader after the followers, because it is the busiest.
-   * Nodes that have failed or are unreachable come last.
+   * F6: the order in which to ask the nodes. They share the time instead of the parts, so a slow node serves few parts.
+   * Unreachable nodes come last.
    */
   #nodes(): readonly NodeId[] {
     const { nodes, leader, missing } = this.#client;
-    const first = this.#turn++ % nodes.length;
+    const nowMs = performance.now();
+    const isMissing = (node: NodeId): boolean => missing.some((each) => each.node === node);
+    // The added millisecond puts the leader last while no time is spent.
     const weightOf = (node: NodeId): number =>
-      (missing.some((each) => each.node === node) ? 100 : 0) +
-      2 * (this.#failures.get(node) ?? 0) +
-      (node === leader ? 1 : 0);
-    const inTurn = [...nodes.slice(first), ...nodes.slice(0, first)];
-    return inTurn.sort((a, b) => weightOf(a) - weightOf(b));
+      (this.#timeOf(node).spentMs(nowMs) + 1) * (node === leader ? PENALTY : 1);
+    return nodes.toSorted(
+      (a, b) => Number(isMissing(a)) - Number(isMissing(b)) || weightOf(a) - weightOf(b),
+    );
+  }
+
+  #timeOf(node: NodeId): NodeTime {
+    const time = this.#times.get(node) ?? new NodeTime();
+    this.#times.set(node, time);
+    return time;
   }
 
   async #readFrom(node: NodeId, digest: Hash): Promise<PartResponse> {
     const chunks: Uint8Array[] = [];
-    const timeoutMs = backoffMs(CHUNK_TIMEOUT, this.#failures.get(node) ?? 0);
+    const timeoutMs = backoffMs(CHUNK_TIMEOUT, this.#timeOf(node).timeouts);
     const call = { timeoutMs, signal: this.#signal };
     try {
       while (chunks.length < CHUNKS_MAX) {
@@ -80,6 +111,7 @@ export class SnapshotPartFetcher {
     } catch (error) {
       if (!(error instanceof TangaroaError) || error.code === 'aborted' || error.code === 'closed')
         throw error;
+      if (error.code === 'unreachable') this.#timeOf(node).timeouts++;
       this.#error = error;
       return 'failed';
     }

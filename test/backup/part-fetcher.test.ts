@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { SnapshotPartFetcher } from '../../src/backup/part-fetcher.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
+import { clientError } from '../../src/client/error-messages.ts';
 import type { Hash, NodeId } from '../../src/consensus/model/ids.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 
@@ -56,3 +57,42 @@ test('a part that all nodes have deleted is reported as missing', async () => {
   const { source } = sourceOf({ n1: new Uint8Array(), n2: new Uint8Array() });
   expect(await source.read(digest(part))).toBeNull();
 });
+
+/** The virtual time for 400 parts, four at once. The other nodes take 20 ms for a part, and lack it until `builtMs`. */
+async function backupMs(faultyMs: number, builtMs: number): Promise<number> {
+  const sinceMs = performance.now();
+  const piece = async (node: string, _: Hash, __: number, { timeoutMs }: { timeoutMs: number }) => {
+    const ms = node === 'n2' ? faultyMs : 20;
+    await new Promise((resolve) => setTimeout(resolve, Math.min(ms, timeoutMs)));
+    if (ms > timeoutMs) throw clientError('unreachable', 'no answer');
+    const result = node === 'n2' || performance.now() - sinceMs > builtMs ? part : new Uint8Array();
+    return { result, digest: digest(result) };
+  };
+  const client = {
+    nodes: ['n1', 'n2', 'n3', 'n4'],
+    leader: 'n1',
+    missing: [],
+    snapshots: { piece },
+  };
+  const source = new SnapshotPartFetcher(client as never, new AbortController().signal);
+  let left = 400;
+  const work = async (): Promise<void> => {
+    while (left-- > 0) await source.read(digest(part));
+  };
+  await Promise.all([work(), work(), work(), work(), vi.runAllTimersAsync()]);
+  return performance.now() - sinceMs;
+}
+
+test.for([
+  { faultyMs: 9_900, builtMs: 0 },
+  { faultyMs: 900, builtMs: 100 },
+])(
+  'F6, B2: a slow node delays a backup no more than a silent one: %o',
+  async ({ faultyMs, builtMs }) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const silentMs = await backupMs(Infinity, builtMs);
+    expect(silentMs).toBeLessThan(15_000);
+    expect(await backupMs(faultyMs, builtMs)).toBeLessThanOrEqual(silentMs);
+  },
+);
