@@ -3,6 +3,7 @@ import { assert } from '../../src/base/assert.ts';
 import { READ_REPLY_ATTACKS } from './attacks/read-replies.ts';
 import { VALID_CERTIFICATE_ATTACKS } from './attacks/certificates.ts';
 import { FALSE_CERTIFICATE_ATTACKS } from './attacks/certificates-false.ts';
+import { sparseAnswersAttack } from './attacks/sparse-answers.ts';
 import { ELECTION_BASE_ATTACKS } from './attacks/election-bases.ts';
 import { PREMATURE_ELECTION_ATTACKS } from './attacks/election-rush.ts';
 import { RECONFIGURATION_ATTACKS } from './attacks/epochs.ts';
@@ -56,8 +57,11 @@ export const TANGAROA_ATTACKS: readonly TangaroaAttackDescriptor[] = [
  */
 export const EPOCH_ATTACKS: readonly TangaroaAttackDescriptor[] = [...RECONFIGURATION_ATTACKS];
 
-/** Attacks on snapshots, only for runs with snapshots. */
-export const SNAPSHOT_ATTACKS: readonly TangaroaAttackDescriptor[] = [...SNAPSHOT_EXCHANGE_ATTACKS];
+/** Attacks on snapshots and repairs, only for runs with snapshots. */
+export const SNAPSHOT_ATTACKS: readonly TangaroaAttackDescriptor[] = [
+  ...SNAPSHOT_EXCHANGE_ATTACKS,
+  sparseAnswersAttack,
+];
 
 /** Attacks on the replies to etcd servers, only for runs with such servers. */
 export const ETCD_READ_ATTACKS: readonly TangaroaAttackDescriptor[] = [...READ_REPLY_ATTACKS];

@@ -7,6 +7,7 @@ import { shellQuote } from '../../../src/base/text.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { withScriptTwins } from '../../adversary/script-network.ts';
+import { catchUpCheck } from './catch-up-bound.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -181,6 +182,7 @@ async function runWorld(
   await world.run(plan.stormMs);
   healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
+  const checkCatchUp = catchUpCheck(world);
   // After the faults end, keep the load running briefly. Then stop the clients: all their requests must be answered,
   // and all nodes must reach the same state.
   await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
@@ -188,7 +190,10 @@ async function runWorld(
   programs?.pause();
   clients.administrator?.conclude();
   const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
-  await world.run(scheduler.nowMs + boundMs, () => hasClusterConverged(world));
+  await world.run(scheduler.nowMs + boundMs, () => {
+    checkCatchUp();
+    return hasClusterConverged(world);
+  });
   assertLiveness(world, boundMs);
   const healedMs = scheduler.nowMs - healedAtMs;
   if (programs !== null) await assertEtcdLiveness(world, programs);

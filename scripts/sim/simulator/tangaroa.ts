@@ -262,8 +262,8 @@ const ROUNDS_OF_FETCHING = 2;
  * How long the cluster may take to answer everything after the faults end. A failed term lasts at most D, the election
  * timeout plus the request timeout, and S3 doubles D with each term. The bound is the sum of four parts. First come the
  * terms until the lowest backoff of an honest node reaches the maximum. Then come f+1 terms at that maximum, because at
- * most f traitors lead before an honest node does. Fetching missing entries from one peer after another adds timeouts
- * that also double (F1). One more D is the margin for messages and disks.
+ * most f traitors lead before an honest node does. Fetching missing entries from one peer after another adds timeouts,
+ * which slow links lengthen (F1). One more D is the margin for messages and disks.
  */
 export function tangaroaLivenessBoundMs(
   { electionTimeoutMs, requestTimeoutMs, heartbeatIntervalMs }: ProtocolParameters,

@@ -65,7 +65,7 @@ export const CHECKER_DESCRIPTIONS = {
   censorship:
     'with --censorship: a client that the leader singles out is answered within 5 election timeouts, whatever other clients do',
   liveness:
-    'after the faults every request is answered, and all honest nodes reach the same state, within the bound',
+    'after the faults every request is answered, and all honest nodes reach the same state, within the bound; a node that is behind catches up within a few timeouts',
   promises: 'plain Raft: a vote and a term are durable before a message reveals them',
   'election safety':
     'plain Raft: a term has at most one leader, which leads it only until it restarts',
