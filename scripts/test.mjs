@@ -69,6 +69,8 @@ const LONG = [
   script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
   // test/sim/censorship.test.ts has the seed 2.
   script('censorship seeds', 'sim', '--censorship', '--from', '3', '--seeds', '20'),
+  // These seeds have each pending operation once.
+  script('schedules by term', 'sim', '--terms', '3', '--from', '19', '--seeds', '9'),
   script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
   script('mutants', 'mutants'),
   // A shorter run would not detect memory leaks.

@@ -392,4 +392,12 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     return { ...mutant, fixed: { ...fixed, without } };
   }),
   ...TAMPERING_MUTANTS,
+  {
+    name: 'epoch-proof-keeps-term',
+    rule: 'M4',
+    why: 'a node that has missed the last term of an epoch does not take its end for a fork',
+    edits: [["applyTermProof(s, { type: 'commit', certificate });", '']],
+    seeds: 1,
+    fixed: { terms: 3 },
+  },
 ];

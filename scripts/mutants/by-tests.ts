@@ -1,9 +1,35 @@
-/** Mutants of rules that neither seeds nor scenarios reach, because the simulator has no TLS. A test detects each. */
+/** Mutants that a test detects, because they need TLS, which the simulator lacks, or a crash at one particular write. */
 import type { Mutant } from './mutant.ts';
 
 const BOUND_LINKS = 'test/client/reads/bound-links.test.ts';
+const CRASH_STEPS = 'test/sim/crash-steps.test.ts';
 
 export const TEST_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'snapshot-lowers-accepted',
+    rule: 'D4',
+    why: 'a node that forgets what it has accepted takes itself for a restored copy',
+    edits: [
+      ['if (s.best.position.index > s.chain.committed.index) acceptCertified', 'acceptCertified'],
+    ],
+    test: CRASH_STEPS,
+    title: 'in place of a lost entry; it has missed a term: true',
+  },
+  {
+    name: 'present-key-owns-log',
+    rule: 'G4',
+    why: 'a node that restarts during the rotation of its key can open its log later',
+    edits: [
+      [
+        'new LevelLog(database, options, promised)',
+        'new LevelLog(database, options, { ...promised, owner: options.owner })',
+      ],
+      // Otherwise the repair of such logs would hide the fault.
+      ['findSuccessorOfOwner(owner, keys, { epochs, activeIn })', 'null'],
+    ],
+    test: CRASH_STEPS,
+    title: 'the rotation of its key; it has missed a term: false',
+  },
   {
     name: 'plain-link-vouches',
     rule: 'L7',

@@ -27,6 +27,8 @@ export interface Mutant {
   readonly seeds?: number;
   /** The test file that detects the mutant, if neither seeds nor scenarios can. */
   readonly test?: string;
+  /** Selects tests of that file by a part of their title. */
+  readonly title?: string;
   /** Why nothing detects this mutant yet. Other runs leave it out. */
   readonly open?: string;
   /** Fixed features of the seeds, if random ones rarely detect the mutant. */

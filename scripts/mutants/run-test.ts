@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { MutantResult } from './hunt.ts';
+import type { Mutant } from './mutant.ts';
 
 interface TestReport {
   readonly testResults: readonly {
@@ -18,7 +19,7 @@ const TIMEOUT_MS = 10 * 60_000;
 
 /** `changed` has the mutant's files by their absolute paths. The run's own files begin with `scratch`. */
 export async function runTest(
-  test: string,
+  { test, title = '' }: Pick<Mutant, 'test' | 'title'>,
   changed: ReadonlyMap<string, string>,
   { root, scratch }: { readonly root: string; readonly scratch: string },
 ): Promise<MutantResult> {
@@ -32,7 +33,12 @@ export async function runTest(
 export default {
   root: ${JSON.stringify(root)},
   plugins: [{ name: 'mutant', enforce: 'pre', load: (id) => changed.get(id) ?? null }],
-  test: { include: [${JSON.stringify(test)}], testTimeout: ${TIMEOUT_MS} },
+  test: {
+    include: [${JSON.stringify(test)}],
+    testNamePattern: ${JSON.stringify(title)},
+    tags: [{ name: 'long' }],
+    testTimeout: ${TIMEOUT_MS},
+  },
 };`,
   );
   const vitest = join(root, 'node_modules/vitest/vitest.mjs');
@@ -45,8 +51,10 @@ export default {
     return { type: 'broke', text: `${test} timed out` };
   const { testResults } = JSON.parse(readFileSync(report, 'utf8')) as TestReport;
   // As with seeds, a crash proves nothing.
-  for (const { title, failureMessages } of testResults.flatMap((file) => file.assertionResults))
-    if (failureMessages[0]?.startsWith('AssertionError') === true)
-      return { type: 'killed', where: 'test', checker: title, text: failureMessages[0] };
+  for (const result of testResults.flatMap((file) => file.assertionResults)) {
+    const [text = ''] = result.failureMessages;
+    if (/^(?:AssertionError|InvariantViolation)/u.test(text))
+      return { type: 'killed', where: 'test', checker: result.title, text };
+  }
   return { type: 'broke', text: `${test} failed, but no assertion did` };
 }

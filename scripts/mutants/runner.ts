@@ -49,7 +49,7 @@ export async function runMutants(
       const fate =
         mutant.test === undefined
           ? fateOf(`${scratch}.js`, job)
-          : runTest(mutant.test, changedFiles(mutant, { root, sources }), { root, scratch });
+          : runTest(mutant, changedFiles(mutant, { root, sources }), { root, scratch });
       note(chased, await fate);
     }
   };

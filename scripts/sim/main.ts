@@ -9,6 +9,7 @@ import { SIM_SETTINGS_BY_PROTOCOL } from './simulator/protocol-profiles.ts';
 import { listAllAttacks } from '../adversary/random-plans.ts';
 import type { SimPlanOverrides } from './simulator/plan.ts';
 import { SIM_FEATURES } from './simulator/features.ts';
+import { parseSchedule } from './simulator/terms/schedule.ts';
 import { reportContrast } from './contrast-report.ts';
 import { currentAttackName } from '../adversary/former-names.ts';
 import { compileScript, isScriptPath, ScriptError } from '../lib/attack-script-file.ts';
@@ -41,6 +42,8 @@ const USAGE = `npm run sim -- [options]
   --calm           every seed has only honest nodes and a good network, and fails at the first election or stall
   --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
   --censorship     in every seed, the leader and several faulty clients work together against one honest client
+  --terms N        every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3).
+                   With --seed, a schedule in place of N replays one run, as a failure prints it
   --without A,B    leave out these attacks, or other features that --list names
   --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
@@ -70,6 +73,7 @@ const OPTIONS = {
   calm: { type: 'boolean' },
   load: { type: 'boolean' },
   censorship: { type: 'boolean' },
+  terms: { type: 'string' },
   without: { type: 'string' },
   json: { type: 'string' },
   shrink: { type: 'boolean' },
@@ -155,7 +159,41 @@ function readFixed(values: Values): SimPlanOverrides {
   if (censorship && nodes !== null && nodes < 4)
     fail(`--censorship needs at least 4 nodes to tolerate its faulty leader, not ${nodes}`);
   const features = { changes, snapshots, etcd, watches, calm, load, censorship, without };
-  return { protocol, nodes, traitors, attacks, stormMs, healedDelayMs, ...features };
+  return {
+    protocol,
+    nodes,
+    traitors,
+    attacks,
+    stormMs,
+    healedDelayMs,
+    ...features,
+    ...readTerms(values),
+  };
+}
+
+const OPTIONS_WITH_TERMS: readonly string[] = [
+  'terms',
+  'seed',
+  'seeds',
+  'minutes',
+  'from',
+  'json',
+  'nodes',
+  'traitors',
+  'snapshots',
+];
+
+function readTerms(values: Values): Pick<SimPlanOverrides, 'terms'> {
+  if (values.terms === undefined) return {};
+  const other = Object.keys(values).find((name) => !OPTIONS_WITH_TERMS.includes(name));
+  if (other !== undefined) fail(`--terms draws its own faults and features: omit --${other}`);
+  if (Number(values.nodes) < 4 || Number(values.traitors) > 1)
+    fail('--terms needs at least 4 nodes, and has at most 1 traitor, which is a twin');
+  const terms = /^[1-9]$/u.test(values.terms) ? Number(values.terms) : parseSchedule(values.terms);
+  if (terms !== null) return { terms };
+  return fail(
+    `--terms takes a number from 1 to 9, or a schedule such as accept/prepare,commit/deaf/late, not ${values.terms}`,
+  );
 }
 
 function list(protocol: ProtocolName): string {

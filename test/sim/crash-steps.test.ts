@@ -1,9 +1,12 @@
 /**
- * D6, G3, G6, G7, G9, G10: tests that a change completes even if a node crashes at any of its writes and messages.
+ * D6, G3, G6, G7, G9, G10, K6: tests that a change or repair completes, if a node crashes at any of its writes and messages.
  *
  * @module-tag long
  */
 import { expect, test } from 'vitest';
+import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
+import { createTermsCluster } from '../../scripts/sim/simulator/terms/run.ts';
+import { decodePeerMessage } from '../../src/wire/peer.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReconfigurationPlan } from '../../scripts/sim/simulator/changes/change-plan.ts';
 import {
@@ -12,14 +15,22 @@ import {
   removeRandomClient,
   type ConfigurationChanger,
 } from '../../scripts/sim/simulator/changes/next-change.ts';
+import { truncateAndRestart } from '../../scripts/sim/simulator/final-restart.ts';
 import { assertLiveness, hasClusterConverged } from '../../scripts/sim/simulator/liveness.ts';
 import type { SimNode } from '../../scripts/sim/simulator/node/node.ts';
 import {
   addRandomStandby,
   replaceRandomVoters,
   rotateRandomVoterKeys,
+  rotateVoterKeys,
 } from '../../scripts/sim/simulator/changes/next-node-change.ts';
-import { reconfigurationPlanWith, leaderOf, faultlessCluster } from './faultless-cluster.ts';
+import {
+  reconfigurationPlanWith,
+  leaderOf,
+  faultlessCluster,
+  faultlessPlan,
+  FREQUENT_SNAPSHOTS,
+} from './faultless-cluster.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 
 const JOINING = 'm1' as NodeId;
@@ -62,8 +73,19 @@ async function completes(world: SimCluster, change?: ConfigurationChanger): Prom
   world.clients.administrator?.conclude(change);
   await world.run(world.scheduler.nowMs + 1_000);
   world.clients.pause();
+  await converges(world);
+}
+
+async function converges(world: SimCluster): Promise<void> {
   await world.run(world.scheduler.nowMs + BOUND_MS, () => hasClusterConverged(world));
   assertLiveness(world, BOUND_MS);
+}
+
+/** Ends a run, and returns whether the node had crashed before. */
+async function finish(world: SimCluster, hasCrashed: boolean): Promise<boolean> {
+  await truncateAndRestart(world);
+  world.checkers.finished();
+  return hasCrashed;
 }
 
 type Who = 'the leader' | 'the joining node';
@@ -78,8 +100,7 @@ function changing(change: ConfigurationChanger, who: Who = 'the leader', changes
     const node = who === 'the leader' ? leaderOf(world) : world.node(JOINING);
     const hasCrashed = crashAfter(node, steps, world);
     await completes(world, change);
-    world.checkers.finished();
-    return hasCrashed();
+    return finish(world, hasCrashed());
   };
 }
 
@@ -91,8 +112,7 @@ const comesBack: Play = async (steps) => {
   voter.loseDisk();
   const hasCrashed = crashAfter(voter, steps, world);
   await completes(world, addRandomClient);
-  world.checkers.finished();
-  return hasCrashed();
+  return finish(world, hasCrashed());
 };
 
 /** B6: an old copy replaces a voter's disk. The voter sends nothing, stops, and returns with a new key. */
@@ -105,9 +125,8 @@ const goesBack: Play = async (steps) => {
   const hasCrashed = crashAfter(leaderOf(world), steps, world);
   voter.restartFromOldDisk();
   await completes(world, addRandomClient);
-  world.checkers.finished();
   expect(world.trace.lines.filter((line) => line.includes('loses its disk'))).toHaveLength(1);
-  return hasCrashed();
+  return finish(world, hasCrashed());
 };
 
 /** D6: a disk has lost a committed entry, which the others serve. */
@@ -119,9 +138,8 @@ const losesEntry: Play = async (steps) => {
   const hasCrashed = crashAfter(follower, steps, world);
   world.scheduler.after(DOWN_MS, () => follower.start());
   await completes(world, addRandomClient);
-  world.checkers.finished();
   expect(world.checkers.tallies['logs repaired']).toBeGreaterThan(0);
-  return hasCrashed();
+  return finish(world, hasCrashed());
 };
 
 /** G9: a voter is cut off until a standby has replaced it. */
@@ -139,7 +157,7 @@ const exchange: Play = async (steps) => {
   network.partition(new Set());
   await completes(world, addRandomClient);
   expect(history.configuration.standbys).toEqual([dead]);
-  return hasCrashed();
+  return finish(world, hasCrashed());
 };
 
 /** G10: a voter begins to contradict itself, and a standby replaces it. */
@@ -154,8 +172,7 @@ const conviction: Play = async (steps) => {
   // The faulty node keeps the leader busy, so later steps are skipped.
   const isInTime = hasCrashed();
   await completes(world, addRandomClient);
-  world.checkers.finished();
-  return isInTime;
+  return finish(world, isInTime);
 };
 
 function isVoter({ history }: SimCluster, id: NodeId): boolean {
@@ -203,3 +220,99 @@ test.each(from)('crashes of %s, from step %i on', { tags: 'long' }, async (_, fi
   while (await play(steps)) steps += STRIDE;
   expect(steps).toBeGreaterThan(first + STRIDE);
 });
+
+async function runUntil(world: SimCluster, isReached: () => boolean): Promise<void> {
+  await world.run(world.scheduler.nowMs + BOUND_MS, isReached);
+  expect(isReached(), String(isReached)).toBe(true);
+}
+
+/** Stops the last voter when it has accepted more than it has prepared. The others may then begin a new term. */
+async function stopVoter(missesTerm: boolean): Promise<[SimCluster, SimNode]> {
+  const sizes = {
+    ...FREQUENT_SNAPSHOTS.sizes,
+    spacingBytesMin: 1e9,
+    partBytesMin: 512,
+    partBytesMax: 1_024,
+  };
+  const plan = {
+    ...faultlessPlan(),
+    thinkMsMax: 30,
+    sharesKeys: false,
+    changes: reconfigurationPlanWith(),
+    snapshots: { ...FREQUENT_SNAPSHOTS, sizes },
+  };
+  const world = createTermsCluster(plan, 1, NODE_RUNTIME);
+  const { nodes, clients, network, context } = world;
+  const node = nodes.at(-1)!;
+  for (const each of nodes) each.start();
+  clients.administrator?.conclude(null);
+  clients.resume();
+  await runUntil(world, () => node.status.applied > 3);
+  network.splits = (_from, to, frame) => {
+    const decoded = decodePeerMessage(frame, context);
+    return to === node.id && decoded.ok && decoded.value.kind === 'append-entries-response';
+  };
+  await runUntil(world, () => node.status.accepted.index > node.status.prepared.index);
+  node.crash(world.random);
+  network.splits = null;
+  clients.pause();
+  if (missesTerm) leaderOf(world).resign();
+  await world.run(world.scheduler.nowMs + 100);
+  expect(leaderOf(world).status.term - node.status.term).toBe(Number(missesTerm));
+  return [world, node];
+}
+
+async function truncateOthers(world: SimCluster, node: SimNode): Promise<void> {
+  world.isBackupDue = (index) => index % 2 === 0;
+  world.clients.resume();
+  await runUntil(world, () => leaderOf(world).logFrom > node.status.accepted.index + 1);
+  world.clients.pause();
+  await world.run(world.scheduler.nowMs + 100);
+}
+
+/** What the stopped voter must do when it returns, and a line that it then logs. */
+const TASKS: readonly (readonly [string, string, (world: SimCluster, node: SimNode) => unknown])[] =
+  [
+    ['a repair of its log', 'entries-repaired', (world, node) => node.damageLog(world.random, 3)],
+    [
+      'the end of an epoch',
+      'entered epoch 1',
+      ({ clients }) => clients.administrator?.conclude(addRandomClient),
+    ],
+    [
+      'the rotation of its key',
+      'entered epoch 2',
+      ({ clients }, { id }) => clients.administrator?.conclude(rotateVoterKeys([id])),
+    ],
+    ['the installation of a snapshot', 'fetching-state', truncateOthers],
+    [
+      'the installation of a snapshot in place of a lost entry',
+      'fetching-state',
+      (world, node) => truncateOthers(world, node).then(() => node.damageLog(world.random, 3)),
+    ],
+  ];
+
+for (const [task, line, prepare] of TASKS)
+  test.for([false, true])(
+    `a voter restarts after each write of ${task}; it has missed a term: %s`,
+    async (missesTerm) => {
+      for (let writes = 0; ; writes++) {
+        const [world, node] = await stopVoter(missesTerm);
+        await prepare(world, node);
+        await world.run(world.scheduler.nowMs + 50);
+        let hasCrashed = false;
+        node.directory.afterWrites.plan(writes, () => {
+          hasCrashed = true;
+          node.crash(world.random);
+          world.scheduler.after(1, () => node.start());
+        });
+        node.start();
+        await converges(world);
+        if (await finish(world, hasCrashed)) continue;
+        expect(
+          world.trace.lines.filter((each) => each.includes(` ${node.id} `)).join('\n'),
+        ).toContain(line);
+        return expect(writes).toBeGreaterThan(2);
+      }
+    },
+  );

@@ -25,6 +25,7 @@ import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import type { SimContext, SimProtocol } from './protocol.ts';
 import { SimRaft } from './raft/raft.ts';
 import { VirtualTimeScheduler } from './scheduler.ts';
+import { BACKUP_INTERVAL_ENTRIES } from './snapshot-plan.ts';
 import { FrameTamperer } from './tampering.ts';
 import { SimTangaroa } from './tangaroa.ts';
 import { SimTrace } from './trace.ts';
@@ -84,6 +85,8 @@ export class SimCluster implements SimClientEnvironment {
   readonly elections: Set<number> = new Set<number>();
   /** Called after every event, once all microtasks that it started have run. */
   watch: (() => void) | null = null;
+  isBackupDue = (index: number): boolean =>
+    this.plan.snapshots?.makesBackups === true && index % BACKUP_INTERVAL_ENTRIES === 0;
   #polledMs = 0;
 
   constructor(

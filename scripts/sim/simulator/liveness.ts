@@ -48,6 +48,21 @@ export async function assertEtcdLiveness(world: SimCluster, programs: EtcdWorklo
   throw new InvariantViolation('liveness', text);
 }
 
+export function livenessBoundMs({ protocol, honestNodes }: SimCluster): number {
+  return protocol.livenessBoundMs(honestNodes.map(({ status }) => status));
+}
+
+/** Runs until the cluster has converged, and returns the bound that it kept. Meanwhile it calls `check` periodically. */
+export async function convergeOrThrow(world: SimCluster, check?: () => void): Promise<number> {
+  const boundMs = livenessBoundMs(world);
+  await world.run(world.scheduler.nowMs + boundMs, () => {
+    check?.();
+    return hasClusterConverged(world);
+  });
+  assertLiveness(world, boundMs);
+  return boundMs;
+}
+
 export function assertLiveness(world: SimCluster, boundMs: number): void {
   if (hasClusterConverged(world)) return;
   const nodes = nodesThatMustFinish(world).map(

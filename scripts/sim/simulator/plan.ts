@@ -7,6 +7,7 @@ import type { ReconfigurationPlan } from './changes/change-plan.ts';
 import type { NetworkFaults } from './network.ts';
 import type { SimEtcdPlan } from './etcd-plan.ts';
 import type { SimSnapshotPlan } from './snapshot-plan.ts';
+import type { Schedule } from './terms/schedule.ts';
 import type { ProtocolParameters } from '../../../src/consensus/model/configuration.ts';
 
 export interface SimPlan {
@@ -81,6 +82,19 @@ export interface SimPlan {
   readonly load?: SimLoadPlan;
   /** Set in a censorship seed, which has no fault phase either. */
   readonly censorship?: SimCensorshipPlan;
+  /** Set in a seed that plays schedules by term in place of a fault phase. */
+  readonly terms?: SimTermsPlan;
+}
+
+export interface SimTermsPlan {
+  /** The name of the pending operation, and which of its entries is pending, from 1. */
+  readonly operation: string;
+  readonly step: number;
+  /** The voter that a change concerns. */
+  readonly subject: NodeId;
+  readonly minority: readonly NodeId[];
+  /** Whether the minority restarts between the terms. */
+  readonly restarts: boolean;
 }
 
 export interface SimCensorshipPlan {
@@ -126,6 +140,8 @@ export interface SimPlanOverrides {
   readonly load: boolean;
   /** Whether in every seed a leader and faulty clients censor a client (`censorship/run.ts`). Otherwise in none. */
   readonly censorship: boolean;
+  /** Makes every seed search the schedules of up to so many terms, or play this one (`terms/schedule.ts`). */
+  readonly terms?: number | Schedule;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }

@@ -18,9 +18,14 @@ import { toLoadPlan } from './load-run.ts';
 import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { randomSnapshotPlan } from './snapshot-plan.ts';
+import { toTermsPlan } from './terms/plan.ts';
 
 /** Generates the plan of a seed, and applies the overrides. */
 export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
+  if (fixed.terms !== undefined) {
+    const of = generatorsOf(seed);
+    return toTermsPlan(draw(of, fixed), seed, fixed, of('terms'));
+  }
   if (fixed.calm) {
     const honest = { ...fixed, calm: false, traitors: 0, changes: true, healedDelayMs: 1 };
     const calm = toCalmPlan(randomSimPlan(seed, honest), generatorsOf(seed)('parameters'));

@@ -1,6 +1,6 @@
 /**
  * Runs one seed: a fault phase, after which the healed cluster must answer every request and converge. Some seeds then
- * run the lagging-voter scenario.
+ * run the lagging-voter scenario. At the end, all honest nodes restart.
  */
 import { Random } from '../../../src/base/random.ts';
 import { shellQuote } from '../../../src/base/text.ts';
@@ -13,7 +13,7 @@ import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
 import { healAllFaults, FaultInjector } from './faults.ts';
 import { assertNoStuckVoters } from './checkers/stuck-voters.ts';
-import { assertEtcdLiveness, assertLiveness, hasClusterConverged } from './liveness.ts';
+import { assertEtcdLiveness, convergeOrThrow } from './liveness.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import { randomSimPlan } from './random-plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
@@ -21,6 +21,9 @@ import { SimCluster } from './cluster.ts';
 import { runCalmCluster } from './calm/run.ts';
 import { runCensorship } from './censorship/run.ts';
 import { runUnderLoad } from './load-run.ts';
+import { truncateAndRestart } from './final-restart.ts';
+import { createTermsCluster, ScheduleRun } from './terms/run.ts';
+import { formatSchedule, searchSchedules, type Schedule } from './terms/schedule.ts';
 
 /** The wait for verdicts of `stuck` is as long as the rest of a run, so only some seeds end with it. */
 const IDLE_SEEDS_ONE_IN = 4;
@@ -122,6 +125,7 @@ function formatOptions({
   calm,
   load,
   censorship,
+  terms,
   without,
 }: SimPlanOverrides): string {
   const options = [
@@ -138,6 +142,9 @@ function formatOptions({
     calm ? ' --calm' : '',
     load ? ' --load' : '',
     censorship ? ' --censorship' : '',
+    terms === undefined
+      ? ''
+      : ` --terms ${typeof terms === 'number' ? terms : formatSchedule(terms)}`,
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];
   return options.join('');
@@ -150,6 +157,8 @@ export async function runSeed(
   watch: (world: SimCluster) => void = () => undefined,
 ): Promise<SimRunResult> {
   const plan = withScriptTwins(randomSimPlan(seed, fixed), runtime);
+  if (fixed.terms !== undefined)
+    return runSchedules(seed, plan, runtime, { ...fixed, terms: fixed.terms });
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   try {
@@ -167,6 +176,57 @@ export async function runSeed(
   } catch (error) {
     throw new SimFailure(seed, fixed, error, world);
   }
+}
+
+/** Plays each schedule in a new cluster. Only one that has led to a new state of the logs is healed, and extended. */
+async function runSchedules(
+  seed: number,
+  plan: SimPlan,
+  runtime: SimRuntime,
+  fixed: Required<SimPlanOverrides>,
+): Promise<SimRunResult> {
+  const states = new Set<string>();
+  const results: SimRunResult[] = [];
+  const play = async (schedule: Schedule): Promise<boolean> => {
+    const world = createTermsCluster(plan, seed, runtime);
+    try {
+      const run = new ScheduleRun(world, schedule);
+      const state = await run.playTerms();
+      const isNew = !states.has(state);
+      states.add(state);
+      if (isNew) await run.recover(new Random(seed ^ world.network.schedule));
+      const faults = new Map([
+        ['schedules', 1],
+        ['schedules with a new state', Number(isNew)],
+        ['switches of chains', run.switches],
+      ]);
+      results.push(resultOf(world, seed, faults, { answered: 0, healedMs: 0, boundMs: 0 }));
+      return isNew;
+    } catch (error) {
+      throw new SimFailure(seed, { ...fixed, terms: schedule }, error, world);
+    }
+  };
+  const { terms } = fixed;
+  await (typeof terms === 'number' ? searchSchedules(terms, play) : play(terms));
+  return results.reduce(addResults);
+}
+
+function addResults(a: SimRunResult, b: SimRunResult): SimRunResult {
+  const sum = { ...a };
+  const counts = [
+    'answered',
+    'terms',
+    'elections',
+    'viewLosses',
+    'entries',
+    'simulatedMs',
+    'steps',
+  ] as const;
+  for (const name of counts) sum[name] += b[name];
+  for (const table of ['faults', 'tallies'] as const)
+    for (const [name, count] of Object.entries(b[table]))
+      sum[table] = { ...sum[table], [name]: (sum[table][name] ?? 0) + count };
+  return sum;
 }
 
 async function runWorld(
@@ -189,20 +249,21 @@ async function runWorld(
   clients.pause();
   programs?.pause();
   clients.administrator?.conclude();
-  const boundMs = world.protocol.livenessBoundMs(world.honestNodes.map(({ status }) => status));
-  await world.run(scheduler.nowMs + boundMs, () => {
-    checkCatchUp();
-    return hasClusterConverged(world);
-  });
-  assertLiveness(world, boundMs);
+  const boundMs = await convergeOrThrow(world, checkCatchUp);
   const healedMs = scheduler.nowMs - healedAtMs;
   if (programs !== null) await assertEtcdLiveness(world, programs);
   if (plan.snapshots !== null) await assertEqualStates(world);
   checkers.finished();
+  const { splits } = world.network;
   const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
   if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
     storm.exercised.set('directed endings', 1);
   if (!hasEnding && seed % IDLE_SEEDS_ONE_IN === 0) await assertNoStuckVoters(world);
+  if (!world.hasTooManyTraitors) {
+    world.network.splits = splits;
+    healAllFaults(world);
+    await truncateAndRestart(world);
+  }
   const answered = programs?.answered ?? 0;
   return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
 }

@@ -82,8 +82,8 @@ export class SimAdministrator {
     return nextFinalReconfiguration(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
-  /** Requests one last change, and whatever is needed to complete it. */
-  conclude(last: ConfigurationChanger = randomConfigurationChange): void {
+  /** Requests one last change, if any, and whatever is needed to complete it. */
+  conclude(last: ConfigurationChanger | null = randomConfigurationChange): void {
     this.#isConcluding = true;
     this.#last = last;
     this.#submitFinalChange();

@@ -14,7 +14,7 @@ import type { Position } from '../../../../src/consensus/model/position.ts';
 import type { Signed } from '../../../../src/consensus/model/statement.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
 import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
-import { DamageError } from '../../../../src/storage/log-errors.ts';
+import { LogError } from '../../../../src/storage/log-errors.ts';
 
 /** The invariant of each checker, as `npm run sim -- --list` prints it. */
 export const CHECKER_DESCRIPTIONS = {
@@ -31,6 +31,8 @@ export const CHECKER_DESCRIPTIONS = {
     'quorum certificates, votes and evidence that nodes store can be verified with the genesis document and the proofs of later epochs',
   specification:
     'the rules of scripts/sim/simulator/specification allow each signature and commit of an honest node, and each read of the client library; a node sends only promises that are durable',
+  'stored promises':
+    'no write and no restart lowers the term, the certificate or the accepted position of a node, except a switch of chains (N2)',
   succession:
     'each epoch has one configuration, whichever node proves it, and no honest node signs in an epoch older than the one on its disk',
   clocks: "the log's time is ahead of some honest clock by no more than the allowed drift",
@@ -93,14 +95,14 @@ export class InvariantViolation extends Error {
 }
 
 /**
- * D1: converts the error of a node that could not start. A node that finds its own log damaged has lost durable data,
+ * D1: converts the error of a node that could not start. A node that refuses its own log has lost or miswritten data,
  * which is a violation. Any other error is a bug in the simulator.
  */
 export function classifyStartError(node: NodeId, error: unknown): Error {
   const known = error instanceof Error ? error : new Error(String(error));
-  // During catch-up, the host wraps the damage error as the cause of its own error.
-  const isDamage = known instanceof DamageError || known.cause instanceof DamageError;
-  return isDamage
+  // During catch-up, the host wraps the log's error as the cause of its own error.
+  const isRefused = known instanceof LogError || known.cause instanceof LogError;
+  return isRefused
     ? new InvariantViolation('running', `${node} cannot start: ${known.message}`)
     : known;
 }

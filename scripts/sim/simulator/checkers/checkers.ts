@@ -9,6 +9,7 @@ import { LocalReadChecker } from './local-reads.ts';
 import { LinearizabilityChecker } from './linearizability.ts';
 import { WriteOutcomeChecker } from './outcomes.ts';
 import { EqualStateChecker } from './state.ts';
+import { StoredPromiseChecker } from './stored-promises.ts';
 
 type ProtocolSpecificEvent = 'received' | 'decided' | 'polled';
 /** The events that occur under every protocol. */
@@ -32,6 +33,7 @@ export class CheckerSet<M, S> {
       this.agreement,
       new EqualStateChecker(),
       ...own,
+      new StoredPromiseChecker(),
       this.localReads,
       this.countedReads,
       this.requests,

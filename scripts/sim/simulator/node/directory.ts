@@ -7,6 +7,7 @@ import type { HashFunction, Hash } from '../../../../src/consensus/model/ids.ts'
 import type { Position } from '../../../../src/consensus/model/position.ts';
 import type { LogWriteCounter } from '../../../../src/storage/write-counter.ts';
 import { entryKey, positionOfKey } from '../../../../src/storage/log-records.ts';
+import { CrashPointTrigger } from './crash-point-trigger.ts';
 import { SimDisk, type DiskImage, type SimDiskOptions } from './disk.ts';
 import { SimSnapshotDisk } from './snapshot-disk.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
@@ -32,6 +33,8 @@ export class SimDataDirectory {
       this.writes = writes;
     },
   };
+  /** Counts the completed writes to the log, the state and the snapshots. */
+  readonly afterWrites: CrashPointTrigger = new CrashPointTrigger();
   #backup: Backup | null = null;
   #willRollBack = false;
 
@@ -39,10 +42,11 @@ export class SimDataDirectory {
     scheduler: VirtualTimeScheduler,
     { syncMs, readTiming, digest }: SimDiskOptions & { readonly digest: HashFunction },
   ) {
-    this.log = new SimDisk(scheduler, { syncMs, readTiming });
-    this.state = new SimDisk(scheduler, { syncMs: () => 0, readTiming });
+    const onWritten = (): void => this.afterWrites.touch();
+    this.log = new SimDisk(scheduler, { syncMs, readTiming, onWritten });
+    this.state = new SimDisk(scheduler, { syncMs: () => 0, readTiming, onWritten });
     const hasFailed = (): boolean => this.log.failure !== null;
-    this.parts = new SimSnapshotDisk({ scheduler, syncMs, digest, hasFailed });
+    this.parts = new SimSnapshotDisk({ scheduler, syncMs, digest, hasFailed, onWritten });
   }
 
   hasEntry(position: Position): boolean {

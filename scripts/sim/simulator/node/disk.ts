@@ -33,6 +33,8 @@ export interface SimDiskOptions {
   readonly syncMs: () => number;
   /** Varies the order in which reads end, and the sizes of their batches. */
   readonly readTiming: Random;
+  /** Called when a write is complete, before the process learns of that. It may crash the process. */
+  readonly onWritten?: () => void;
 }
 
 /**
@@ -141,11 +143,14 @@ export class SimDisk {
       ),
     );
     if (this.failure === 'torn') throw new Error('EIO: i/o error');
-    if (!sync) return;
-    this.syncs++;
-    await new Promise<void>((resolve) => this.#scheduler.after(this.#options.syncMs(), resolve));
-    if (!this.isOpen(session)) return await never();
-    this.#unsynced.splice(0, upTo);
+    if (sync) {
+      this.syncs++;
+      await new Promise<void>((resolve) => this.#scheduler.after(this.#options.syncMs(), resolve));
+      if (!this.isOpen(session)) return await never();
+      this.#unsynced.splice(0, upTo);
+    }
+    this.#options.onWritten?.();
+    if (!this.isOpen(session)) await never();
   }
 }
 

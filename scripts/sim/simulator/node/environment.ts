@@ -30,6 +30,8 @@ export interface SimNodeEnvironment extends SimContext {
   readonly isChecked: boolean;
   /** Whether the run has more traitors than the protocol tolerates, in which case nothing is guaranteed. */
   readonly hasTooManyTraitors: boolean;
+  /** B1: whether nodes take a snapshot after this entry, as if it ordered a backup. */
+  readonly isBackupDue: (index: number) => boolean;
   isHonest(node: NodeId): boolean;
   isHonestClient(client: ClientId): boolean;
   sendToClient(from: NodeId, client: ClientId, frame: Uint8Array): void;

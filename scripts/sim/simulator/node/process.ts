@@ -40,7 +40,6 @@ import {
   makeSignatureReporter,
   withLogStoreCheckers,
 } from './observed.ts';
-import { BACKUP_INTERVAL_ENTRIES } from '../snapshot-plan.ts';
 import { ProcessPause } from './pause.ts';
 import { withReadTime } from './read-time.ts';
 
@@ -167,9 +166,7 @@ export class SimProcess {
         snapshots?.applied(
           entry,
           machine.stateDigest as Hash,
-          isForBackup ||
-            (plan.snapshots?.makesBackups === true &&
-              entry.header.index % BACKUP_INTERVAL_ENTRIES === 0),
+          isForBackup || world.isBackupDue(entry.header.index),
         );
         progress.applied(entry.header.term);
       },

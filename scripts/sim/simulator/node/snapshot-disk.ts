@@ -7,7 +7,7 @@ import type { SnapshotPartStore } from '../../../../src/replica/snapshots/ports.
 import type { SimDiskOptions } from './disk.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 
-export interface SimSnapshotDiskDeps extends Pick<SimDiskOptions, 'syncMs'> {
+export interface SimSnapshotDiskDeps extends Pick<SimDiskOptions, 'syncMs' | 'onWritten'> {
   readonly scheduler: VirtualTimeScheduler;
   readonly digest: HashFunction;
   readonly hasFailed: () => boolean;
@@ -57,6 +57,7 @@ export class SimSnapshotDisk {
         await this.#sync();
         if (session !== this.#session) return await new Promise<never>(() => undefined);
         this.#files.set(name, Uint8Array.from(bytes));
+        this.#deps.onWritten?.();
         touch();
       },
       keep: (names) => {

@@ -1,0 +1,39 @@
+/**
+ * The end of a run. What a node has stored wrongly may show only when it has truncated its log, and reads its disk
+ * again. So every honest node does both.
+ */
+import { InvariantViolation } from './checkers/checker.ts';
+import type { SimCluster } from './cluster.ts';
+import { convergeOrThrow, livenessBoundMs } from './liveness.ts';
+
+/** The network must be healed, and all honest members must run. */
+export async function truncateAndRestart(world: SimCluster): Promise<void> {
+  if (world.plan.snapshots !== null) await truncateLogs(world);
+  for (const node of world.honestNodes) node.crash(world.random);
+  for (const node of world.honestNodes) node.start();
+  // B6: a node learns of a forgotten promise only from its peers, and at the latest when it takes part in a commit.
+  const { highest } = world.checkers.agreement;
+  await writeUntil(
+    world,
+    'a commit after the restart',
+    () => world.checkers.agreement.highest > highest,
+  );
+  await convergeOrThrow(world);
+}
+
+async function truncateLogs(world: SimCluster): Promise<void> {
+  const starts = world.honestNodes.map((node) => ({ node, logFrom: node.logFrom }));
+  // A node that is behind may take further snapshots, but only those that all nodes take become stable.
+  world.isBackupDue = (index) => index % 2 === 0;
+  await writeUntil(world, 'a truncation of every log', () =>
+    starts.every(({ node, logFrom }) => !node.isInstalled || node.logFrom > logFrom),
+  );
+}
+
+async function writeUntil(world: SimCluster, what: string, isDone: () => boolean): Promise<void> {
+  const boundMs = livenessBoundMs(world);
+  world.clients.resume();
+  await world.run(world.scheduler.nowMs + boundMs, isDone);
+  world.clients.pause();
+  if (!isDone()) throw new InvariantViolation('liveness', `${what} takes more than ${boundMs} ms`);
+}
