@@ -83,15 +83,15 @@ test('G5, M5: a node that was offline catches up through every epoch', () => {
 
 test('M4: the proof of an epoch ends the candidacy of an earlier term, whose late votes would look like a fork', () => {
   const cluster = startedCluster();
-  const { state } = cluster.node(2).core;
+  const status = () => cluster.node(2).core.status();
   cluster.passes = ({ to, message }) =>
-    to !== 'n2' || state.term === 1 || message.kind === 'succession';
+    to !== 'n2' || status().term === 1 || message.kind === 'succession';
   cluster.node(1).step({ type: 'resign', now: cluster.now });
   cluster.run(3_000);
-  expect([state.term, state.role.type]).toEqual([2, 'candidate']);
+  expect(status()).toMatchObject({ term: 2, role: 'candidate' });
   cluster.change(3, makeChange(cluster.configuration, { first: idOf(3) }));
   cluster.run(1_000);
-  expect([state.term, state.role.type]).toEqual([3, 'follower']);
+  expect(status()).toMatchObject({ term: 3, role: 'follower' });
 });
 
 test('M5: a node that is still fetching its epoch gets the proof of the next one ever more rarely', () => {

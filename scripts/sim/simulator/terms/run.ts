@@ -91,6 +91,8 @@ export class ScheduleRun {
       const side = filter.sideOf(node.address);
       return describeLog(stateOf(node), positionOf(entry)).map((fact) => `${side} ${fact}`);
     });
+    if (this.#world.checkers.agreement.hashAt(entry.header.index) === entry.hash)
+      facts.push('it is committed');
     return [...new Set(facts)].sort().join();
   }
 
