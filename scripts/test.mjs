@@ -1,7 +1,7 @@
 /**
  * Runs the checks of `npm run test:unit` (`unit`), `npm test` (`short`) or `npm run check` (`all`). package.json sets
  * their time limits. Each check prints a line, and the last line has the totals. Further arguments go to vitest:
- * `npm test -- test/wire` runs a part of the tests.
+ * `npm test -- test/wire` runs a part of the tests. `npm run check -- --part seeds` runs a part of the check.
  */
 import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
@@ -62,7 +62,7 @@ const QUICK_LINT = [
 ];
 const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
-const LONG = [
+const SEEDS = [
   script('seeds', 'sim', '--seeds', '46'),
   script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
   // test/sim/load.test.ts has the seeds 1, 11 and 15.
@@ -72,10 +72,17 @@ const LONG = [
   // These seeds have each pending operation once.
   script('schedules by term', 'sim', '--terms', '3', '--from', '19', '--seeds', '9'),
   script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
-  script('mutants', 'mutants'),
-  // A shorter run would not detect memory leaks.
-  script('fuzzer', 'fuzz', '--minutes', '6'),
 ];
+
+/** Together, these are the whole check. @satisfies {Record<string, () => Promise<void>>} */
+const PARTS = {
+  static: () => runEach([SCRIPT_TYPES, PAGE_TYPES, TEST_TYPES, FORMAT, LINT, UNUSED_CODE]),
+  tests: () => runTests([]),
+  seeds: () => runEach(SEEDS, { inherit: true }),
+  mutants: () => runEach([script('mutants', 'mutants')], { inherit: true }),
+  // A shorter run would not detect memory leaks.
+  fuzzer: () => runEach([script('fuzzer', 'fuzz', '--minutes', '6')], { inherit: true }),
+};
 
 // The compiler and the linter are programs in Go. With these settings they collect garbage less often.
 process.env['GOGC'] ??= '400';
@@ -83,16 +90,23 @@ process.env['GOMEMLIMIT'] ??= '2GiB';
 
 const [extent, minutes, ...filters] = process.argv.slice(2);
 const isAll = extent === 'all';
+const [, partName] = /^--part\b[= ]?(.*)$/u.exec(filters.join(' ')) ?? [];
+const [, part] = Object.entries(PARTS).find(([name]) => isAll && name === partName) ?? [];
+if (partName !== undefined && part === undefined) {
+  console.error(`usage: npm run check -- --part ${Object.keys(PARTS).join('|')}`);
+  process.exit(2);
+}
 // Each process would read these certificates for a tenth of a second. Only long tests may need them, to install packages.
 if (!isAll) delete process.env['NODE_EXTRA_CA_CERTS'];
 // Each `npm run check` tries new values in the properties.
 if (isAll) process.env['TANGAROA_PROPERTY_SEED'] ??= String(randomInt(2 ** 31));
 const checks = new Checks(Number(minutes) * 60_000);
-if (isAll) for (const reason of describeMissingTools()) checks.fail(reason);
+if (isAll && (partName ?? 'tests') === 'tests')
+  for (const reason of describeMissingTools()) checks.fail(reason);
 
-/** @param {readonly Check[]} list */
-async function runEach(list) {
-  for (const check of list) await checks.run(check);
+/** @param {readonly Check[]} list @param {{ inherit: boolean }} [options] */
+async function runEach(list, options) {
+  for (const check of list) await checks.run(check, options);
 }
 
 /** @param {readonly string[]} selection */
@@ -106,22 +120,17 @@ async function runTests(selection) {
     console.log(`to repeat the properties' values: TANGAROA_PROPERTY_SEED=${seed} ${command} FILE`);
 }
 
-if (filters.length > 0 || extent === 'unit') {
-  await checks.run(BUILD);
-  await runTests(filters.length > 0 ? filters : UNIT_TESTS);
-} else {
-  await checks.run(BUILD);
-  // Tests of real processes often wait, so the other checks run beside them.
-  await Promise.all([
-    runTests(isAll ? [] : TOOL_TESTS),
-    runEach([
-      SCRIPT_TYPES,
-      PAGE_TYPES,
-      ...(isAll ? [TEST_TYPES, FORMAT, LINT, UNUSED_CODE] : QUICK_LINT),
-    ]),
-  ]);
-  if (isAll) for (const check of LONG) await checks.run(check, { inherit: true });
-}
+await checks.run(BUILD);
+if (part !== undefined) await part();
+else if (filters.length > 0) await runTests(filters);
+else if (extent === 'unit') await runTests(UNIT_TESTS);
+else if (isAll) {
+  const { tests, static: statics, ...others } = PARTS;
+  // Tests of real processes often wait, so the static checks run beside them.
+  await Promise.all([tests(), statics()]);
+  for (const other of Object.values(others)) await other();
+} else
+  await Promise.all([runTests(TOOL_TESTS), runEach([SCRIPT_TYPES, PAGE_TYPES, ...QUICK_LINT])]);
 
 const { passed, failed, skipped } = checks.count;
 console.log(`${passed} passed, ${failed} failed${skipped === 0 ? '' : `, ${skipped} skipped`}`);
