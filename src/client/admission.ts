@@ -5,9 +5,10 @@
  *
  * Only accepted answers and the clock change the window, so a node gains nothing by trickling bytes.
  */
+import { maxOf } from '../base/collections.ts';
 import { limits } from '../base/limits.ts';
 import { isReadCommand, type CommandType } from './answers.ts';
-import type { WaitingCaller } from './deadlines.ts';
+import { TICK_MS, type WaitingCaller } from './deadlines.ts';
 import type { ClientClock } from './ports.ts';
 
 /**
@@ -20,28 +21,16 @@ const FIRST_WINDOW_BYTES = 65_536;
 const WINDOW_BYTES_MAX: number = limits.clientQueueBytesMax / 2;
 /** A read counts for at least this, because its answer may be much larger than the last ones. */
 const READ_BYTES_MIN = 1_024;
-/**
- * The target latency is the base latency times this factor, plus `QUEUEING_MS`. That is less than the shortest timeout
- * of a repeat (C4), and the factor lets the window grow quickly over a long distance.
- */
-const BASE_FACTOR = 1.5;
+/** A batch may queue for this time, which is less than the shortest timeout of a repeat (C4), and half of the base latency. */
 const QUEUEING_MS = 150;
-/** Clients that share a link take each other's queues for distance. The bound keeps their targets from rising forever. */
-const TARGET_MS_MAX = 3_000;
-/**
- * The target is at most the `usual` share of the calls' timeout. Over a long distance it may take up to `max`, because
- * the window grows only if the target exceeds the least latency.
- */
-const TIMEOUT_SHARE = { usual: 0.5, max: 0.8, leastFactor: 1.25 } as const;
-/**
- * A waiting call is sent only while the usual latency and four deviations remain until its deadline, but at least 1.5
- * latencies. Three targets always suffice, because a longer latency is a stall.
- */
-const NEEDED = { deviations: 4, latenciesMin: 1.5, targetsMax: 3 } as const;
-/** A call that has waited less than this share of its timeout is sent however slow the cluster is. */
-const FRESH_SHARE = 0.1;
-/** The bounds of the time for which a batch counts after its last caller has left. */
-const ABANDONED = { targetsMin: 3, maxMs: 4_000 } as const;
+/** A program that blocks its event loop sends one window for each pause. This factor lets that window grow quickly. */
+const PAUSE_FACTOR = 3;
+/** The most that one answer multiplies the window. */
+const GROWTH_MAX = 32;
+/** After this time without calls, the client forgets what has held it back. */
+const IDLE_MS = 1_000;
+/** The longest time for which a batch counts after its last caller has left. */
+const ABANDONED_MS_MAX = 4_000;
 
 /**
  * The most waiting calls once one has expired. Keeping tens of thousands for seconds, only to fail them, takes all of a
@@ -73,6 +62,14 @@ export interface OutstandingBatch {
   readonly answeredBytesBefore: number;
   readonly wasWindowSmall: boolean;
   readonly filledWindow: boolean;
+  /** The longest time for which the program has kept the client from reading the answer. */
+  pausedMs: number;
+}
+
+/** The latency without this client's queue, and the bytes whose transfer it may include. */
+interface BaseLatency {
+  readonly ms: number;
+  readonly bytes: number;
 }
 
 interface AbandonedBatch {
@@ -90,16 +87,21 @@ export class AdmissionWindow {
   #answeredBytes = 0;
   #answeredMs = -Infinity;
   #shrunkMs = -Infinity;
+  #freedMs = -Infinity;
+  #tickedMs = -Infinity;
+  /** Since when all answers were late; Infinity if the last one was not. */
+  #lateSinceMs = Infinity;
   /** The timeout of the last call that has expired unsent, and when the overload last showed. */
   #overload = { timeoutMs: 0, atMs: -Infinity };
-  /** The latency without this client's queue; null before the first answer. */
-  #baseMs: number | null = null;
-  /** Like the base latency, but it does not rise with the queues of clients that fill a shared link. */
-  #leastMs = Infinity;
-  /** Moving averages of the latency and its deviation, and of the size of a call's result. */
+  /** The window that the last answer calls for, if it was late. */
+  #lateWindowBytes = Infinity;
+  /** Null before the first answer. */
+  #base: BaseLatency | null = null;
+  /** The expected latency of the next batch. */
   #latencyMs = 0;
-  #deviationMs = 0;
+  /** The expected size of a call's result, and the sizes in the last answer. */
   #resultBytes = 0;
+  #lastResultSizes: readonly number[] = [];
 
   constructor(clock: Pick<ClientClock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -128,13 +130,19 @@ export class AdmissionWindow {
   }
 
   get #targetMs(): number {
-    return Math.min(TARGET_MS_MAX, BASE_FACTOR * (this.#baseMs ?? 0) + QUEUEING_MS);
+    return 1.5 * (this.#base?.ms ?? 0) + QUEUEING_MS;
   }
 
-  /** The time that the outstanding bytes need, judging by the window, but at most a quarter of what the batch has left. */
-  backlogMs({ deadlineMs }: OutstandingBatch): number {
-    const neededMs = (this.#targetMs * this.#outstandingBytes) / this.#windowBytes;
-    return Math.min(neededMs, (deadlineMs - this.#clock.monotonicMs()) / 4);
+  get #isOverloaded(): boolean {
+    return this.#clock.monotonicMs() <= this.#overload.atMs + this.#overload.timeoutMs;
+  }
+
+  /** The time that the outstanding bytes need, judging by the window, but at most a quarter of the batch's timeout. */
+  backlogMs({ timeoutMs }: OutstandingBatch): number {
+    const neededMs =
+      (this.#targetMs * this.#outstandingBytes) /
+      Math.min(this.#windowBytes, this.#lateWindowBytes);
+    return Math.min(neededMs, timeoutMs / 4);
   }
 
   /** Whether so many calls of so many bytes make a full batch. */
@@ -143,8 +151,8 @@ export class AdmissionWindow {
   }
 
   /** Whether answers have arrived while a caller waited. If not, the cluster has stalled, whatever the load. */
-  hasAnsweredDuring({ deadlineMs, timeoutMs }: WaitingCall['caller']): boolean {
-    return this.#answeredMs > deadlineMs - timeoutMs;
+  hasAnsweredDuring(caller: WaitingCall['caller']): boolean {
+    return this.#answeredMs > beganMs(caller);
   }
 
   /** Called when a call has waited for its whole timeout. Returns whether the load is the cause. */
@@ -162,9 +170,8 @@ export class AdmissionWindow {
     const overload = this.#overload;
     if (waitingCalls === 0) overload.atMs = -Infinity;
     if (waitingCalls < OVERLOADED_CALLS_MAX || timeoutMs > overload.timeoutMs) return false;
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs > overload.atMs + overload.timeoutMs) return false;
-    overload.atMs = nowMs;
+    if (!this.#isOverloaded) return false;
+    overload.atMs = this.#clock.monotonicMs();
     return true;
   }
 
@@ -174,40 +181,47 @@ export class AdmissionWindow {
     backlog: Backlog = { calls: 0, bytes: Infinity },
   ): Generator<C, void, undefined> {
     if (!this.hasRoom) return;
+    if (this.size === 0 && this.#clock.monotonicMs() - this.#freedMs > IDLE_MS) {
+      this.#windowBytes = Math.max(this.#windowBytes, FIRST_WINDOW_BYTES);
+      this.#resultBytes = 0;
+    }
     const roomBytes = this.#windowBytes - this.#outstandingBytes;
+    // A request beyond the room would queue until it is repeated (C4). Polls stay whole, because each costs all voters.
+    const writeBytes = Math.min(this.#batchBytes, Math.max(this.#smallBytes, roomBytes));
+    // If one window holds all calls, a call with little time left displaces no other.
+    const isCrowded = backlog.bytes + backlog.calls * this.#resultBytes > this.#windowBytes;
     let bytes = 0;
-    for (const call of this.#inTime(waiting)) {
+    for (const call of this.#inTime(waiting, isCrowded ? 2 * this.#latencyMs : 0)) {
       yield call;
       const resultBytes = Math.max(resultBytesMin(call), this.#resultBytes);
       bytes += call.bytes.length + resultBytes;
       const fits = backlog.bytes + backlog.calls * resultBytes <= roomBytes;
-      if (bytes >= (fits ? this.#windowBytes : this.#batchBytes)) return;
+      const batchBytes = isReadCommand(call.type) ? this.#batchBytes : writeBytes;
+      if (bytes >= (fits ? this.#windowBytes : batchBytes)) return;
     }
   }
 
   /**
-   * Yields the calls with enough time left, oldest first. If there are none and nothing is outstanding, it yields the
-   * newest call, whose answer corrects an outdated latency, and then the others that have a chance.
+   * Yields the calls with enough time left, oldest first. Under overload, the oldest ones would all be answered just too
+   * late, so they need a margin. If no call has the time, an idle client tries them anyway.
    */
-  *#inTime<C extends WaitingCall>(waiting: Iterable<C>): Generator<C, void, undefined> {
+  *#inTime<C extends WaitingCall>(
+    waiting: Iterable<C>,
+    neededMs: number,
+  ): Generator<C, void, undefined> {
     const nowMs = this.#clock.monotonicMs();
-    const usualMs = this.#latencyMs + NEEDED.deviations * this.#deviationMs;
-    const neededMs = Math.min(
-      Math.max(usualMs, NEEDED.latenciesMin * this.#latencyMs),
-      NEEDED.targetsMax * this.#targetMs,
-    );
     let isIdle = this.size === 0;
     const skipped: C[] = [];
     for (const call of waiting) {
       const { deadlineMs, timeoutMs } = call.caller;
-      if (deadlineMs - nowMs >= Math.min(neededMs, (1 - FRESH_SHARE) * timeoutMs)) {
+      if (deadlineMs - nowMs > Math.min(neededMs, 0.9 * timeoutMs)) {
         isIdle = false;
         yield call;
       } else if (isIdle && deadlineMs > nowMs) skipped.push(call);
     }
     if (!isIdle) return;
-    for (const [at, call] of skipped.toReversed().entries())
-      if (at === 0 || call.caller.deadlineMs - nowMs > this.#leastMs) yield call;
+    const likely = skipped.filter(({ caller }) => caller.deadlineMs - nowMs > this.#latencyMs);
+    yield* likely.length > 0 ? likely : skipped;
   }
 
   onSend(calls: readonly WaitingCall[]): OutstandingBatch {
@@ -219,6 +233,9 @@ export class AdmissionWindow {
       deadlineMs = Math.max(deadlineMs, call.caller.deadlineMs);
     }
     const bytes = sentBytes + Math.max(leastBytes, Math.ceil(calls.length * this.#resultBytes));
+    // If all earlier calls had ended before these began, no queue has lasted.
+    if (this.size === 0 && calls.every(({ caller }) => beganMs(caller) >= this.#freedMs))
+      this.#lateSinceMs = Infinity;
     this.#outstandingBytes += bytes;
     const batch: OutstandingBatch = {
       sentBytes,
@@ -230,6 +247,7 @@ export class AdmissionWindow {
       answeredBytesBefore: this.#answeredBytes,
       wasWindowSmall: this.#windowBytes <= SMALL_WINDOW_BYTES,
       filledWindow: !this.hasRoom,
+      pausedMs: 0,
     };
     this.#outstanding.add(batch);
     return batch;
@@ -237,40 +255,56 @@ export class AdmissionWindow {
 
   onAnswer(batch: OutstandingBatch, results: readonly Uint8Array[]): void {
     if (!this.cancel(batch)) return;
-    const resultBytes = results.reduce((sum, { length }) => sum + length, 0);
     const nowMs = this.#clock.monotonicMs();
-    const tookMs = Math.max(1, nowMs - batch.sentMs);
-    if (results.length > 0)
-      this.#resultBytes += (resultBytes / results.length - this.#resultBytes) / 2;
-    this.#answeredBytes += batch.sentBytes + Math.max(batch.resultBytesMin, resultBytes);
+    const sizes = results.map(({ length }) => length);
+    this.#expectResults(sizes);
+    const bytes = batch.sentBytes + Math.max(batch.resultBytesMin, sumOf(sizes));
+    this.#answeredBytes += bytes;
     this.#answeredMs = nowMs;
-    this.#averageLatency(tookMs);
+    this.#notePause(batch, nowMs);
+    this.#resize(batch, bytes, Math.max(1, nowMs - batch.sentMs));
+  }
+
+  #resize(batch: OutstandingBatch, bytes: number, tookMs: number): void {
+    const { pausedMs, timeoutMs } = batch;
     const answeredBytes = this.#answeredBytes - batch.answeredBytesBefore;
-    // Routes, leaders and disks change, so both latencies rise if this client's own load cannot explain the delay.
-    const isLight = isLightLoad(answeredBytes, batch);
-    this.#leastMs = isLight ? tookMs : Math.min(this.#leastMs, tookMs);
-    this.#baseMs =
-      isLight || batch.wasWindowSmall ? tookMs : Math.min(this.#baseMs ?? Infinity, tookMs);
-    const ratio = this.#targetFor(batch) / tookMs;
-    if (ratio < 1 && !isLight)
-      return this.#shrink(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
-    const bytes = Math.max(this.#windowBytes, ratio * answeredBytes);
-    this.#windowBytes = Math.min(WINDOW_BYTES_MAX, bytes);
+    const base = this.#nextBase(batch, tookMs, answeredBytes);
+    this.#base = base;
+    // Queueing takes at most half of the time that the calls can spare.
+    const spareMs = Math.max(0, timeoutMs - base.ms - pausedMs);
+    const queueingMs = Math.min(this.#targetMs - base.ms + PAUSE_FACTOR * pausedMs, spareMs / 2);
+    const ratio = Math.min(base.ms + pausedMs + queueingMs, timeoutMs) / tookMs;
+    if (ratio < 1 && !isLightLoad(answeredBytes, batch))
+      return this.#onLate(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
+    this.#lateSinceMs = this.#lateWindowBytes = Infinity;
+    this.#latencyMs = tookMs;
+    // The bytes beyond those of the base took at most the time beyond it, which bounds the bandwidth from below.
+    const growth = Math.min(GROWTH_MAX, queueingMs / (tookMs - base.ms + 1));
+    const provenBytes = growth * (bytes - base.bytes - SMALL_WINDOW_BYTES);
+    const windowBytes = Math.max(this.#windowBytes, ratio * answeredBytes, provenBytes);
+    this.#windowBytes = Math.min(WINDOW_BYTES_MAX, windowBytes);
   }
 
-  #targetFor({ timeoutMs }: OutstandingBatch): number {
-    const { usual, max, leastFactor } = TIMEOUT_SHARE;
-    const allowedMs = Math.max(usual * timeoutMs, leastFactor * this.#leastMs);
-    return Math.min(this.#targetMs, allowedMs, max * timeoutMs);
+  /** Takes the mean of two answers without their largest result, because one large value says nothing about the next. */
+  #expectResults(sizes: readonly number[]): void {
+    const recent = [...this.#lastResultSizes, ...sizes];
+    const bytes = sumOf(recent);
+    this.#resultBytes = recent.length > 1 ? (bytes - maxOf(recent)) / (recent.length - 1) : bytes;
+    this.#lastResultSizes = sizes;
   }
 
-  #averageLatency(tookMs: number): void {
-    if (this.#baseMs === null) this.#latencyMs = tookMs;
-    // An answer that has waited through an election says nothing about the next one.
-    if (tookMs > NEEDED.targetsMax * this.#targetMs) return;
-    const errorMs = tookMs - this.#latencyMs;
-    this.#latencyMs += errorMs / 4;
-    this.#deviationMs += (Math.abs(errorMs) - this.#deviationMs) / 8;
+  /** Routes, leaders and disks change, so the base rises if this client's own load cannot explain a latency. */
+  #nextBase(batch: OutstandingBatch, ms: number, bytes: number): BaseLatency {
+    const base = this.#base;
+    if (base === null || isLightLoad(bytes, batch) || ms < 0.9 * base.ms) return { ms, bytes };
+    // Clients that share a link take each other's queues for distance, so this rise has a bound.
+    const boundMs = batch.wasWindowSmall ? Math.max(base.ms, batch.timeoutMs / 4) : base.ms;
+    return { ms: Math.min(ms, boundMs), bytes: batch.wasWindowSmall ? bytes : base.bytes };
+  }
+
+  #notePause(batch: OutstandingBatch, nowMs: number): void {
+    const dueMs = Math.max(this.#tickedMs, batch.sentMs) + TICK_MS;
+    batch.pausedMs = Math.max(batch.pausedMs, nowMs - dueMs);
   }
 
   /** Frees the room of a batch that will get no answer. Returns whether it was outstanding. */
@@ -278,6 +312,7 @@ export class AdmissionWindow {
     if (!this.#outstanding.delete(batch)) return false;
     this.#abandoned.delete(batch);
     this.#outstandingBytes -= batch.bytes;
+    this.#freedMs = this.#clock.monotonicMs();
     return true;
   }
 
@@ -288,8 +323,8 @@ export class AdmissionWindow {
   abandon(batch: OutstandingBatch, onLost: () => void): void {
     if (!this.#outstanding.has(batch)) return onLost();
     const nowMs = this.#clock.monotonicMs();
-    const holdMs = Math.max(nowMs - batch.sentMs, ABANDONED.targetsMin * this.#targetMs);
-    this.#abandoned.set(batch, { untilMs: nowMs + Math.min(holdMs, ABANDONED.maxMs), onLost });
+    const holdMs = Math.min(Math.max(nowMs - batch.sentMs, this.#targetMs), ABANDONED_MS_MAX);
+    this.#abandoned.set(batch, { untilMs: nowMs + holdMs, onLost });
   }
 
   /** Gives up all abandoned batches, because a lost connection or a new epoch may have ended the work on them. */
@@ -301,21 +336,32 @@ export class AdmissionWindow {
   }
 
   tick(nowMs: number): void {
+    for (const batch of this.#outstanding) this.#notePause(batch, nowMs);
+    this.#tickedMs = nowMs;
     for (const [batch, { untilMs, onLost }] of this.#abandoned) {
       if (nowMs < untilMs) continue;
       const isLight = isLightLoad(this.#outstandingBytes, batch);
       this.cancel(batch);
-      if (!isLight) this.#shrink(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
+      if (!isLight) this.#onLate(batch, Math.min(this.#smallBytes, batch.bytes) / 2);
       onLost();
     }
   }
 
-  /** Shrinks once for each round trip, because batches that were sent earlier show only the old window. */
-  #shrink(batch: OutstandingBatch, bytes: number): void {
+  /**
+   * As in CoDel, a delay must last, unless calls have failed: the answers that a stall has held back arrive within one
+   * round trip. It shrinks once for each round trip, because batches that were sent earlier show only the old window.
+   */
+  #onLate(batch: OutstandingBatch, bytes: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#lateSinceMs = Math.min(this.#lateSinceMs, nowMs);
+    this.#lateWindowBytes = bytes;
+    if (nowMs <= Math.min(this.#lateSinceMs + (this.#base?.ms ?? 0), batch.deadlineMs)) return;
+    // A narrower window usually brings the latency back to the target.
+    const staysLate = batch.wasWindowSmall || this.#isOverloaded;
+    this.#latencyMs = Math.min(nowMs - batch.sentMs, staysLate ? Infinity : this.#targetMs);
     if (batch.sentMs < this.#shrunkMs) return;
-    this.#shrunkMs = this.#clock.monotonicMs();
-    const wasTooLarge =
-      batch.wasWindowSmall && batch.filledWindow && this.#shrunkMs > batch.deadlineMs;
+    this.#shrunkMs = nowMs;
+    const wasTooLarge = batch.wasWindowSmall && batch.filledWindow && nowMs > batch.deadlineMs;
     this.#windowBytes = Math.max(wasTooLarge ? 1 : this.#smallBytes, bytes);
   }
 }
@@ -323,6 +369,14 @@ export class AdmissionWindow {
 /** Whether this client's own load of so many bytes is too small to explain a batch's delay or loss. */
 function isLightLoad(bytes: number, { filledWindow }: OutstandingBatch): boolean {
   return bytes <= SMALL_WINDOW_BYTES && !filledWindow;
+}
+
+function beganMs({ deadlineMs, timeoutMs }: WaitingCall['caller']): number {
+  return deadlineMs - timeoutMs;
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, each) => sum + each, 0);
 }
 
 function resultBytesMin({ type }: WaitingCall): number {

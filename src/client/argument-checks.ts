@@ -100,6 +100,7 @@ const CLIENT_DEPS = {
   randomBytes: is.callable,
   'makeTrust?': is.callable,
   'onCounted?': is.callable,
+  'onOrderedRead?': is.callable,
 };
 const PROOF = {
   genesis: GENESIS_ARGUMENT_CHECK,

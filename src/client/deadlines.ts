@@ -3,7 +3,8 @@ import type { TangaroaError } from './errors.ts';
 import { clientError } from './error-messages.ts';
 import type { AbortSignalLike, CallOptions, ClientClock } from './ports.ts';
 
-const TICK_MS = 25;
+/** The interval of the client's timer while callers wait. */
+export const TICK_MS = 25;
 
 export type CancelReason =
   /** `afterMs` is a whole number, because errors quote it. */

@@ -16,16 +16,21 @@ function windowAt() {
     bytes: new Uint8Array(bytes),
     caller: { timeoutMs, deadlineMs: time.nowMs + timeoutMs - waitedMs },
   });
+  /** Lets time pass in a program that does not block its event loop. */
+  const pass = (ms: number): void => {
+    for (const endMs = time.nowMs + ms; time.nowMs < endMs;)
+      window.tick((time.nowMs = Math.min(endMs, time.nowMs + 25)));
+  };
   /** Fills the window with calls of 1,000 bytes, and has them answered. Returns their number. */
   const roundTrip = (tookMs: number): number => {
     const one = call(1_000, 0, 30_000);
     const batches = [];
     while (window.hasRoom) batches.push(window.onSend([one]));
-    time.nowMs += tookMs;
+    pass(tookMs);
     for (const batch of batches.reverse()) window.onAnswer(batch, []);
     return batches.length;
   };
-  return { time, window, call, roundTrip };
+  return { time, window, call, pass, roundTrip };
 }
 
 /** Makes a node's links receive bytes without end, which never complete a frame. */
@@ -38,15 +43,15 @@ function trickle(cluster: FakeCluster, ...numbers: readonly number[]): void {
 }
 
 describe('C14: the window', () => {
-  test('skips calls with too little time left, and tries the newest ones if it is idle', () => {
+  test('skips calls with too little time left, and tries those with a chance if it is idle', () => {
     const { time, window, call } = windowAt();
     const first = window.onSend([call(10)]);
     time.nowMs += 200;
     window.onAnswer(first, []);
     const [hopeless, older, newer] = [call(9, 2_900), call(10, 2_780), call(11, 2_750)];
-    const timely = call(12, 2_700);
+    const timely = call(12, 2_500);
     expect([...window.admit([older, newer, timely])]).toEqual([timely]);
-    expect([...window.admit([hopeless, older, newer])]).toEqual([newer, older]);
+    expect([...window.admit([hopeless, older, newer])]).toEqual([older, newer]);
     expect([...window.admit([hopeless])]).toEqual([hopeless]);
     window.onSend([timely]);
     expect([...window.admit([older, newer])]).toEqual([]);
@@ -80,18 +85,18 @@ describe('C14: the window', () => {
 
   test('shrinks below 8 KiB only for commands that take so long that they miss their deadlines', () => {
     const callsAfter = (tookMs: (calls: number) => number): number => {
-      const { time, window, call } = windowAt();
+      const { window, call, pass } = windowAt();
       let calls: readonly WaitingCall[] = [];
       for (let round = 0; round < 6; round++) {
         calls = [...window.admit(Array.from({ length: 1_000 }, () => call(32)))];
         const batch = window.onSend(calls);
-        time.nowMs += tookMs(calls.length);
+        pass(tookMs(calls.length));
         window.onAnswer(batch, []);
       }
       return calls.length;
     };
-    expect(callsAfter(() => 2_500)).toBe(256);
-    expect(callsAfter((calls) => 100 * calls)).toBe(24);
+    expect(callsAfter(() => 2_500)).toBe(1_000);
+    expect(callsAfter((calls) => 100 * calls)).toBeLessThanOrEqual(30);
   });
 
   test('keeps the queue short after a call has expired in it, until the overload is over', () => {
@@ -107,12 +112,10 @@ describe('C14: the window', () => {
     }
   });
 
-  test('is large again two round trips after a stall', () => {
+  test('stays large after a stall', () => {
     const { roundTrip } = windowAt();
     roundTrip(10);
     expect(roundTrip(20_000)).toBeGreaterThan(500);
-    expect(roundTrip(10)).toBeLessThan(10);
-    roundTrip(10);
     expect(roundTrip(10)).toBeGreaterThan(500);
   });
 });
@@ -125,8 +128,8 @@ describe('C14: a client', () => {
     ['get at a named node', 'unreachable'],
   ])('says that a %s was never sent because calls came too fast', async (kind, code) => {
     const { cluster, client } = await clusterWithSession();
-    await cluster.until(client.put('large', LARGE));
     cluster.plan = (frame) => [1 + frame.length / 500];
+    await cluster.until(client.put('large', LARGE));
     const timeoutMs = 1_000;
     const call = (): Promise<unknown> => {
       if (kind === 'put') return client.put('large', LARGE, { timeoutMs });
@@ -153,6 +156,23 @@ describe('C14: a client', () => {
     for (const error of unsent)
       expect(error).toMatchObject({ code, outcome: 'not-applied', retryable: true });
     if (kind !== 'put') expect(cluster.machine.bundles).toHaveLength(ordered);
+  });
+
+  test('sends puts with equal timeouts in their order, whichever it skips', async () => {
+    const { cluster, client, clock } = await clusterWithSession(undefined, { timeoutMs: 1_000 });
+    cluster.plan = (frame) => [20 + frame.length / 50];
+    const puts = [];
+    for (let i = 0; i < 200; i++) {
+      puts.push(client.put('k', new Uint8Array(2_000).fill(i)).catch(() => null));
+      await clock.advance(5);
+    }
+    await cluster.until(Promise.all(puts));
+    const sent = cluster.leader.requests
+      .toSorted((a, b) => Number(a.statement.first - b.statement.first))
+      .flatMap(({ commands }) => commands.map((bytes) => bytes[1_000]!));
+    const numbers = [...new Set(sent)];
+    expect(numbers).toEqual(numbers.toSorted((a, b) => a - b));
+    expect(numbers.length).toBeLessThan(numbers.at(-1)!);
   });
 
   test('blames a stalled cluster, not the program, for calls that waited', async () => {

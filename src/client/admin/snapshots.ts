@@ -16,6 +16,7 @@ import {
   commandNotExecutedError,
 } from '../error-messages.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
+import { agreedResult } from '../reads/quorum-reads.ts';
 import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
 /** The size of an encoded error, by which errors are recognized: snapshot parts and manifests are always longer. */
@@ -43,7 +44,16 @@ export class SnapshotClient {
   /** The index of the last executed entry, from a quorum read (C5); null if the nodes do not agree in time. */
   async newest(signal?: AbortSignalLike): Promise<LogIndex | null> {
     // Every state machine rejects this query with the same error. Only the log index in the answer is used.
-    const agreed = await this.#engine.quorumReads.ask('query', SNAPSHOT_COMMAND, { signal });
+    const agreed = await this.#engine.polls.inquire(
+      {
+        type: 'query',
+        bytes: SNAPSHOT_COMMAND,
+        since: null,
+        settlesWrites: false,
+        judge: agreedResult,
+      },
+      { signal },
+    );
     return agreed === null ? null : (agreed.index as LogIndex);
   }
 

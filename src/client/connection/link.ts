@@ -90,6 +90,11 @@ export class ClientLink {
     return this.#state.type === 'up';
   }
 
+  /** Whether the first attempt to connect is still under way. */
+  get isConnecting(): boolean {
+    return !this.isUp && this.#ended === 0;
+  }
+
   get isPausing(): boolean {
     return this.#state.type === 'idle';
   }

@@ -2,14 +2,16 @@
  * C5: collects the voters' answers to a quorum read, and decides which of them count. All answers must come from one
  * epoch, because answers from one epoch prove nothing about the next.
  */
-import type { Hash, NodeId } from '../../consensus/model/ids.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 import {
   highestValueOfBlockingSet,
   faultsTolerated,
   isQuorum,
   highestValueOfQuorum,
 } from '../../consensus/model/quorum.ts';
+import { decodeBuiltInQueryResult } from '../../machine/built-in-query.ts';
 import type { ClientLink } from '../connection/link.ts';
+import type { ClientLinkSet } from '../connection/links.ts';
 import type { PairedAnswer } from './open-queries.ts';
 
 export interface VoterPollAnswer extends Pick<PairedAnswer, 'signed'> {
@@ -74,11 +76,13 @@ export class PollAnswerCollector {
     if (statement.prepared < this.#preparedBy(signer, Infinity)) this.#lowest.set(signer, answer);
   }
 
-  /** The results with this digest, if a voter has given them already. */
-  known(digest: Hash): readonly Uint8Array[] | undefined {
+  /** Returns an empty list unless the voter answered every query. Most voters give the same answer, which is decoded once. */
+  resultsIn(reply: PairedAnswer, queries: number): readonly Uint8Array[] {
     for (const { signed, results } of this.#answers.values())
-      if (signed.statement.resultDigest === digest) return results;
-    return undefined;
+      if (signed.statement.resultDigest === reply.signed.statement.resultDigest) return results;
+    const decoded = decodeBuiltInQueryResult(reply.result);
+    const results = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];
+    return results.length === queries ? results : [];
   }
 
   /** The answers with results from voters that have applied the entry at `index`; null stands for `this.bound`. */
@@ -101,7 +105,10 @@ export class PollAnswerCollector {
 
 /** Plain Raft: the client asks one node, which obtains the bound itself (ReadIndex), and applies it before it answers. */
 export class ReadIndexAnswerCollector extends PollAnswerCollector {
-  constructor(link: ClientLink | undefined) {
+  /** Chooses the presumed leader, unless it is silent and another node is not. */
+  constructor(leader: ClientLink | null, links: ClientLinkSet) {
+    const connected = [leader ?? [], links.all].flat().filter(({ isUp }) => isUp);
+    const link = connected.find(({ whyMissing }) => whyMissing === null) ?? connected[0];
     super(link === undefined ? [] : [link.id]);
   }
 

@@ -5,6 +5,7 @@
 import { backoffMs } from '../../base/backoff.ts';
 import { maxOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
+import { quorumSize } from '../../consensus/model/quorum.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
@@ -19,6 +20,7 @@ import {
   type VoterPollAnswer,
   type PollAnswerCollector,
 } from './poll-answer-collector.ts';
+import type { ReadFacts, RoundFacts } from './read-policy.ts';
 
 /** The backoff before the client asks again, if voters answered from a state that was too old. */
 const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
@@ -29,7 +31,11 @@ const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
  */
 const SILENCE_MS = 4_000;
 /** After f+1 voters, the others get this time, and twice as long as those have taken. */
-export const POLL_TIMEOUT_MS = 500;
+const POLL_TIMEOUT_MS = 500;
+const ROUNDS_MAX = 8;
+
+/** The verdict of a judge if the voters agree on an error that the log may not give. */
+export const AGREED_ERROR: unique symbol = Symbol('agreed error');
 
 export interface EncodedVoterResult {
   readonly voter: NodeId;
@@ -39,7 +45,7 @@ export interface EncodedVoterResult {
 }
 
 /** A query for all voters, and the function that derives a result from their answers. */
-export interface EncodedQuorumPoll<T> {
+export interface EncodedQuorumPoll<T> extends Pick<ReadFacts, 'settlesWrites'> {
   readonly type: CommandType;
   /** The encoded query. It has the same bytes as the equivalent command that goes through the log. */
   readonly bytes: Uint8Array;
@@ -52,14 +58,17 @@ export interface EncodedQuorumPoll<T> {
    * Derives a result from the answers of different voters, of which up to `faults` may be false. Returns null if the
    * answers do not suffice.
    */
-  readonly judge: (results: readonly EncodedVoterResult[], faults: number) => T | null;
+  readonly judge: (
+    results: readonly EncodedVoterResult[],
+    faults: number,
+  ) => T | typeof AGREED_ERROR | null;
 }
 
-export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown>, WaitingCall {
+export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown>, WaitingCall, ReadFacts {
   /** It gets null if the query has to go through the log. */
   readonly caller: Pick<WaitingCaller<unknown>, 'resolve' | 'timeoutMs' | 'deadlineMs'>;
-  /** C5: after this time the poll awaits no further round and no overdue voter, so that the log gets the rest. */
-  untilMs: number;
+  hasError: boolean;
+  halfTimeMs: number;
 }
 
 export interface QuorumPollRoundOptions {
@@ -74,7 +83,7 @@ export interface QuorumPollRoundOptions {
   readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
 }
 
-export class QuorumPollRound {
+export class QuorumPollRound implements RoundFacts {
   readonly options: QuorumPollRoundOptions;
   /** The polls without an answer. */
   readonly open: Set<PendingQuorumPoll>;
@@ -90,9 +99,7 @@ export class QuorumPollRound {
   /** C14: the round's room in the window. A long poll takes none. */
   batch: OutstandingBatch | null = null;
   retryAtMs: number = Infinity;
-  /** When the other voters have taken twice as long as the first f+1. */
   overdueMs: number = Infinity;
-  /** When the open polls give up. */
   endMs: number;
 
   constructor(
@@ -117,12 +124,26 @@ export class QuorumPollRound {
   #readIndexTimeoutMs(): number {
     const { polls, previousMs } = this.options;
     const longMs = Math.min(SILENCE_MS, POLL_TIMEOUT_MS + 2 * previousMs);
-    const canWait = polls.every(({ untilMs }) => untilMs >= this.#sentMs + longMs);
+    const canWait = polls.every(({ halfTimeMs }) => halfTimeMs >= this.#sentMs + longMs);
     return canWait ? longMs : POLL_TIMEOUT_MS;
   }
 
   get isLongPoll(): boolean {
     return this.options.longPollEndMs !== null;
+  }
+
+  get isLast(): boolean {
+    return this.isReadIndex || (!this.isLongPoll && this.options.round >= ROUNDS_MAX);
+  }
+
+  /**
+   * Whether the nodes serve, but too few of them give results, so that further rounds would fail, too. Silence of all
+   * voters does not show that, because overload causes it as well.
+   */
+  get lacksQuorum(): boolean {
+    const { answers } = this.options;
+    const isServed = this.hasResponses || this.isReadIndex;
+    return isServed && answers.since(0).length < quorumSize(answers.voters.length);
   }
 
   /** C5: one of the first f+1 voters is honest, so its time shows how slow the cluster is. */
@@ -193,8 +214,9 @@ export class QuorumPollRound {
       const results = counted.map((answer) => resultAt(answer, at));
       const hasOverflowed = at > 0 && results.filter(didNotFit).length > faults;
       const found = hasOverflowed ? null : poll.judge(results, faults);
+      poll.hasError = found === AGREED_ERROR;
       if (hasOverflowed) overflowed.push(poll);
-      else if (found === null) continue;
+      else if (found === null || poll.hasError) continue;
       else {
         onCounted?.({ since: poll.since, counted, lowest: answers.lowest });
         poll.caller.resolve(found);
@@ -216,7 +238,7 @@ export class QuorumPollRound {
     const isFutile =
       answers.awaited === answers.bound &&
       [...this.open].every(({ since }) => answers.since(since).length === 0);
-    const isDue = !isEarly && (isFutile || answers.size === this.asked.size);
+    const isDue = this.isReadIndex || (!isEarly && (isFutile || answers.size === this.asked.size));
     const pauseMs = backoffMs(RETRY_BACKOFF, round - 1);
     this.retryAtMs = Math.min(this.retryAtMs, isDue ? nowMs : nowMs + pauseMs);
   }

@@ -3,16 +3,16 @@
  * function that derives a result from the answers. Waiting polls are batched into one request, a _round_. A round
  * belongs to one epoch, and restarts in the next. In plain Raft, a round goes to one node, which uses ReadIndex.
  */
+import { backoffMs } from '../../base/backoff.ts';
+import { maxOf, minOf } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
-import { quorumSize } from '../../consensus/model/quorum.ts';
 import {
   encodeCustomMachineCommand,
   type CustomMachineResult,
 } from '../../machine/custom-encoding.ts';
-import { decodeBuiltInQueryResult } from '../../machine/built-in-query.ts';
 import { AdmissionWindow } from '../admission.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
-import type { Answer } from '../api.ts';
+import type { Answer, ReceiptOptions } from '../api.ts';
 import type { CancelReason } from '../deadlines.ts';
 import type { TangaroaError } from '../errors.ts';
 import type { CallOptions, ClientDeps, ClientOptions } from '../ports.ts';
@@ -30,12 +30,13 @@ import { CommandQueue } from '../writes/queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { PairedAnswer } from './open-queries.ts';
 import { PollAnswerCollector, ReadIndexAnswerCollector } from './poll-answer-collector.ts';
+import { clientFactsOf, routeRead, type ClientFacts, type ReadFacts } from './read-policy.ts';
 
-/** The most rounds in flight. Further polls wait for the next round. */
-const IN_FLIGHT_MAX = 4;
+/** Up to `eager` rounds begin at once. Further ones are at least `paceMs` apart, so that polls share them. */
+const IN_FLIGHT = { eager: 4, max: 16, paceMs: 25 } as const;
 const POLLS_PER_ROUND_MAX: number = limits.commandsPerRequestMax;
-/** If the voters do not agree in so many rounds, the query goes through the log. */
-const ROUNDS_MAX = 8;
+/** After a round without a quorum, reads go through the log for this time, which doubles with each further one. */
+const BACKOFF = { minMs: 100, maxMs: 30_000 } as const;
 /**
  * The timeout of a long poll, which waits for a future entry. It is longer than the time for which a node keeps the
  * request.
@@ -65,6 +66,7 @@ export interface QuorumPollerDeps extends Omit<
   'random' | 'randomBytes' | 'digest'
 > {
   readonly onCounted: ClientDeps['onCounted'];
+  readonly onOrderedRead: ClientDeps['onOrderedRead'];
   readonly leader: Pick<LeaderTracker, 'current'>;
   readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
   /** Requests frequent calls of `tick` while polls wait. */
@@ -86,6 +88,8 @@ export class QuorumPoller {
   #batchSize = POLLS_PER_ROUND_MAX;
   /** How long the last round was in flight. */
   #previousMs = 0;
+  #failedRounds = 0;
+  #backoffUntilMs = -Infinity;
   #isFlushDue = false;
   #isClosed = false;
 
@@ -115,26 +119,33 @@ export class QuorumPoller {
    * through the log with `ordered`. A long poll takes no `options`.
    * @throws TangaroaError if the caller's time ends, or its signal fires
    */
-  ask<T>(
+  async ask<T>(
     { query, since, isPatient = false, judge }: QuorumPoll<T>,
     options?: CallOptions,
   ): Promise<T | null> {
-    // C6: while a write that this client abandoned may still be applied, the read must go through the log, which
-    // settles that write.
-    if (since === null && !this.#deps.pipeline.isSettled) return Promise.resolve(null);
+    // ReadIndex serves only reads of the newest state.
+    if (since !== null && !this.#deps.identity.trust.verifies) return null;
     const bytes = encodeCustomMachineCommand('query', query);
     const judgeAll: EncodedQuorumPoll<T>['judge'] = (encoded, faults) =>
       judge(encoded.flatMap(decodeVoterResult), faults);
-    const poll = { type: 'query', bytes, since, judge: judgeAll } as const;
+    const poll = {
+      type: 'query',
+      bytes,
+      since,
+      settlesWrites: since === null,
+      judge: judgeAll,
+    } as const;
     return isPatient ? this.#longPoll(poll) : this.inquire(poll, options);
   }
 
-  /** Like `ask`, for a query of any kind. */
+  /** Like `ask`, for a query of any kind. Returns null at once if the query has to go through the log. */
   inquire<T>(
-    { type, bytes, since, judge }: EncodedQuorumPoll<T>,
-    options: CallOptions | undefined,
-  ): Promise<T | null> {
-    if (!this.#canAsk(since)) return Promise.resolve(null);
+    { type, bytes, since, settlesWrites, judge }: EncodedQuorumPoll<T>,
+    options: ReceiptOptions | undefined,
+  ): Promise<T | null> | null {
+    const wantsReceipt = options?.receipt === true;
+    const read = { since, settlesWrites, wantsReceipt, hasError: false, halfTimeMs: Infinity };
+    if (this.#isClosed || this.#route(read, this.#facts()) === 'log') return null;
     return new Promise<unknown>((resolve, reject) => {
       this.#waiting.checkCapacity(
         bytes.length,
@@ -142,39 +153,48 @@ export class QuorumPoller {
       );
       const leave = (why: CancelReason): TangaroaError => this.#leave(poll, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave });
-      // The fields are listed one by one, because an object spread here would take half of a read's time.
-      const poll: PendingQuorumPoll = { type, bytes, since, judge, caller, untilMs: Infinity };
+      // An object spread here would take half of a read's time.
+      const poll: PendingQuorumPoll = Object.assign(read, { type, bytes, judge, caller });
       this.#waiting.add(poll);
       this.#flushSoon();
     }) as Promise<T | null>;
   }
 
   #longPoll<T>(poll: EncodedQuorumPoll<T>): Promise<T | null> {
-    if (!this.#canAsk(poll.since)) return Promise.resolve(null);
+    if (this.#isClosed) return Promise.resolve(null);
     return new Promise<unknown>((resolve) => {
       const deadlineMs = this.#deps.clock.monotonicMs() + LONG_POLL_TIMEOUT_MS;
       const caller = { resolve, timeoutMs: LONG_POLL_TIMEOUT_MS, deadlineMs };
-      this.#begin([{ ...poll, caller, untilMs: Infinity }], deadlineMs);
+      this.#begin(
+        [{ ...poll, caller, wantsReceipt: false, hasError: false, halfTimeMs: Infinity }],
+        deadlineMs,
+      );
     }) as Promise<T | null>;
   }
 
-  /** ReadIndex serves only reads of the newest state. */
-  #canAsk(since: number | null): boolean {
-    return !this.#isClosed && (this.#deps.identity.trust.verifies || since === null);
+  #facts(): ClientFacts {
+    return clientFactsOf(this.#deps, this.#deps.pipeline.isSettled, this.#backoffUntilMs);
+  }
+
+  #route(read: ReadFacts, facts: ClientFacts, round?: QuorumPollRound): 'poll' | 'wait' | 'log' {
+    const route = routeRead(read, facts, round);
+    if (route === 'poll' || route === 'wait') return route;
+    this.#deps.onOrderedRead?.(route);
+    return 'log';
   }
 
   #leave(poll: PendingQuorumPoll, why: CancelReason): TangaroaError {
     const wasWaiting = this.#waiting.delete(poll);
-    if (!wasWaiting) for (const pollRound of this.#rounds) this.#withdraw(poll, pollRound);
+    for (const pollRound of this.#rounds)
+      if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#abandon(pollRound);
     const wasQueued = wasWaiting && why.type === 'timeout' && this.#window.onExpiry(poll.caller);
     return this.#deps.links.explainNoAnswer(why, { wasQueued });
   }
 
   /** C14: a round without polls stays in flight, because the voters still answer it. */
-  #withdraw(poll: PendingQuorumPoll, pollRound: QuorumPollRound): void {
-    const { open, batch } = pollRound;
-    if (!open.delete(poll) || open.size > 0) return;
-    if (batch === null || pollRound.options.answers.isQuorum) this.#end(pollRound);
+  #abandon(pollRound: QuorumPollRound): void {
+    const { batch, options } = pollRound;
+    if (batch === null || options.answers.isQuorum) this.#end(pollRound);
     else this.#window.abandon(batch, () => this.#end(pollRound));
   }
 
@@ -184,7 +204,7 @@ export class QuorumPoller {
   }
 
   #flushSoon(): void {
-    if (this.#isFlushDue) return;
+    if (this.#isFlushDue || this.#waiting.size === 0) return;
     this.#isFlushDue = true;
     this.#deps.clock.defer(() => {
       this.#isFlushDue = false;
@@ -193,21 +213,45 @@ export class QuorumPoller {
   }
 
   #flush(): void {
-    while (this.#window.size < IN_FLIGHT_MAX) {
+    const facts = this.#facts();
+    for (const poll of this.#waiting.inOrder()) {
+      const route = this.#route(poll, facts);
+      if (route === 'wait') return;
+      if (route === 'poll') break;
+      this.#waiting.delete(poll);
+      poll.caller.resolve(null);
+    }
+    while (this.#mayBegin(facts.nowMs)) {
       const polls = this.#waiting.take(this.#batchSize, Infinity);
       if (polls.length === 0) return;
-      const nowMs = this.#deps.clock.monotonicMs();
-      for (const poll of polls) poll.untilMs = (nowMs + poll.caller.deadlineMs) / 2;
+      for (const poll of polls) poll.halfTimeMs = (facts.nowMs + poll.caller.deadlineMs) / 2;
       this.#begin(polls, null);
     }
   }
 
-  #begin(polls: readonly PendingQuorumPoll[], longPollEndMs: number | null): void {
-    const { identity, leader, links } = this.#deps;
-    const { verifies } = identity.trust;
+  /** Spreads the rounds over a round trip. Otherwise a poll on a long link could wait a whole one before it is sent. */
+  #mayBegin(nowMs: number): boolean {
+    const { eager, max, paceMs } = IN_FLIGHT;
+    if (this.#window.size < eager) return true;
+    const agesMs = [...this.#rounds].flatMap(({ batch }) => (batch ? [nowMs - batch.sentMs] : []));
+    const spreadMs = this.#waiting.size < POLLS_PER_ROUND_MAX ? maxOf(agesMs) / eager : 0;
+    return agesMs.length < max && minOf(agesMs) >= Math.max(paceMs, spreadMs);
+  }
+
+  #begin(candidates: readonly PendingQuorumPoll[], longPollEndMs: number | null): void {
+    const facts = this.#facts();
+    const polls: PendingQuorumPoll[] = [];
+    for (const poll of candidates)
+      if (this.#route(poll, facts) === 'log') poll.caller.resolve(null);
+      else polls.push(poll);
+    if (polls.length === 0) return;
+    const {
+      configuration,
+      trust: { verifies },
+    } = this.#deps.identity;
     const answers = verifies
-      ? new PollAnswerCollector(identity.configuration.voters)
-      : new ReadIndexAnswerCollector(leader.current ?? links.serving()[0]);
+      ? new PollAnswerCollector(configuration.voters)
+      : new ReadIndexAnswerCollector(this.#deps.leader.current, this.#deps.links);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
     const previousMs = this.#previousMs;
     this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, onCounted });
@@ -219,14 +263,13 @@ export class QuorumPoller {
   onNewEpoch(): void {
     for (const pollRound of [...this.#rounds]) {
       const { open, options } = pollRound;
-      this.#forget(pollRound);
+      this.#end(pollRound);
       if (open.size > 0) this.#begin([...open], options.longPollEndMs);
     }
   }
 
   #send(options: QuorumPollRoundOptions): void {
     const { clock, links, queries } = this.#deps;
-    const { voters } = options.answers;
     const pollRound: QuorumPollRound = new QuorumPollRound(options, clock.monotonicMs(), (query) =>
       queries.open(query, {
         signer: 'voter',
@@ -238,11 +281,6 @@ export class QuorumPoller {
     this.#rounds.add(pollRound);
     if (!pollRound.isLongPoll) pollRound.batch = this.#window.onSend(options.polls);
     for (const link of links.all) this.#sendTo(link, pollRound);
-    // The round ends at once if too few voters could be asked. A poll without `since` needs a quorum to learn what is
-    // committed. Other polls need f+1 voters.
-    const isKnown = options.polls.every(({ since }) => since !== null);
-    const enough = isKnown ? options.answers.faults + 1 : quorumSize(voters.length);
-    if (pollRound.asked.size < enough) this.#end(pollRound);
   }
 
   #sendTo(link: ClientLink, pollRound: QuorumPollRound): void {
@@ -263,6 +301,7 @@ export class QuorumPoller {
   linkUp(link: ClientLink): void {
     this.#cannotWait.delete(link);
     this.repeat(link);
+    this.#flushSoon();
   }
 
   linkDown(): void {
@@ -270,14 +309,12 @@ export class QuorumPoller {
   }
 
   #answered(pollRound: QuorumPollRound, link: ClientLink, reply: PairedAnswer): void {
-    const { signed } = reply;
-    const { resultDigest } = signed.statement;
     const { answers, polls } = pollRound.options;
-    // Most voters give the same answer, so it is decoded once.
-    const results = answers.known(resultDigest) ?? resultsIn(reply, polls.length);
+    const results = answers.resultsIn(reply, polls.length);
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
-    answers.add({ signed, results });
+    answers.add({ signed: reply.signed, results });
     pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
+    if (answers.isQuorum && !pollRound.lacksQuorum) this.#failedRounds = 0;
     if (pollRound.open.size === 0) return answers.isQuorum ? this.#end(pollRound) : undefined;
     const overflowed = pollRound.settle();
     for (const poll of overflowed) this.#waiting.add(poll);
@@ -289,35 +326,42 @@ export class QuorumPoller {
   }
 
   #scheduleRetry(pollRound: QuorumPollRound): void {
-    if (pollRound.isReadIndex) return this.#end(pollRound);
-    const { clock, tickFaster } = this.#deps;
-    const nowMs = clock.monotonicMs();
-    pollRound.scheduleRetry(nowMs);
-    if (pollRound.retryAtMs <= nowMs) this.#retry(pollRound);
-    else if (pollRound.retryAtMs < Infinity) tickFaster();
+    pollRound.scheduleRetry(this.#deps.clock.monotonicMs());
+    if (pollRound.retryAtMs === Infinity) return;
+    this.#deps.tickFaster();
+    this.#advance(pollRound);
   }
 
-  #retry(pollRound: QuorumPollRound): void {
+  /** Carries out the route of each open poll of a round. */
+  #advance(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
-    const { answers, round } = options;
-    this.#expire(pollRound, this.#deps.clock.monotonicMs());
-    if (open.size === 0 || (!pollRound.isLongPoll && round >= ROUNDS_MAX))
-      return this.#end(pollRound);
-    this.#forget(pollRound);
-    answers.startNextRound();
-    this.#send({ ...options, polls: [...open], round: round + 1 });
-  }
-
-  /** Sends the polls whose time is over to the log. */
-  #expire(pollRound: QuorumPollRound, nowMs: number): void {
-    for (const poll of pollRound.open) {
-      if (nowMs < poll.untilMs) continue;
+    const facts = this.#facts();
+    const openBefore = open.size;
+    let isRetryDue = false;
+    for (const poll of open) {
+      const route = this.#route(poll, facts, pollRound);
+      isRetryDue ||= route === 'poll';
+      if (route !== 'log') continue;
+      open.delete(poll);
       poll.caller.resolve(null);
-      this.#withdraw(poll, pollRound);
     }
+    if (open.size < openBefore && pollRound.lacksQuorum) this.#backOff(facts.nowMs);
+    if (isRetryDue) {
+      this.#end(pollRound);
+      options.answers.startNextRound();
+      this.#send({ ...options, polls: [...open], round: options.round + 1 });
+    } else if (facts.nowMs >= pollRound.endMs) this.#end(pollRound);
+    else if (openBefore > 0 && open.size === 0) this.#abandon(pollRound);
   }
 
-  #forget(pollRound: QuorumPollRound): void {
+  /** Rounds that fail during one backoff count as one failure. */
+  #backOff(nowMs: number): void {
+    if (nowMs >= this.#backoffUntilMs)
+      this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
+  }
+
+  #end(pollRound: QuorumPollRound): void {
+    this.#flushSoon();
     this.#rounds.delete(pollRound);
     pollRound.close();
     const { batch } = pollRound;
@@ -328,21 +372,13 @@ export class QuorumPoller {
     else this.#window.cancel(batch);
   }
 
-  #end(pollRound: QuorumPollRound): void {
-    this.#forget(pollRound);
-    for (const { caller } of pollRound.open) caller.resolve(null);
-    if (this.#waiting.size > 0) this.#flushSoon();
-  }
-
   tick(nowMs: number): void {
     this.#window.tick(nowMs);
     for (const pollRound of [...this.#rounds]) {
       if (this.#isInTransfer(pollRound)) pollRound.awaitTransfers(nowMs);
-      if (nowMs >= pollRound.endMs) this.#end(pollRound);
-      else if (nowMs >= pollRound.retryAtMs) this.#retry(pollRound);
-      else if (nowMs >= pollRound.overdueMs) this.#expire(pollRound, nowMs);
+      this.#advance(pollRound);
     }
-    if (this.#waiting.size > 0) this.#flushSoon();
+    this.#flushSoon();
   }
 
   /** C5: whether the first answers may still be arriving. It takes f+1 voters, because a faulty one can trickle bytes. */
@@ -356,16 +392,10 @@ export class QuorumPoller {
 
   close(): void {
     this.#isClosed = true;
-    for (const pollRound of [...this.#rounds]) this.#end(pollRound);
-    for (const { caller } of this.#waiting.takeAll()) caller.resolve(null);
+    const polls = [...this.#rounds].flatMap(({ open }) => [...open]);
+    for (const { caller } of [...polls, ...this.#waiting.takeAll()]) caller.resolve(null);
+    for (const pollRound of this.#rounds) this.#end(pollRound);
   }
-}
-
-/** Returns an empty list unless the voter answered every query. */
-function resultsIn({ result }: PairedAnswer, queries: number): readonly Uint8Array[] {
-  const decoded = decodeBuiltInQueryResult(result);
-  const results = decoded.ok && decoded.value.type === 'all' ? decoded.value.results : [];
-  return results.length === queries ? results : [];
 }
 
 function decodeVoterResult({ applied, bytes }: EncodedVoterResult): readonly VoterQueryResult[] {

@@ -7,11 +7,13 @@ import {
   singleNodeProvenance,
   type AnswerByCommandType,
   type CommandType,
+  type DecodedReply,
 } from '../answers.ts';
 import type { ReadOptions } from '../api.ts';
 import type { ClientEngine } from '../engine.ts';
 import { notSentError } from '../errors.ts';
-import { POLL_TIMEOUT_MS } from './poll-round.ts';
+import { AGREED_ERROR, type EncodedQuorumPoll } from './poll-round.ts';
+import { agreedResult } from './quorum-reads.ts';
 
 export class ReadRouter {
   readonly #engine: ClientEngine;
@@ -27,7 +29,6 @@ export class ReadRouter {
     options: ReadOptions | undefined,
   ): Promise<AnswerByCommandType[K]> {
     if (options?.consistency === 'local') return this.#atOneNode(type, query, options);
-    if (options?.receipt === true) return this.#engine.pipeline.send(type, query, options);
     return this.#byQuorum(type, query, options);
   }
 
@@ -58,21 +59,28 @@ export class ReadRouter {
     query: Uint8Array,
     options: ReadOptions | undefined,
   ): Promise<AnswerByCommandType[K]> {
-    const { pipeline, quorumReads, clock } = this.#engine;
+    const { pipeline, polls, clock, identity } = this.#engine;
     const beganMs = clock.monotonicMs();
-    const isWorthIt = pipeline.isSettled && (options?.timeoutMs ?? Infinity) > POLL_TIMEOUT_MS;
-    const agreed = isWorthIt ? await quorumReads.ask(type, query, options) : null;
-    const result = agreed === null ? null : decodeAnyCommandResult(agreed.result);
-    // After an error the read is retried through the log, because other reads in the same round may have caused the
-    // error.
-    if (agreed === null || result === null || result.type === 'error')
-      return pipeline.send(type, query, options, beganMs);
-    const { client, trust } = this.#engine.identity;
-    const provenance = trust.verifies
+    const poll = polls.inquire(
+      { type, bytes: query, since: null, settlesWrites: true, judge: this.#judge },
+      options,
+    );
+    // Without an `await`, a read that goes straight to the log keeps its place among the program's writes.
+    const reply = poll === null ? null : await poll;
+    if (reply === null) return pipeline.send(type, query, options, beganMs);
+    return toAnswerOrReject(type, reply, { bytes: query, client: identity.client });
+  }
+
+  readonly #judge: EncodedQuorumPoll<DecodedReply>['judge'] = (answers, faults) => {
+    const agreed = agreedResult(answers, faults);
+    if (agreed === null) return null;
+    const result = decodeAnyCommandResult(agreed.result);
+    if (result === null || result.type === 'error') return AGREED_ERROR;
+    const provenance = this.#engine.identity.trust.verifies
       ? { index: BigInt(agreed.index), verified: true, node: null }
       : singleNodeProvenance(agreed.voter, agreed.index);
-    return toAnswerOrReject(type, { result, provenance }, { bytes: query, client });
-  }
+    return { result, provenance };
+  };
 
   /** An unknown name is an error, because the client would otherwise wait for a node that does not exist. */
   nodeOf(name: string): NodeId {

@@ -422,7 +422,7 @@ export class RequestPipeline {
       if (command === null) continue;
       if (code === 'superseded') command.superseded = (command.superseded ?? 0) + 1;
       const changesNothing = isReadCommand(command.type);
-      if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command);
+      if (isNew || (code === 'too-old' && changesNothing)) this.#waiting.add(command, 'batched');
       else if (code === 'too-old') command.caller.reject(sessionEvictedError());
       else
         command.caller.reject(incompatibleVersionError(changesNothing ? 'not-applied' : 'unknown'));

@@ -64,8 +64,10 @@ export class CommandQueue<
   #commands = new Set<C>();
   /** Commands that are sent first, each in its own request, because their answers did not fit into a shared one. */
   readonly #alone = new Set<C>();
-  /** A7: commands that were answered with `busy`. They precede new ones, at most `#busyPerRequestMax` in a request. */
+  /** Commands that were answered with `busy` (A7), or voided (C2). They precede new ones, at most `#busyPerRequestMax` in a request. */
   readonly #busy = new Set<C>();
+  /** C14: commands that later ones have overtaken. Sending them would reverse the order, so they await their timeout. */
+  readonly #overtaken = new Set<C>();
   #busyPerRequestMax: number = limits.commandsPerRequestMax;
   #bytes = 0;
   /** C14: whether the window has split the last request. Its second half must follow, or the window would not grow. */
@@ -80,7 +82,7 @@ export class CommandQueue<
   }
 
   get size(): number {
-    return this.#commands.size + this.#alone.size + this.#busy.size;
+    return this.#commands.size + this.#alone.size + this.#busy.size + this.#overtaken.size;
   }
 
   /** Whether the next request need not wait for more commands. */
@@ -100,11 +102,11 @@ export class CommandQueue<
 
   /** The first command of the next request; undefined if the window admits none now (C14). */
   get next(): C | undefined {
-    const [next] = this.#window.admit(this.#inOrder());
+    const [next] = this.#window.admit(this.inOrder(), { calls: this.size, bytes: this.#bytes });
     return next;
   }
 
-  *#inOrder(): Generator<C, void, undefined> {
+  *inOrder(): Generator<C, void, undefined> {
     yield* this.#alone;
     yield* this.#busy;
     yield* this.#commands;
@@ -150,7 +152,10 @@ export class CommandQueue<
   /** Returns whether the command was waiting. */
   delete(command: C): boolean {
     const wasWaiting =
-      this.#commands.delete(command) || this.#alone.delete(command) || this.#busy.delete(command);
+      this.#commands.delete(command) ||
+      this.#alone.delete(command) ||
+      this.#busy.delete(command) ||
+      this.#overtaken.delete(command);
     if (wasWaiting) this.#bytes -= command.bytes.length;
     return wasWaiting;
   }
@@ -165,6 +170,7 @@ export class CommandQueue<
     const source = this.#sourceOf(next);
     const admitted = this.#window.admit(source.commands, { calls: this.size, bytes: this.#bytes });
     const bundle = this.#bundle(admitted, Math.min(countMax, source.countMax), readsMax);
+    if (source.commands === this.#commands) this.#setAsideOvertaken(bundle);
     const bytesBefore = this.#bytes;
     for (const command of bundle) this.delete(command);
     this.#hasRemainder =
@@ -175,8 +181,21 @@ export class CommandQueue<
     return bundle;
   }
 
+  #setAsideOvertaken(bundle: readonly C[]): void {
+    const timeouts = new Set(bundle.map(({ caller }) => caller.timeoutMs));
+    let taken = 0;
+    for (const command of this.#commands) {
+      if (taken === bundle.length) return;
+      if (command === bundle[taken]) taken++;
+      else if (timeouts.has(command.caller.timeoutMs)) {
+        this.#commands.delete(command);
+        this.#overtaken.add(command);
+      }
+    }
+  }
+
   get all(): readonly C[] {
-    return [...this.#inOrder()];
+    return [...this.#overtaken, ...this.inOrder()];
   }
 
   takeAll(): readonly C[] {

@@ -113,7 +113,7 @@ describe('C2: processes that share a key', () => {
     const startMany = async (): Promise<void> => {
       while (!isOver) {
         await using near = cluster.client();
-        await near.get('a', { timeoutMs: 400 });
+        await near.get('a', { timeoutMs: 400, receipt: true });
         await sleep(cluster, 20);
       }
     };
@@ -147,14 +147,14 @@ describe('C2: processes that share a key', () => {
 
   test('C2: those that can only read void nothing', async () => {
     const cluster = new FakeCluster(4, 'tangaroa', { role: 'reader' });
-    const get = (await distantClient(cluster)).get('a', { timeoutMs: 400 });
+    const get = (await distantClient(cluster)).get('a', { timeoutMs: 400, receipt: true });
     expect((await besideShortLived(cluster, get)).verified).toBe(true);
   });
 
   test('C6: one that gains the right to write begins a session that voids', async () => {
     const cluster = new ReconfigurableFakeCluster({ role: 'reader' });
     const client = cluster.client();
-    await cluster.until(client.get('a', { timeoutMs: 400 }));
+    await cluster.until(client.get('a', { timeoutMs: 400, receipt: true }));
     const { session, acknowledged, first } = newest(cluster);
     expect(acknowledged).toBe(0n);
     const admin = cluster.client({ secretKey: ADMIN_KEY });
@@ -181,8 +181,7 @@ describe('C2: processes that share a key', () => {
     const { session, client: id } = newest(cluster);
     const { sessions } = cluster.machine.clients.get(id)!;
     sessions.get(session!)!.forget(newest(cluster).first + 10n ** 9n);
-    // With so little time, the read goes through the log at once.
-    expect((await clock.until(client.get('a', { timeoutMs: 400 }))).text()).toBe('2');
+    expect((await clock.until(client.get('a', { receipt: true }))).text()).toBe('2');
   });
 
   test('C2: processes that start before the nodes are linked wait, and get a session each', async () => {

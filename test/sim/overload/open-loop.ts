@@ -121,6 +121,12 @@ export class LoadedCluster {
     this.ended.push({ beganMs, endedMs: this.timed.nowMs, error });
   }
 
+  /** Makes `count` calls at once, and returns the errors of all calls so far. */
+  async failuresOf(call: Call, count: number, timeoutMs = 30_000): Promise<readonly string[]> {
+    await this.until(Promise.all(Array.from({ length: count }, () => this.begin(call, timeoutMs))));
+    return this.ended.flatMap(({ error }) => error?.message ?? []);
+  }
+
   /** Measures a closed loop with `inFlight` calls, after it has run for as long again. */
   async closedLoop(call: Call, inFlight: number, ms = 3_000) {
     let isOver = false;

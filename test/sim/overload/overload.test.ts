@@ -66,39 +66,28 @@ test(
 );
 
 describe('C14: a burst succeeds', { tags: 'long' }, () => {
-  const failuresOf = async (
-    cluster: LoadedCluster,
-    call: Call,
-    count: number,
-    timeoutMs = 30_000,
-  ) => {
-    const burst = Array.from({ length: count }, () => cluster.begin(call, timeoutMs));
-    await cluster.until(Promise.all(burst));
-    return cluster.ended.flatMap(({ error }) => error?.message ?? []);
-  };
-
   test('1,000 gets after a small one, which stay out of the log', async () => {
     const cluster = await LoadedCluster.start({ ...NARROW, bytesPerMs: 2_500 });
     await cluster.until(cluster.client.get('ready'));
     const { entries } = cluster;
-    expect(await failuresOf(cluster, get, 1_000)).toEqual([]);
+    expect(await cluster.failuresOf(get, 1_000)).toEqual([]);
     expect(cluster.entries).toBe(entries);
   });
 
   test('1,000 gets of a process that has not written yet, and so orders them in the log (C6)', async () => {
     const cluster = await LoadedCluster.start({ ...NARROW, bytesPerMs: 2_500, clients: 2 }, 1);
     cluster.clients = cluster.clients.slice(1);
-    expect(await failuresOf(cluster, get, 1_000)).toEqual([]);
+    expect(await cluster.failuresOf(get, 1_000)).toEqual([]);
   });
 
   test('30,000 small puts over a long link', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1, distanceMs: 100 });
-    expect(await failuresOf(cluster, put(10), 30_000)).toEqual([]);
+    expect(await cluster.failuresOf(put(10), 30_000)).toEqual([]);
   });
 
   test('C5: 1,500 gets of plain Raft, whose first round of polls times out', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1, protocol: 'raft', distanceMs: 300 });
-    expect(await failuresOf(cluster, get, 1_500, 10_000)).toEqual([]);
+    expect(await cluster.failuresOf(get, 1_500, 10_000)).toEqual([]);
     const { entries } = cluster;
     await cluster.until(cluster.client.get('ready'));
     expect(cluster.entries).toBe(entries);
@@ -106,8 +95,8 @@ describe('C14: a burst succeeds', { tags: 'long' }, () => {
 
   test('the largest values over a slow link', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1, bytesPerMs: 1_000 });
-    expect(await failuresOf(cluster, put(1_048_576), 5)).toEqual([]);
-    expect(await failuresOf(cluster, get, 5)).toEqual([]);
+    expect(await cluster.failuresOf(put(1_048_576), 5)).toEqual([]);
+    expect(await cluster.failuresOf(get, 5)).toEqual([]);
   });
 });
 

@@ -2,21 +2,28 @@
  * Runs the real client library in a simulated cluster. Its frames cross the simulated network, and its time is virtual.
  */
 import { TangaroaClient } from '../../../../src/client/client.ts';
-import type { ClientClock, Connection, ConnectionEvents } from '../../../../src/client/ports.ts';
+import type {
+  ClientClock,
+  ClientDeps,
+  Connection,
+  ConnectionEvents,
+} from '../../../../src/client/ports.ts';
 import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
 import { HandshakeAcceptor } from '../../../../src/crypto/acceptor.ts';
 import { decodeClientMessage } from '../../../../src/wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../../src/wire/handshake.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { DeliverFrame, DirectedLink } from '../tampering.ts';
 import type { SimClientEnvironment } from './environment.ts';
 
 /** The delay of each handshake frame. These frames arrive in order, unless the network tampers with them. */
 const HANDSHAKE_MS = 2;
 
-export function simulatedClientClock(
-  world: Pick<SimClientEnvironment, 'scheduler' | 'wallMs'>,
-): ClientClock {
+export function simulatedClientClock(world: {
+  readonly scheduler: Pick<VirtualTimeScheduler, 'nowMs' | 'after'>;
+  wallMs(): number;
+}): ClientClock {
   const { scheduler } = world;
   return {
     monotonicMs: () => scheduler.nowMs,
@@ -35,7 +42,11 @@ export function simulatedClientClock(
   };
 }
 
-export function openClientInSimulator(id: ClientId, world: SimClientEnvironment): TangaroaClient {
+export function openClientInSimulator(
+  id: ClientId,
+  world: SimClientEnvironment,
+  deps: Partial<ClientDeps> = {},
+): TangaroaClient {
   const { genesis, random, context } = world;
   /** The newest connection to each node that has accepted one. */
   const links = new Map<NodeId, { events: ConnectionEvents; close: (reason: string) => void }>();
@@ -116,6 +127,7 @@ export function openClientInSimulator(id: ClientId, world: SimClientEnvironment)
         if (world.isChecked)
           world.checkers.guard(() => world.checkers.countedReads.served(counted, world));
       },
+      ...deps,
     },
   );
 }

@@ -1,0 +1,84 @@
+/** C5: the one place that decides whether a linearizable read polls the voters, waits, or is ordered in the log. */
+import { quorumSize } from '../../consensus/model/quorum.ts';
+import type { OrderedReadReason } from '../ports.ts';
+import type { ClientComponentDeps } from '../shared-deps.ts';
+
+export type ReadRoute = 'poll' | 'wait' | OrderedReadReason;
+
+export interface ReadFacts {
+  /** The index that a voter must have applied; null for a read of the newest state. */
+  readonly since: number | null;
+  readonly wantsReceipt: boolean;
+  /** C6: whether the caller may conclude from the result that an abandoned write is never applied. */
+  readonly settlesWrites: boolean;
+  /** Whether the voters agree on an error, which other reads of the round may have caused. */
+  readonly hasError: boolean;
+  /** When the read has used half of the time that it had at its first round. The log gets the rest. */
+  readonly halfTimeMs: number;
+}
+
+export interface ClientFacts {
+  readonly nowMs: number;
+  /** C6: whether no abandoned write of this client key can still take effect. */
+  readonly isSettled: boolean;
+  /** Until then, a further round would probably lack a quorum, like the last one. */
+  readonly backoffUntilMs: number;
+  /** The number of voters whose link is up, and of those whose first dial is under way. */
+  readonly connected: number;
+  readonly connecting: number;
+  readonly faults: number;
+  readonly quorum: number;
+}
+
+export interface RoundFacts {
+  /** When the client asks again, because the answers of a quorum did not suffice. */
+  readonly retryAtMs: number;
+  /** When the other voters have taken twice as long as the first f+1. */
+  readonly overdueMs: number;
+  readonly endMs: number;
+  readonly isLast: boolean;
+}
+
+/** `round` is the round in flight that has the read, if there is one. */
+export function routeRead(read: ReadFacts, client: ClientFacts, round?: RoundFacts): ReadRoute {
+  const { nowMs, connected, faults } = client;
+  if (read.wantsReceipt) return 'receipt';
+  if (read.hasError) return 'error-result';
+  if (round !== undefined) {
+    const isShortOfTime = nowMs >= read.halfTimeMs;
+    if (nowMs >= round.endMs || (isShortOfTime && nowMs >= round.overdueMs)) return 'timeout';
+    if (nowMs < round.retryAtMs) return 'wait';
+    if (round.isLast || isShortOfTime) return 'no-agreement';
+  }
+  if (read.settlesWrites && !client.isSettled) return 'unsettled-write';
+  // Only a quorum shows what is committed. If the read names its index, f+1 voters suffice.
+  const needsQuorum = read.since === null;
+  if (connected + client.connecting < (needsQuorum ? client.quorum : faults + 1))
+    return 'too-few-voters';
+  if (needsQuorum && nowMs < client.backoffUntilMs) return 'backoff';
+  // The log needs f+1 voters, too. Voters that connect later join the round.
+  return connected > faults ? 'poll' : 'wait';
+}
+
+export function clientFactsOf(
+  { clock, identity, links }: Pick<ClientComponentDeps, 'clock' | 'identity' | 'links'>,
+  isSettled: boolean,
+  backoffUntilMs: number,
+): ClientFacts {
+  const { voters } = identity.configuration;
+  let [connected, connecting] = [0, 0];
+  for (const link of links.all) {
+    if (!voters.includes(link.id)) continue;
+    if (link.isUp) connected++;
+    else if (link.isConnecting) connecting++;
+  }
+  return {
+    nowMs: clock.monotonicMs(),
+    isSettled,
+    backoffUntilMs,
+    connected,
+    connecting,
+    faults: identity.trust.faults(voters.length),
+    quorum: identity.trust.verifies ? quorumSize(voters.length) : 1,
+  };
+}

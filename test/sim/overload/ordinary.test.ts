@@ -1,0 +1,122 @@
+/** C14: below the capacity, the window fails no call. C5: a healthy cluster keeps reads out of the log. */
+import fc from 'fast-check';
+import { describe, expect, test, vi } from 'vitest';
+import { AdmissionWindow } from '../../../src/client/admission.ts';
+import { get, LoadedCluster, put } from './open-loop.ts';
+import {
+  drawOrdinaryLoad,
+  runWideOpen,
+  runWithWindow,
+  type OrdinaryLoad,
+} from './ordinary-load.ts';
+
+const NEVER = { ms: 0, everyMs: 1 };
+const PLAIN: OrdinaryLoad = {
+  kind: 'get',
+  roundTripMs: 300,
+  bytesPerMs: 12_500,
+  valueBytes: 10,
+  bursts: 5,
+  callsPerBurst: 60,
+  periodMs: 1_000,
+  timeoutMs: 500,
+  largeBytes: 0,
+  stall: NEVER,
+  pause: NEVER,
+};
+
+/** Fails if the window alone makes calls fail. Returns whether all calls have succeeded. */
+async function judge(load: OrdinaryLoad): Promise<boolean> {
+  const { failures, reasons, entries } = await runWithWindow(load);
+  if (failures.length > 0 && (await runWideOpen(load)).failures.length === 0)
+    throw new Error(
+      `the window fails ${failures.length} calls of ${JSON.stringify(load)}, first ${failures[0]}`,
+    );
+  if (load.kind === 'get') expect(entries).toBeLessThanOrEqual(reasons.length);
+  return failures.length === 0;
+}
+
+describe('C14: a load that succeeds with the window wide open succeeds with the window', () => {
+  test('drawn loads', { tags: 'long' }, async () => {
+    const numRuns = 60;
+    let succeeded = 0;
+    const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
+      if (await judge(drawOrdinaryLoad(seed))) succeeded++;
+    });
+    await fc.assert(property, { numRuns });
+    expect(succeeded).toBeGreaterThan(0.8 * numRuns);
+  });
+
+  test('the check reports a window that is too small', async () => {
+    vi.spyOn(AdmissionWindow.prototype, 'hasRoom', 'get').mockImplementation(function (
+      this: AdmissionWindow,
+    ) {
+      return this.size === 0;
+    });
+    await expect(judge({ ...PLAIN, callsPerBurst: 1, periodMs: 100, bursts: 15 })).rejects.toThrow(
+      'the window fails',
+    );
+  });
+
+  test.each<[string, Partial<OrdinaryLoad>]>([
+    ['a burst of small gets', { bursts: 1, callsPerBurst: 1_000 }],
+    [
+      'a burst of large puts',
+      { kind: 'put', bursts: 1, valueBytes: 40_000, roundTripMs: 1_000, timeoutMs: 1_400 },
+    ],
+    [
+      'gets after a large one',
+      { largeBytes: 500_000, bursts: 6, bytesPerMs: 3_000, periodMs: 2_000 },
+    ],
+    ['gets right after a large one', { largeBytes: 500_000, bursts: 6 }],
+    [
+      'steady gets near their timeout',
+      { callsPerBurst: 1, periodMs: 10, bursts: 300, timeoutMs: 450 },
+    ],
+    [
+      'puts near their timeout',
+      { kind: 'put', valueBytes: 1_000, roundTripMs: 820, timeoutMs: 1_000 },
+    ],
+    [
+      'gets through stalls',
+      { periodMs: 200, bursts: 25, timeoutMs: 1_200, stall: { ms: 600, everyMs: 2_000 } },
+    ],
+    [
+      'puts of a busy program',
+      {
+        kind: 'put',
+        roundTripMs: 2,
+        valueBytes: 2_000,
+        periodMs: 450,
+        bursts: 20,
+        timeoutMs: 3_000,
+        pause: { ms: 895, everyMs: 900 },
+      },
+    ],
+  ])('%s', { tags: 'long' }, async (_, load) => {
+    const { failures, reasons } = await runWithWindow({ ...PLAIN, ...load });
+    expect([failures.length, reasons.length], failures[0] ?? reasons[0]).toEqual([0, 0]);
+  });
+});
+
+describe('C14: calls succeed after a change of the network', { tags: 'long' }, () => {
+  test('rounds of puts whose answers have become slow, but come in time', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1 });
+    cluster.limit({ distanceMs: 1_200 });
+    for (let round = 0; round < 5; round++)
+      expect(await cluster.failuresOf(put(2_000), 30, 3_000)).toEqual([]);
+  });
+
+  test('small gets, a while after large ones have filled the link', async () => {
+    const cluster = await LoadedCluster.start({
+      valueBytes: 100_000,
+      distanceMs: 150,
+      bytesPerMs: 1_000,
+    });
+    await cluster.failuresOf(get, 10);
+    await cluster.timed.run(2_000);
+    expect(await cluster.failuresOf((client, _, ms) => get(client, 'ready', ms), 60, 500)).toEqual(
+      [],
+    );
+  });
+});
