@@ -70,6 +70,7 @@ export function buildPlaygroundPlan(
       rollsBack: false,
     })),
     programs: 0,
+    bursts: false,
     receipts: false,
     faultyClients: 0,
     changes:

@@ -33,6 +33,7 @@ function flag(
     | 'resigns'
     | 'batchesWait'
     | 'sharesKeys'
+    | 'bursts'
     | 'receipts'
     | 'repliesEarly'
     | 'areBesideNodes'
@@ -118,6 +119,7 @@ export const FEATURES_AFTER_RECORDED_SEEDS: readonly string[] = [
   'redirects',
   'stolen-nonces',
   'clock-stops',
+  'bursts',
 ];
 
 export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
@@ -204,6 +206,10 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   programs: amount(
     'programs',
     'clients use the client library, and read from a quorum (C5) or by ReadIndex',
+  ),
+  bursts: flag(
+    'bursts',
+    'the client library makes the main load: concurrent calls of drawn sizes, which may time out or be aborted (C14)',
   ),
   receipts: {
     ...flag('receipts', 'some calls of the client library request a receipt (R2)', 'tangaroa'),

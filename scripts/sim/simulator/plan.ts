@@ -62,6 +62,8 @@ export interface SimPlan {
   readonly traitors: readonly TraitorPlan[];
   /** How many clients use the client library, besides the others. */
   readonly programs: number;
+  /** Whether these clients make the main load, in bursts of concurrent calls. */
+  readonly bursts: boolean;
   /** R2: whether the library's clients ask for receipts in some calls. */
   readonly receipts: boolean;
   /** How many faulty clients there are, besides the others. */

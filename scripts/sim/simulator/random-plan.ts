@@ -119,10 +119,17 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
   const healedDelayMsMax =
     fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_NETWORK_DELAY_MS);
+  // The library trusts any node of plain Raft, so it runs only beside honest ones.
+  const runsLibrary = !isRaft || count === 0;
+  const bursts = runsLibrary && !fixed.without.includes('bursts');
+  const clients = of('clients').between(1, 3);
+  const hasPrograms = runsLibrary && (maybe('programs') || fixed.watches);
+  const programs = hasPrograms ? of('how many programs').between(1, 2) : 0;
   return {
     protocol: fixed.protocol,
     nodes,
-    clients: of('clients').between(1, 3),
+    // One simple client remains, for what the library cannot send.
+    clients: bursts ? 1 : clients,
     thinkMsMax: of('thinking').pick(thinksMsMax),
     sharesKeys: maybe('processes'),
     repliesEarly: maybe('early-replies'),
@@ -161,11 +168,8 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     crashInside: maybe('crash-inside'),
     resigns: maybe('resignations'),
     traitors,
-    // The library trusts any node of plain Raft, so it runs only beside honest ones.
-    programs:
-      (!isRaft || count === 0) && (maybe('programs') || fixed.watches)
-        ? of('how many programs').between(1, 2)
-        : 0,
+    programs: bursts ? clients : programs,
+    bursts,
     receipts: !isRaft && maybe('receipts'),
     faultyClients: hasFaultyClients && maybe('rogue-clients', RARELY) ? 1 : 0,
     // Plain Raft has no configuration changes and no snapshots.
@@ -187,7 +191,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
         : null,
     expiry: maybe('expiry') || fixed.watches,
     watches:
-      !isRaft && (maybe('watches') || fixed.watches)
+      !isRaft && (hasPrograms || !bursts) && (maybe('watches') || fixed.watches)
         ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
   };

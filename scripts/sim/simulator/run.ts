@@ -287,7 +287,7 @@ function resultOf(
     elections: world.elections.size,
     viewLosses: Math.max(0, terms - world.elections.size),
     entries: checkers.agreement.highest,
-    tallies: checkers.tallies,
+    tallies: { ...checkers.tallies, ...clients.tallies },
     healedMs,
     boundMs,
     simulatedMs: scheduler.nowMs,

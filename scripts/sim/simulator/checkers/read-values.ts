@@ -1,5 +1,5 @@
 /**
- * C5, C9, X1: checks the values that the client library returns for the keys in `WATCHED_KEYS`. Each result names an
+ * C5, C9, X1: checks the values that the client library returns for the keys below. Each result names an
  * entry, and must have the key's value after that entry. The entry must be at least as new as any that an honest node
  * had executed when the read began. This rules out overwritten and expired values.
  */
@@ -10,6 +10,8 @@ import { InvariantViolation } from './checker.ts';
 import type { KeyValueModelItem, KeyValueModel } from './model.ts';
 
 export const WATCHED_KEYS: readonly string[] = ['told 0', 'told 1'];
+export const BURST_PREFIX = 'burst ';
+export const BURST_KEYS: readonly string[] = [0, 1, 2].map((number) => BURST_PREFIX + number);
 
 interface Version {
   /** The entry that changed the key. */
@@ -24,7 +26,7 @@ export type ReadResultCheck = (answer: GetAnswer) => void;
 export class ReadValueChecker {
   readonly name = 'linearizable';
   readonly #versions = new Map<string, Version[]>(
-    WATCHED_KEYS.map((key) => [key, [{ index: 0, cells: [null] }]]),
+    [...WATCHED_KEYS, ...BURST_KEYS].map((key) => [key, [{ index: 0, cells: [null] }]]),
   );
   /**
    * Deferred checks of answers that name an entry that no honest node has executed yet (C7), keyed by that entry's

@@ -1,6 +1,6 @@
 /**
- * An honest client of the simulated cluster. It has several requests in flight, and accepts answers by the rules C3 and
- * C7.
+ * An honest client that sends what the library cannot: requests in a key's default session, leaps in sequence numbers,
+ * repeats of answered requests, and queries of the state's digest. It accepts answers by the rules C3 and C7.
  */
 import type { Random } from '../../../../src/base/random.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';

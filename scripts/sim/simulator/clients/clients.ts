@@ -36,6 +36,8 @@ export class SimClients {
   readonly honest: HonestSimClient[];
   readonly administrator: SimAdministrator | null;
   readonly faulty: readonly FaultyClient[];
+  /** How often the calls of the client library met each of its limits. */
+  readonly tallies: Record<string, number> = {};
   /** For each connection that was closed: when it can be used again. */
   readonly #closed = new Map<string, number>();
   /** The clients whose handshake with a node is in progress. */
@@ -55,9 +57,11 @@ export class SimClients {
     const ofKind = (kind: SimClientKind): readonly ClientId[] =>
       ids.filter((id) => world.kindOf(id) === kind);
     const counters = new CounterLinearizabilityChecker();
+    const tally = (event: string): void =>
+      void (this.tallies[event] = (this.tallies[event] ?? 0) + 1);
     this.honest = [
       ...ofKind('honest').flatMap((id) => this.#makeAll(id)),
-      ...ofKind('program').map((id) => new LibraryWorkloadClient(id, world, counters)),
+      ...ofKind('program').map((id) => new LibraryWorkloadClient(id, world, counters, tally)),
     ];
     this.faulty = ofKind('faulty').map((id) =>
       this.#makeFaultyClient(id, world.random.pick(this.honest).id),

@@ -1,8 +1,9 @@
 /**
  * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
- * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9).
+ * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9), and make bursts of calls.
  */
 import { utf8 } from '../../../../src/base/bytes.ts';
+import type { ReceiptOptions } from '../../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import { TangaroaError } from '../../../../src/client/errors.ts';
 import { verifyReceipt } from '../../../../src/client/receipt-proof.ts';
@@ -10,6 +11,7 @@ import type { ClientId, Epoch } from '../../../../src/consensus/model/ids.ts';
 import type { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import { BurstWorkload, PATIENT_MS } from './burst-workload.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEnvironment } from './environment.ts';
 import { openClientInSimulator } from './library.ts';
@@ -21,8 +23,6 @@ const COUNTERS = 2;
  * often.
  */
 const WATCHING_MS = 80;
-/** Longer than any run, because every call must be answered. */
-const TIMEOUT_MS = 3_600_000;
 /**
  * R2: the timeout of a call that asks for a receipt. It is short because the call may never succeed if voters lack the
  * entry.
@@ -35,12 +35,20 @@ export class LibraryWorkloadClient implements HonestSimClient {
   readonly #counters: CounterLinearizabilityChecker;
   /** Null if the program watches nothing. */
   readonly #watchWorkload: WatchWorkload | null;
+  readonly #tally: (event: string) => void;
+  #bursts: BurstWorkload | null = null;
   #library: TangaroaClient | null = null;
   #isPaused = false;
   #inFlight = 0;
   answered = 0;
 
-  constructor(id: ClientId, world: SimClientEnvironment, counters: CounterLinearizabilityChecker) {
+  constructor(
+    id: ClientId,
+    world: SimClientEnvironment,
+    counters: CounterLinearizabilityChecker,
+    tally: (event: string) => void,
+  ) {
+    this.#tally = tally;
     this.id = id;
     this.#world = world;
     this.#counters = counters;
@@ -57,11 +65,21 @@ export class LibraryWorkloadClient implements HonestSimClient {
 
   resume(): void {
     this.#isPaused = false;
-    if (this.#library === null) {
-      this.#library = openClientInSimulator(this.id, this.#world);
-      this.#watchWorkload?.watchAll(this.#library);
-    }
+    this.#library ??= this.#open();
     this.#scheduleNext(this.#library);
+  }
+
+  #open(): TangaroaClient {
+    const [world, tally] = [this.#world, this.#tally];
+    const library = openClientInSimulator(this.id, world, {
+      onOrderedRead: (reason) => tally(`reads in the log: ${reason}`),
+    });
+    this.#watchWorkload?.watchAll(library);
+    const useCounter = (options: ReceiptOptions): Promise<void> =>
+      this.#useCounter(library, options);
+    if (world.plan.bursts)
+      this.#bursts = new BurstWorkload(this.id, { world, library, useCounter, tally });
+    return library;
   }
 
   /** `follow` and `receive` do nothing, because the library handles epochs and replies itself. */
@@ -89,32 +107,50 @@ export class LibraryWorkloadClient implements HonestSimClient {
   }
 
   async #call(library: TangaroaClient): Promise<void> {
-    const { random, plan, checkers } = this.#world;
+    const { random, plan } = this.#world;
     if (this.#watchWorkload !== null && random.chance(1, 2)) {
-      await this.#watchWorkload.call(library, TIMEOUT_MS);
+      await this.#watchWorkload.call(library, PATIENT_MS);
       this.answered++;
       return;
     }
-    const key = `counted ${random.below(COUNTERS)}`;
+    if (this.#bursts !== null && random.chance(2, 3)) {
+      const answered = await this.#bursts.run();
+      this.answered += answered;
+      return;
+    }
+    const counter = random.below(COUNTERS);
     const receipt = plan.receipts && random.chance(1, 4);
-    const options = { receipt, timeoutMs: receipt ? RECEIPT_MS : TIMEOUT_MS };
-    const isRead = random.chance(1, 2);
-    const check = isRead ? this.#counters.reads(key) : this.#counters.increments(key);
     try {
-      const answer = await (isRead
-        ? library.get(key, options)
-        : checkers.outcomes.track(
-            this.id,
-            { type: 'increment', key: utf8(key), by: 1n },
-            library.increment(key, 1n, options),
-          ));
-      check(typeof answer.value === 'bigint' ? answer.value : 0n);
-      if (answer.receipt !== undefined) this.#verify(answer.receipt);
+      await this.#useCounter(
+        library,
+        { receipt, timeoutMs: receipt ? RECEIPT_MS : PATIENT_MS },
+        counter,
+      );
       this.answered++;
     } catch (error) {
       if (!(error instanceof TangaroaError)) throw error;
       if (!receipt) throw new InvariantViolation('answers', `a call fails: ${error.message}`);
     }
+  }
+
+  async #useCounter(
+    library: TangaroaClient,
+    options: ReceiptOptions,
+    counter: number = this.#world.random.below(COUNTERS),
+  ): Promise<void> {
+    const { random, checkers } = this.#world;
+    const key = `counted ${counter}`;
+    const isRead = random.chance(1, 2);
+    const check = isRead ? this.#counters.reads(key) : this.#counters.increments(key);
+    const answer = await (isRead
+      ? library.get(key, options)
+      : checkers.outcomes.track(
+          this.id,
+          { type: 'increment', key: utf8(key), by: 1n },
+          library.increment(key, 1n, options),
+        ));
+    check(typeof answer.value === 'bigint' ? answer.value : 0n);
+    if (answer.receipt !== undefined) this.#verify(answer.receipt);
   }
 
   #verify(receipt: string): void {
