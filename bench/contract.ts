@@ -130,8 +130,8 @@ export interface BenchRow {
 /** The result of `connect(target, count)`, which each driver module exports. */
 export interface LoadDriver {
   clients: readonly DriverClient[];
-  /** The same clients, whose operations give up after this time. Without it, they never learn of their deadline. */
-  clientsWithTimeout?: (timeoutMs: number) => readonly DriverClient[];
+  /** Clients that are set up as a server would: operations give up after this time, and their queue is bounded. */
+  openLoopClients?: (count: number, timeoutMs: number) => Promise<readonly DriverClient[]>;
   /** The names of all nodes, if the benchmark may not have started them. */
   nodes?: readonly string[];
   /** Returns the counters of each node that answers in time. */

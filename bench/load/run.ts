@@ -106,7 +106,9 @@ async function runLoop(
 ): Promise<WindowMeasurement['open']> {
   const { loop } = workload;
   const impatient =
-    loop.type === 'open' ? driver.clientsWithTimeout?.(OPEN_LOOP_TIMEOUT_MS) : undefined;
+    loop.type === 'open'
+      ? await driver.openLoopClients?.(workload.clients, OPEN_LOOP_TIMEOUT_MS)
+      : undefined;
   const clients = (impatient ?? driver.clients).slice(0, workload.clients);
   const key = JSON.stringify(workload);
   const source = sources.get(key) ?? makeOperationSource(workload);

@@ -25,6 +25,9 @@ const PAUSE_MS = 8_000;
 /** A busy node answers late, and its counters are needed all the same. */
 const COUNTS_MS = 5_000;
 
+/** What docs/client-library.md recommends to servers. A closed loop may have more operations in flight. */
+const OPEN_LOOP_BOUNDS = { queueCommandsMax: 4_096 } as const;
+
 const lengthOf = (value: Value | null) => (value instanceof Uint8Array ? value.length : null);
 
 function driverClient(
@@ -77,25 +80,35 @@ export async function connectWith(
   { directory, keyNames, prefix = '' }: TangaroaTarget,
   clientCount: number,
 ): Promise<LoadDriver> {
-  const clients: TangaroaClient[] = [];
   const counter = new GetCounter();
-  for (let at = 0; at < clientCount; at++) {
-    if (at > 0 && at % AT_ONCE === 0) await sleep(PAUSE_MS);
-    const { tls, ...options } = await library.readCluster(
-      directory,
-      keyNames[at % keyNames.length],
-    );
-    const deps = library.nodeClientDeps(tls);
-    clients.push(
-      new library.TangaroaClient(options, { ...deps, transport: counter.observe(deps.transport) }),
-    );
-  }
+  /** Opens clients until `opened` has `count`. */
+  const fill = async (
+    opened: TangaroaClient[],
+    count: number,
+    bounds?: typeof OPEN_LOOP_BOUNDS,
+  ) => {
+    for (let at = opened.length; at < count; at++) {
+      if (at > 0 && at % AT_ONCE === 0) await sleep(PAUSE_MS);
+      const { tls, ...options } = await library.readCluster(
+        directory,
+        keyNames[at % keyNames.length],
+      );
+      const deps = library.nodeClientDeps(tls);
+      const transport = counter.observe(deps.transport);
+      opened.push(new library.TangaroaClient({ ...options, ...bounds }, { ...deps, transport }));
+    }
+    return opened;
+  };
+  const clients = await fill([], clientCount);
+  const bounded: TangaroaClient[] = [];
   const [first] = clients;
   if (first === undefined) throw new Error('no client key');
   return {
     clients: clients.map((client) => driverClient(client, prefix, counter)),
-    clientsWithTimeout: (timeoutMs) =>
-      clients.map((client) => driverClient(client, prefix, counter, { timeoutMs })),
+    openLoopClients: async (count, timeoutMs) =>
+      (await fill(bounded, count, OPEN_LOOP_BOUNDS)).map((client) =>
+        driverClient(client, prefix, counter, { timeoutMs }),
+      ),
     clientCounts: () => ({ ...counter.counts }),
     nodes: first.nodes,
     counts: async (timeoutMs = COUNTS_MS) => {
