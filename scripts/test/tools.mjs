@@ -6,7 +6,7 @@ import process from 'node:process';
 
 /**
  * @typedef {object} Tool
- * @property {string} debianPackage
+ * @property {string} [debianPackage] without one, npm has the program under its name
  * @property {readonly string[]} [alternatives] other programs that can replace it
  * @property {number} [versionMin] the least first number that `--version` may print
  * @property {boolean} [isLinuxOnly]
@@ -26,6 +26,10 @@ const TOOLS = {
   curl: { debianPackage: 'curl' },
   cc: { debianPackage: 'gcc', isLinuxOnly: true },
   bash: { debianPackage: 'bash' },
+  jq: { debianPackage: 'jq' },
+  etcd: { debianPackage: 'etcd-server' },
+  etcdctl: { debianPackage: 'etcd-client' },
+  deno: {},
 };
 
 /** @param {keyof typeof TOOLS} name @returns {string | null} its path; null if it is not in PATH */
@@ -42,7 +46,11 @@ export function describeMissingTools() {
     .filter(([name, tool]) => locate(name, tool) === null)
     .map(([name, { versionMin, debianPackage }]) => {
       const version = versionMin === undefined ? '' : ` ${versionMin} or newer`;
-      return `${name}${version} is not in PATH; on Debian, run \`apt-get install ${debianPackage}\``;
+      const install =
+        debianPackage === undefined
+          ? `run \`npm install --global ${name}\``
+          : `on Debian, run \`apt-get install ${debianPackage}\``;
+      return `${name}${version} is not in PATH; ${install}`;
     });
 }
 

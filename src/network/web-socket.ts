@@ -136,6 +136,8 @@ export function dialWebSocket(
     throw error;
   }
   if (own === undefined) nextTick(onIntercepted);
+  // Deno leaves the socket corked if a request ends in its `socket` event. No frame would then be sent.
+  ws.once('upgrade', ({ socket }) => socket.uncork());
   const endDial = (): void => {
     canceled.abort();
     release();

@@ -10,12 +10,15 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { findTool } from '../../scripts/test/tools.mjs';
 
 const LIBRARY = new URL('../library/index.js', pathToFileURL(CLI_MAIN_PATH)).href;
 
-async function run(program: string): Promise<string> {
-  const args = ['--input-type=module', '--eval', program];
-  return (await promisify(execFile)(process.execPath, args, { timeout: 120_000 })).stdout;
+const NODE = [process.execPath, '--input-type=module', '--eval'];
+
+async function run(program: string, [runtime = '', ...args] = NODE): Promise<string> {
+  const options = { timeout: 120_000, env: { ...process.env, DENO_NO_UPDATE_CHECK: '1' } };
+  return (await promisify(execFile)(runtime, [...args, program], options)).stdout;
 }
 
 test('clients and test clusters work under fake timers, and afterwards', async () => {
@@ -23,7 +26,9 @@ test('clients and test clusters work under fake timers, and afterwards', async (
     import { mock } from 'node:test';
     import { startTestCluster } from '${LIBRARY}';
     const machine = { name: 'rows-1', async apply(command, { state }) {
-      for await (const row of state.list('')) state.delete(row.key);
+      state.put('row', command);
+      for await (const [key] of state.list('')) state.delete(key);
+      if (state.get('row') !== null) throw new Error('the scan missed the row');
       return command.length > 1 ? String(Date.now()) : '';
     } };
     mock.timers.enable();
@@ -45,14 +50,17 @@ test('clients and test clusters work under fake timers, and afterwards', async (
   expect(out).toBe('not-deterministic\n');
 });
 
-test('L1: without channel binding, as in Deno, a client connects only to a node whose certificate it trusts', async () => {
+test('L1: Deno has no channel binding, and connects only to a node whose certificate it trusts', async ({
+  skip,
+}) => {
+  skip(findTool('deno') === null, 'needs deno');
   await using certified = await RealCluster.make(1, ['--tls']);
   await using anonymous = await RealCluster.make(1, ['--encrypted']);
   await Promise.all([certified.start(), anonymous.start()]);
   const change = ['change', 'set', '--encrypted', 'yes', '--key=admin', '--timeout=60s'];
   expect((await certified.run(change)).code).toBe(0);
-  const out = await run(`
-    delete (await import('node:tls')).TLSSocket.prototype.exportKeyingMaterial;
+  const out = await run(
+    `
     const { openClient, readCluster } = await import('${LIBRARY}');
     const certified = await readCluster(${JSON.stringify(certified.directory)}, 'writer');
     const anonymous = await readCluster(${JSON.stringify(anonymous.directory)}, 'writer');
@@ -64,6 +72,8 @@ test('L1: without channel binding, as in Deno, a client connects only to a node 
       while (client.missing[0]?.code === 'connecting') await new Promise((done) => setTimeout(done, 10));
       console.log(client.missing[0]?.reason);
       await client.close();
-    }`);
-  expect(out).toMatch(/^.*certificate\. Deno cannot .*tls\.ca\n.*Deno cannot .*tls\.ca\n$/u);
+    }`,
+    ['deno', 'eval', '--no-lock'],
+  );
+  expect(out).toMatch(/^(?:.*Deno cannot .*tls\.ca\n){2}$/u);
 });
