@@ -13,6 +13,7 @@ import {
   type Row,
   type Store,
 } from '../../machine/api.ts';
+import { ScopedGlobals, type GlobalPatch } from './scoped-globals.ts';
 
 /** A running command, and its first forbidden call. */
 interface CheckedCommand {
@@ -20,7 +21,9 @@ interface CheckedCommand {
 }
 
 const currentCommand = new AsyncLocalStorage<CheckedCommand>();
-const traps = new WeakSet<object>();
+/** The trap of each original function, so that all commands see the same one. */
+const traps = new WeakMap<object, object>();
+const globals = new ScopedGlobals(listTraps, () => currentCommand.getStore() !== undefined);
 const warnedCalls = new Set<string>();
 
 function reject(call: string, instead: string): void {
@@ -44,11 +47,25 @@ const DATE_FIELDS = ['FullYear', 'Month', 'Date', 'Day', 'Hours', 'Minutes'];
 /** Dates that ECMAScript reads as UTC, and times with a zone. */
 const ZONED_DATE = /^\d{4}(?:-\d\d){0,2}$|\dZ|UTC|GMT|\b[ECMP][SD]T\b|:[\d.]+ ?[+-]\d\d/iu;
 
-/** Patches a function, if it exists, for the lifetime of the process. It behaves as before outside of commands. */
-function trap(owner: object, name: string, check: (args: unknown[], isNew: boolean) => void): void {
+type CallCheck = (args: unknown[], isNew: boolean) => void;
+
+/** The patches that check each call of a function, if it exists. */
+function trap(owner: object, name: string, check: CallCheck): readonly GlobalPatch[] {
   const original: unknown = Reflect.get(owner, name);
-  if (typeof original !== 'function' || traps.has(original)) return;
-  const value = new Proxy(original, {
+  if (typeof original !== 'function') return [];
+  if (!Object.hasOwn(owner, name)) return trap(Object.getPrototypeOf(owner) as object, name, check);
+  const replacement = traps.get(original) ?? new Proxy(original, checkingHandler(check));
+  traps.set(original, replacement);
+  const patch = { owner, name, original, replacement };
+  const prototype = original.prototype as object | undefined;
+  // Packages recognize a date by `value.constructor === Date`.
+  return prototype === undefined
+    ? [patch]
+    : [patch, { ...patch, owner: prototype, name: 'constructor' }];
+}
+
+function checkingHandler(check: CallCheck): ProxyHandler<Function> {
+  return {
     apply: (target, self, args: unknown[]): unknown => {
       if (currentCommand.getStore() !== undefined) check(args, false);
       return Reflect.apply(target, self, args);
@@ -57,49 +74,65 @@ function trap(owner: object, name: string, check: (args: unknown[], isNew: boole
       if (currentCommand.getStore() !== undefined) check(args, true);
       return Reflect.construct(target, args, newTarget) as object;
     },
-  });
-  traps.add(value);
-  Object.defineProperty(owner, name, { value, configurable: true, writable: true });
+  };
 }
 
-/** Runs at each start of a node, because fake timers replace some of these functions. */
-function setTraps(): void {
-  trap(Date, 'now', () => reject('Date.now()', TIME));
-  trap(performance, 'now', () => reject('performance.now()', TIME));
-  trap(Math, 'random', () => reject('Math.random()', RANDOMNESS));
-  for (const name of ['randomUUID', 'getRandomValues'])
-    trap(crypto, name, () => reject(`crypto.${name}()`, RANDOMNESS));
-  const checkZone = (call: string, text: unknown): void => {
-    if (typeof text === 'string' && !ZONED_DATE.test(text))
-      warnOnce(`${call} on a text without a time zone`, 'end the text with Z');
-  };
-  trap(Date, 'parse', ([text]) => checkZone('Date.parse()', text));
-  trap(globalThis, 'Date', (args, isNew) => {
-    if (!isNew || args.length === 0) reject(isNew ? 'new Date()' : 'Date()', TIME);
-    if (args.length > 1) warnOnce('new Date(year, month)', 'use Date.UTC()');
-    else checkZone('new Date()', args[0]);
-  });
-  const local = (name: string, instead: string): void =>
+function listTraps(): readonly GlobalPatch[] {
+  return [
+    trap(Date, 'now', () => reject('Date.now()', TIME)),
+    trap(performance, 'now', () => reject('performance.now()', TIME)),
+    trap(Math, 'random', () => reject('Math.random()', RANDOMNESS)),
+    ...['randomUUID', 'getRandomValues'].map((name) =>
+      trap(crypto, name, () => reject(`crypto.${name}()`, RANDOMNESS)),
+    ),
+    trap(Date, 'parse', ([text]) => checkZone('Date.parse()', text)),
+    trap(globalThis, 'Date', (args, isNew) => {
+      if (!isNew || args.length === 0) reject(isNew ? 'new Date()' : 'Date()', TIME);
+      if (args.length > 1) warnOnce('new Date(year, month)', 'use Date.UTC()');
+      else checkZone('new Date()', args[0]);
+    }),
+    localTimeTraps(),
+    localeTraps(),
+  ].flat();
+}
+
+function checkZone(call: string, text: unknown): void {
+  if (typeof text === 'string' && !ZONED_DATE.test(text))
+    warnOnce(`${call} on a text without a time zone`, 'end the text with Z');
+}
+
+function localTimeTraps(): readonly GlobalPatch[] {
+  const local = (name: string, instead: string): readonly GlobalPatch[] =>
     trap(Date.prototype, name, () => warnOnce(`${name}()`, `use ${instead}`));
-  for (const verb of ['get', 'set']) {
-    for (const field of DATE_FIELDS) local(verb + field, `${verb}UTC${field}()`);
-    local(`${verb}Year`, `${verb}UTCFullYear()`);
-  }
-  for (const name of ['toString', 'toDateString', 'toTimeString']) local(name, 'toISOString()');
-  local('getTimezoneOffset', 'an offset that the client puts into the command');
-  for (const kind of ['', 'Date', 'Time']) trapLocale(Date.prototype, `toLocale${kind}String`);
-  for (const { prototype } of [Number, BigInt]) trapLocale(prototype, 'toLocaleString');
-  for (const name of ['localeCompare', 'toLocaleLowerCase', 'toLocaleUpperCase'])
-    trapLocale(String.prototype, name);
+  return [
+    ...['get', 'set'].flatMap((verb) => [
+      ...DATE_FIELDS.map((field) => local(verb + field, `${verb}UTC${field}()`)),
+      local(`${verb}Year`, `${verb}UTCFullYear()`),
+    ]),
+    ...['toString', 'toDateString', 'toTimeString'].map((name) => local(name, 'toISOString()')),
+    local('getTimezoneOffset', 'an offset that the client puts into the command'),
+  ].flat();
+}
+
+function localeTraps(): readonly GlobalPatch[] {
   // Node.js can be built without Intl.
-  for (const name of Object.getOwnPropertyNames(globalThis.Intl ?? {}))
-    if (/^[A-Z]/u.test(name)) trapLocale(Intl, name);
+  const classes = Object.getOwnPropertyNames(globalThis.Intl ?? {}).filter((name) =>
+    /^[A-Z]/u.test(name),
+  );
+  return [
+    ...['', 'Date', 'Time'].map((kind) => trapLocale(Date.prototype, `toLocale${kind}String`)),
+    ...[Number, BigInt].map(({ prototype }) => trapLocale(prototype, 'toLocaleString')),
+    ...['localeCompare', 'toLocaleLowerCase', 'toLocaleUpperCase'].map((name) =>
+      trapLocale(String.prototype, name),
+    ),
+    ...classes.map((name) => trapLocale(Intl, name)),
+  ].flat();
 }
 
 /** Warns unless the call names its locale, and for dates also its time zone. */
-function trapLocale(owner: object, name: string): void {
+function trapLocale(owner: object, name: string): readonly GlobalPatch[] {
   const isDate = owner === Date.prototype || name === 'DateTimeFormat';
-  trap(owner, name, (args) => {
+  return trap(owner, name, (args) => {
     const [locale, options] = args.slice(name === 'localeCompare' ? 1 : 0);
     const hasZone = (options as Intl.DateTimeFormatOptions | null)?.timeZone !== undefined;
     if ([locale ?? []].flat().length > 0 && (hasZone || !isDate)) return;
@@ -142,7 +175,7 @@ function uncheckedContext(context: Context): Context {
 
 async function watch<T>(work: () => T | Promise<T>): Promise<T> {
   const command: CheckedCommand = { fault: null };
-  const answer = Promise.resolve(currentCommand.run(command, async () => work()));
+  const answer = globals.run(() => currentCommand.run(command, async () => work()));
   const [settled] = await Promise.allSettled([answer]);
   // The command fails even if the state machine has caught the error of its forbidden call.
   if (command.fault !== null) throw command.fault;
@@ -151,7 +184,6 @@ async function watch<T>(work: () => T | Promise<T>): Promise<T> {
 }
 
 export function trapNondeterminism(machine: Machine): Machine {
-  setTraps();
   return {
     name: machine.name,
     apply: (command, context) => watch(() => machine.apply(command, uncheckedContext(context))),

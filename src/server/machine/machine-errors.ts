@@ -21,15 +21,16 @@ let isWatching = false;
 function watchProcess(): void {
   if (isWatching) return;
   isWatching = true;
-  const emit = process.emit.bind(process) as (event: string, ...args: unknown[]) => boolean;
-  const answer = (event: string, ...args: unknown[]): boolean => {
-    const isError = event === 'unhandledRejection' || event === 'uncaughtException';
-    const onError = isError ? owner.getStore() : undefined;
-    if (onError === undefined) return emit(event, ...args);
-    onError(args[0]);
-    return true;
-  };
-  process.emit = answer as typeof process.emit;
+  process.emit = new Proxy(Reflect.get(process, 'emit'), {
+    apply: (emit, self, args: unknown[]): unknown => {
+      const [event, error] = args;
+      const isError = event === 'unhandledRejection' || event === 'uncaughtException';
+      const onError = isError ? owner.getStore() : undefined;
+      if (onError === undefined) return Reflect.apply(emit, self, args);
+      onError(error);
+      return true;
+    },
+  });
   // Also wraps `queueMicrotask`, because Node.js before version 24 loses the async context of a microtask that throws.
   // A proxy keeps the function's properties, without which Jest would delete it when it removes its fake timers.
   globalThis.queueMicrotask = new Proxy(queueMicrotask, {

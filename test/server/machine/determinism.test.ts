@@ -1,9 +1,29 @@
 import process from 'node:process';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import type { Context } from '../../../src/machine/api.ts';
 import { trapNondeterminism } from '../../../src/server/machine/determinism.ts';
+import { catchUnawaitedErrors } from '../../../src/server/machine/machine-errors.ts';
 
 const DATE = new Date(0);
+
+/** `Date`, and all properties of the objects that have traps. */
+function builtIns(): unknown[] {
+  const instances = [DATE, new Intl.Collator(), '', 0, 0n, performance, crypto];
+  const owners = [
+    Date,
+    Math,
+    Intl,
+    performance,
+    crypto,
+    ...instances.map((one): unknown => Object.getPrototypeOf(one)),
+  ];
+  return [Date, ...owners.map((owner) => Object.entries(Object.getOwnPropertyDescriptors(owner)))];
+}
+const ORIGINALS = builtIns();
+
+const execute = async (apply: () => Promise<string>): Promise<unknown> =>
+  trapNondeterminism({ name: 'test-1', apply }).apply(new Uint8Array(), {} as Context);
 
 /** Runs `call` outside of a command and then twice in one, and returns the warnings. */
 async function warningsOf(call: () => unknown): Promise<unknown[]> {
@@ -42,4 +62,47 @@ test.each<[RegExp, () => unknown]>([
   [/Intl\.NumberFormat/u, () => new Intl.NumberFormat().format(1_000)],
 ])('A4: the check warns once of %s, and keeps the result', async (text, call) => {
   expect(await warningsOf(call)).toEqual([expect.stringMatching(text)]);
+});
+
+test('the program sees the original globals while a command waits, and after it has failed', async () => {
+  let resume = (): void => undefined;
+  const resumed = new Promise<void>((resolve) => (resume = resolve));
+  const command = execute(async () => {
+    await nextTurn();
+    await resumed;
+    return String(Math.random());
+  });
+  for (let turn = 0; turn < 3; turn++, await nextTurn()) expect(builtIns()).toEqual(ORIGINALS);
+  await execute(async () => 'another command ends meanwhile');
+  resume();
+  await expect(command).rejects.toThrow('Math.random()');
+  expect(builtIns()).toEqual(ORIGINALS);
+});
+
+test.each<[string, () => unknown]>([
+  ['new Date()', () => new Date()],
+  ['performance.now()', () => performance.now()],
+  ['crypto.randomUUID()', () => crypto.randomUUID()],
+])('A4: a command that calls %s in a callback fails', async (name, call) => {
+  const check = async (): Promise<string> => String(call());
+  const command = execute(() => new Promise((resolve) => setImmediate(() => resolve(check()))));
+  await expect(command).rejects.toThrow(name);
+});
+
+test('in a command, objects have their classes as constructors', async () => {
+  const answer = await execute(async () =>
+    [
+      DATE.constructor === Date,
+      new Intl.Collator('en').constructor === Intl.Collator,
+      Date.name,
+    ].join(),
+  );
+  expect(answer).toBe('true,true,Date');
+});
+
+test('the wrappers for unawaited errors keep the names of the functions', () => {
+  const names = (): string[] => [process.emit.name, queueMicrotask.name];
+  const before = names();
+  catchUnawaitedErrors({} as never, () => undefined);
+  expect(names()).toEqual(before);
 });
