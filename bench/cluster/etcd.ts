@@ -8,6 +8,8 @@ import { startProcessCluster } from './process-cluster.ts';
 
 const PROGRAM = 'etcd';
 const DRIVER = compiledModuleUrl('load/drivers/etcd');
+/** etcd keeps every revision, so large values would fill its default quota of 2 GiB during the warm-up. */
+const QUOTA_BYTES = 64 * 2 ** 30;
 
 /** Returns null if etcd is not installed. */
 export function etcdVersion(): string | null {
@@ -48,6 +50,7 @@ export async function startEtcd(
             ...['--listen-client-urls', listen.client, '--advertise-client-urls', client],
             ...['--listen-peer-urls', listen.peer, '--initial-advertise-peer-urls', peer],
             ...['--initial-cluster', initial, '--initial-cluster-state', 'new'],
+            ...['--quota-backend-bytes', `${QUOTA_BYTES}`],
             ...['--logger', 'zap', '--log-level', 'warn'],
           ],
           { logFile: join(directory, `${name}.log`) },

@@ -1,4 +1,5 @@
 /** Tests the benchmark's gRPC client against Node's own HTTP/2 server. */
+import { randomBytes } from 'node:crypto';
 import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { openGrpcChannel, type GrpcChannel } from '../../bench/load/drivers/grpc.ts';
@@ -69,6 +70,16 @@ test("calls beyond the connection's windows wait, and each gets its own answer",
   const answers = await Promise.all(bodies.map((body) => echo.call('/kv/Put', [body])));
   expect(answers.map(text)).toEqual(bodies.map(text));
 });
+
+test.for([20_000, 65_535, 2 ** 22])(
+  'calls of any size pass through stream windows of %d bytes',
+  async (initialWindowSize) => {
+    const echo = await serve(succeed, { initialWindowSize });
+    const bodies = [2 ** 20, 16_379, 16_380, 100_000, 2].map((size) => randomBytes(size));
+    const answers = await Promise.all(bodies.map((body) => echo.call('/kv/Put', [body])));
+    expect(bodies.findIndex((body, at) => !body.equals(answers[at]!))).toBe(-1);
+  },
+);
 
 test('a failed call is reported, and the connection goes on', async () => {
   const broken = await serve((stream, body) => {

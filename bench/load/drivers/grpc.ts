@@ -9,14 +9,17 @@ import {
   HTTP2_FRAME_FLAG,
   Http2FrameReader,
   Http2FrameWriter,
-  HTTP2_PAYLOAD_BYTES_MAX,
   HTTP2_PREFACE,
   HTTP2_SETTING,
   HTTP2_FRAME_TYPE,
   UINT31_MAX,
   type Http2Frame,
 } from '../../../src/etcd/http2/frames.ts';
-import { HTTP2_INITIAL_WINDOW_BYTES } from '../../../src/etcd/http2/outgoing.ts';
+import {
+  HTTP2_INITIAL_WINDOW_BYTES,
+  Http2SendScheduler,
+  OutgoingResponse,
+} from '../../../src/etcd/http2/outgoing.ts';
 import { parseHttp2Settings } from '../../../src/etcd/http2/settings.ts';
 import { encodeGrpcHeaders, isGrpcStatusOk } from './grpc-headers.ts';
 
@@ -37,11 +40,8 @@ const REFILL_BYTES = 2 ** 24;
 
 /** Encodes an uncompressed, length-prefixed gRPC message. */
 function encodeMessage(parts: readonly Uint8Array[]): Buffer {
-  const length = parts.reduce((sum, part) => sum + part.length, 0);
-  if (PREFIX_BYTES + length > HTTP2_PAYLOAD_BYTES_MAX)
-    throw new RangeError(`a call of ${length} bytes does not fit a frame`);
   const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...parts]);
-  message.writeUInt32BE(length, 1);
+  message.writeUInt32BE(message.length - PREFIX_BYTES, 1);
   return message;
 }
 
@@ -50,13 +50,20 @@ export class GrpcChannel {
   #authority: string;
   #reader = new Http2FrameReader({ expectsPreface: false });
   #writer = new Http2FrameWriter();
+  /** Flow control is the same in both directions, so the server's scheduler also sends requests. */
+  #scheduler = new Http2SendScheduler(this.#writer, {
+    backlog: () => 0,
+    onSent: ({ id }) => this.#unsent.delete(id),
+  });
+  /** The requests that are not completely sent, by their streams. */
+  #unsent = new Map<number, OutgoingResponse>();
+  #isFlushDue = false;
   #calls = new Map<number, Call>();
-  /** Calls that wait for flow-control credit or for a free stream. */
+  /** Calls that wait for a free stream. */
   #waiting: { path: string; body: Buffer; call: Call }[] = [];
   #headers = new Map<string, ReturnType<typeof encodeGrpcHeaders>>();
   #nextStream = 1;
   #streamsMax = UINT31_MAX;
-  #window = HTTP2_INITIAL_WINDOW_BYTES;
   #used = 0;
   #ended: Error | null = null;
   #resolveReady: () => void = () => undefined;
@@ -103,14 +110,18 @@ export class GrpcChannel {
   #sendWaiting(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       const { path, body, call } = next;
-      if (body.length > this.#window || this.#calls.size >= this.#streamsMax) return;
+      if (this.#calls.size >= this.#streamsMax) return;
       this.#waiting.shift();
-      this.#window -= body.length;
       const stream = this.#nextStream;
       this.#nextStream += 2;
       this.#calls.set(stream, call);
-      this.#write().headers(stream, this.#headersOf(path, stream), 0);
-      this.#writeFrame(HTTP2_FRAME_TYPE.data, HTTP2_FRAME_FLAG.endStream, stream, body);
+      const request = new OutgoingResponse(stream);
+      request.headers = this.#headersOf(path, stream);
+      request.add([body]);
+      request.isLast = true;
+      this.#unsent.set(stream, request);
+      this.#scheduler.send(request);
+      this.#flushSoon();
     }
   }
 
@@ -120,9 +131,23 @@ export class GrpcChannel {
     return stream === 1 ? known.first : known.next;
   }
 
-  /** Returns the writer for a further frame. All frames of one turn of the event loop go out in one write. */
+  /** All frames of one turn of the event loop go out in one write. */
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    setImmediate(() => {
+      this.#isFlushDue = false;
+      this.#scheduler.advance();
+      while (this.#writer.length > 0) {
+        this.#socket.write(this.#writer.take());
+        this.#scheduler.advance();
+      }
+    });
+  }
+
+  /** Returns the writer for a further frame. */
   #write(): Http2FrameWriter {
-    if (this.#writer.length === 0) setImmediate(() => this.#socket.write(this.#writer.take()));
+    this.#flushSoon();
     return this.#writer;
   }
 
@@ -158,8 +183,7 @@ export class GrpcChannel {
         call?.reject(
           new Error(`${this.#authority} reset the stream of a call (${payload.toString('hex')})`),
         );
-        this.#calls.delete(stream);
-        return this.#sendWaiting();
+        return this.#closeStream(stream);
       case HTTP2_FRAME_TYPE.settings:
         return this.#onSettings(flags, payload);
       case HTTP2_FRAME_TYPE.ping:
@@ -167,8 +191,7 @@ export class GrpcChannel {
           this.#writeFrame(HTTP2_FRAME_TYPE.ping, HTTP2_FRAME_FLAG.ack, 0, payload);
         return;
       case HTTP2_FRAME_TYPE.windowUpdate:
-        if (stream === 0) this.#window += payload.readUInt32BE(0) & UINT31_MAX;
-        return this.#sendWaiting();
+        return this.#onWindowUpdate(stream, payload.readUInt32BE(0) & UINT31_MAX);
       case HTTP2_FRAME_TYPE.goAway:
         return this.#end(new Error(`${this.#authority} ends the connection`));
       default:
@@ -176,19 +199,39 @@ export class GrpcChannel {
   }
 
   #finish(stream: number, { resolve, reject, chunks }: Call, trailers: Buffer): void {
-    this.#calls.delete(stream);
     const answer = chunks.length === 1 ? (chunks[0] ?? Buffer.alloc(0)) : Buffer.concat(chunks);
     if (isGrpcStatusOk(trailers) && answer.length >= PREFIX_BYTES)
       resolve(answer.subarray(PREFIX_BYTES));
     else reject(new Error(`${this.#authority} refused a call (${trailers.toString('hex')})`));
+    this.#closeStream(stream);
+  }
+
+  /** A server may refuse a call before it has the whole request. */
+  #closeStream(stream: number): void {
+    const request = this.#unsent.get(stream);
+    if (request !== undefined) this.#scheduler.drop(request);
+    this.#unsent.delete(stream);
+    this.#calls.delete(stream);
     this.#sendWaiting();
+  }
+
+  #onWindowUpdate(stream: number, bytes: number): void {
+    if (stream === 0) this.#scheduler.window += bytes;
+    const request = this.#unsent.get(stream);
+    if (request !== undefined) {
+      request.windowChange += bytes;
+      this.#scheduler.send(request);
+    }
+    this.#flushSoon();
   }
 
   #onSettings(flags: number, payload: Buffer): void {
     if ((flags & HTTP2_FRAME_FLAG.ack) !== 0) return;
-    this.#streamsMax =
-      parseHttp2Settings(payload).get(HTTP2_SETTING.streamsMax) ?? this.#streamsMax;
     this.#write().begin(HTTP2_FRAME_TYPE.settings, HTTP2_FRAME_FLAG.ack, 0, 0);
+    const [settings, scheduler] = [parseHttp2Settings(payload), this.#scheduler];
+    this.#streamsMax = settings.get(HTTP2_SETTING.streamsMax) ?? this.#streamsMax;
+    scheduler.initialWindow = settings.get(HTTP2_SETTING.initialWindow) ?? scheduler.initialWindow;
+    for (const request of this.#unsent.values()) scheduler.send(request);
     this.#resolveReady();
   }
 
