@@ -12,7 +12,7 @@ import {
 export type BenchOptions = ReturnType<typeof parseBenchArguments>;
 
 const DEFAULT_REPORT = 'workloads';
-export const QUICK_REPORT = 'overhead';
+const QUICK_REPORT = 'overhead';
 /** The longest delay to simulate. No link on Earth takes longer, not even one by satellite. */
 const DELAY_MS_MAX = 1_000;
 

@@ -46,7 +46,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
     'The run': {
       quick: [
         '',
-        'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft within two minutes',
+        'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft in about three minutes',
       ],
       seconds: ['N', 'measured time of each row in each round (default 5)'],
       rounds: ['N', 'how often each cluster is started (default 5)'],
@@ -56,12 +56,9 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       ],
       'warm-up': [
         'N',
-        `each new cluster, and then each row, warms up until the cost of an operation has settled, for N to ${WARM_UP_LIMIT_FACTOR} N seconds (default 1)`,
+        `each new cluster, and then each row, warms up until the cost of an operation has settled, for N to ${WARM_UP_LIMIT_FACTOR} N seconds (default 1; with --quick 2)`,
       ],
-      minutes: [
-        'N',
-        'begins no further measurement after N minutes (default 60; for publish 180; for --quick without a report 1.8)',
-      ],
+      minutes: ['N', 'begins no further measurement after N minutes (default 60; for publish 180)'],
       directory: ['DIR', 'a directory on the disk to measure (default: the temporary directory)'],
     },
     Output: {

@@ -1,13 +1,19 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
+import { pluralize } from '../../src/cli/output/text.ts';
+import type { BenchOptions } from '../arguments.ts';
 import { systemOf } from '../cluster/subjects.ts';
-import type { MeasuredRow } from '../run/result.ts';
+import type { Workload } from '../contract.ts';
+import { summarizeRounds, type MeasuredRow } from '../run/result.ts';
+import { estimateMinutes } from '../run/rounds.ts';
 import {
   COMPARISON_FLAGS,
   makeRows,
+  MANY_CLIENTS,
   planRows,
   selectSubjectsOrClusters,
   selectWorkloads,
   type BenchReport,
+  type MeasurementPlan,
 } from './plan.ts';
 import { distinctSubjects, hasCpuFigures, latencyPlot, throughputPlot } from './plots.ts';
 import {
@@ -75,16 +81,27 @@ function describeDifferences(rows: readonly MeasuredRow[]): string {
 const titled = (name: string, title: string) =>
   `${name}${title}`.replace(/^./u, (first) => first.toUpperCase());
 
+const inFlightOf = ({ loop }: Workload): number => (loop.type === 'closed' ? loop.inFlight : 0);
+
 function plotsOf({ name, rows }: { name: string; rows: readonly MeasuredRow[] }): ReportSection[] {
+  // A quick run's row with many clients does not belong on the line of a single client.
+  const onLine = rows.filter(
+    ({ workload }) =>
+      !rows.some(
+        (later) =>
+          later.workload.clients < workload.clients &&
+          inFlightOf(later.workload) > inFlightOf(workload),
+      ),
+  );
   return omitAbsentSections([
     {
       title: titled(name, 'operations per second, by how many are in flight'),
-      plot: () => throughputPlot(rows),
+      plot: () => throughputPlot(onLine),
     },
     {
       title: titled(name, 'how long an operation takes, by how many are in flight'),
       text: 'The median; of two subjects also, dotted, the 99th percentile.',
-      plot: () => latencyPlot(rows),
+      plot: () => latencyPlot(onLine),
     },
     hasCpuFigures(rows) && {
       title: titled(name, 'CPU time of one operation, by how many are in flight'),
@@ -92,6 +109,40 @@ function plotsOf({ name, rows }: { name: string; rows: readonly MeasuredRow[] })
       plot: () => groupedBarChart(rows, 'cpuUs', 'CPU, µs per operation'),
     },
   ]);
+}
+
+/** A quick run has the loads of the README's headline. A running cluster may lack the keys for many clients. */
+function overheadWorkloads(options: BenchOptions): Workload[] {
+  const { quick, inFlight, clients, clusters } = options;
+  if (!quick || (inFlight ?? clients ?? clusters) !== null)
+    return selectWorkloads(options, [1, 64, 256]);
+  return [
+    ...selectWorkloads(options, [1, 256]),
+    ...selectWorkloads({ ...options, clients: MANY_CLIENTS }, [MANY_CLIENTS]),
+  ];
+}
+
+const summarize = (rows: readonly MeasuredRow[]): string =>
+  summarizeComparison(rows, overheadPairs(rows));
+
+/** Announces the duration, and prints each ratio as soon as its load is measured. */
+function withProgress(plan: MeasurementPlan): MeasurementPlan {
+  const duration = pluralize(estimateMinutes(plan.rows, plan.pace), 'minute');
+  return {
+    ...plan,
+    measure: (context) => {
+      context.log(
+        `This takes about ${duration} on two idle cores, and longer on a slower machine.`,
+      );
+      return plan.measure({
+        ...context,
+        onMeasured: (planned, results) => {
+          const { rows } = summarizeRounds(planned, results);
+          if (rows.length > 0) context.log(`  ${summarize(rows)}`);
+        },
+      });
+    },
+  };
 }
 
 export const overheadReport: BenchReport = {
@@ -105,9 +156,10 @@ export const overheadReport: BenchReport = {
       options,
       options.quick ? QUICK_SUBJECTS : SUBJECTS,
     );
-    return planRows(options, makeRows(subjects, selectWorkloads(options, [1, 64, 256])));
+    const plan = planRows(options, makeRows(subjects, overheadWorkloads(options)));
+    return options.quick ? withProgress(plan) : plan;
   },
-  lead: ({ rows }) => summarizeComparison(rows, overheadPairs(rows)),
+  lead: ({ rows }) => summarize(rows),
   sections: ({ rows }) => [
     ...comparisons(rows).flatMap(plotsOf),
     ...ratioSections(rows, overheadPairs(rows), describeDifferences(rows)),

@@ -12,7 +12,7 @@ import type {
   WorkloadOperation,
 } from '../contract.ts';
 import { summarizeRounds, type BenchResult, type ReportData } from '../run/result.ts';
-import { runRounds } from '../run/rounds.ts';
+import { runRounds, type RoundObserver } from '../run/rounds.ts';
 import {
   closedLoopWorkload,
   DEFAULT_VALUE_BYTES,
@@ -48,7 +48,7 @@ export interface MeasurementPlan {
   minutes?: number;
   /** Warnings for the report. */
   notes: readonly string[];
-  measure: (context: BenchRunContext) => Promise<ReportData>;
+  measure: (context: BenchRunContext & RoundObserver) => Promise<ReportData>;
 }
 
 export const TIMING_FLAGS: readonly BenchFlag[] = [
@@ -73,10 +73,10 @@ export const COMPARISON_FLAGS: readonly BenchFlag[] = [...ROW_FLAGS, ...SUBJECT_
 
 const PACE = { rounds: 5, seconds: 5, windowSeconds: 0.4, warmUpSeconds: 1 };
 /**
- * A cluster needs longer to warm up than to be measured, so a quick run starts each one once. The warm-up's limit of 90 s
- * leaves time for one load within two minutes.
+ * A cluster needs longer to warm up than to be measured, so a quick run starts each one once. That start must settle
+ * on a slow machine, too, so the warm-up's limit is higher.
  */
-const QUICK = { rounds: 1, seconds: 4, warmUpSeconds: 0.75 };
+const QUICK = { rounds: 1, seconds: 4, warmUpSeconds: 2 };
 
 /** `defaults` are the report's own, which `--quick` overrides. */
 export function selectTiming(
@@ -171,7 +171,7 @@ export function selectWorkloads(
 }
 
 /** So many operations in flight are also measured with a client for each, so that no two share a request. */
-const MANY_CLIENTS = 64;
+export const MANY_CLIENTS = 64;
 
 /** Like `selectWorkloads`, with a further workload of many clients unless `--clients` is given. */
 export function selectWorkloadsWithManyClients(

@@ -29,12 +29,20 @@ export interface RoundResults {
   failures: MeasurementFailure[];
 }
 
-type RoundContext = BenchRunContext & { results: RoundResults; start: typeof startLoadedCluster };
+export interface RoundObserver {
+  /** Called in each round as soon as `rows`, which have the same load, are measured. */
+  onMeasured?: (rows: readonly BenchRow[], results: RoundResults) => void;
+}
+
+type RoundContext = BenchRunContext &
+  RoundObserver & { results: RoundResults; start: typeof startLoadedCluster };
 
 /** The single puts of one warm-up leave the cores idle during syncs, so two run at once. */
 const CONCURRENT_STARTS = 2;
 /** A block has a window of each row in both orders, so a steady drift cancels out within it. */
 const BLOCK_WINDOWS = 2;
+/** What a cluster typically needs to start and warm up, and a row to warm up and take its turns. */
+const [START_SECONDS, ROW_EXTRA_SECONDS] = [80, 13];
 
 /** The groups are in the order of their first rows. */
 function groupRows(rows: readonly BenchRow[], keyOf: (row: BenchRow) => string): BenchRow[][] {
@@ -171,14 +179,25 @@ class Round {
       const whole = { ...mergeWindows(own), round, isWarm, blocks };
       measured.set(row.id, [...(measured.get(row.id) ?? []), whole]);
     }
+    this.#context.onMeasured?.(rows, this.#context.results);
   }
+}
+
+/** The duration of `runRounds` on two cores. */
+export function estimateMinutes(
+  rows: readonly BenchRow[],
+  { rounds, seconds }: RoundTiming,
+): number {
+  const starts = Math.ceil(groupRows(rows, clusterOf).length / CONCURRENT_STARTS);
+  const roundSeconds = starts * START_SECONDS + rows.length * (ROW_EXTRA_SECONDS + seconds);
+  return Math.round((rounds * roundSeconds) / 60);
 }
 
 /** Tests replace the machine with a simulated one. */
 export async function runRounds(
   rows: readonly BenchRow[],
   pace: RoundTiming,
-  context: BenchRunContext,
+  context: BenchRunContext & RoundObserver,
   { start, baseline } = { start: startLoadedCluster, baseline: measureHostBaseline },
 ): Promise<RoundResults> {
   const results: RoundResults = { measured: new Map(), yardsticks: [], failures: [] };

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { QUICK_REPORT, type BenchOptions } from '../arguments.ts';
+import type { BenchOptions } from '../arguments.ts';
 import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { messageOf, UsageError } from '../../scripts/lib/flags.ts';
 import { readHostInfo, readLoadAverage } from '../../scripts/lib/host/info.ts';
@@ -11,8 +11,6 @@ import type { MeasurementPlan } from '../reports/plan.ts';
 import { EMPTY_REPORT_DATA, makeBenchResult, type BenchResult } from './result.ts';
 
 const MINUTES = 60;
-/** `--quick` must end within two minutes on a slow machine, too. */
-const QUICK_MINUTES = 1.8;
 
 /** The returned signal aborts when the process is first asked to end. */
 function stopOnSignals(): AbortSignal {
@@ -36,14 +34,13 @@ function makeRunDirectory(parent: string): string {
 export async function runBenchmark(
   report: string,
   { pace, measure, notes: planNotes, minutes: planMinutes = MINUTES }: MeasurementPlan,
-  { directory, minutes, quick }: Pick<BenchOptions, 'directory' | 'minutes' | 'quick'>,
+  { directory, minutes }: Pick<BenchOptions, 'directory' | 'minutes'>,
 ): Promise<BenchResult> {
   const stop = stopOnSignals();
   const machine = readHostInfo();
   const children = new ProcessSupervisor(stop);
   const own = makeRunDirectory(directory ?? tmpdir());
-  const limit = minutes ?? (quick && report === QUICK_REPORT ? QUICK_MINUTES : planMinutes);
-  const endMs = performance.now() + limit * 60_000;
+  const endMs = performance.now() + (minutes ?? planMinutes) * 60_000;
   const notes = new Set(planNotes);
   let wasLate = false;
   try {

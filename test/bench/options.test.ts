@@ -51,7 +51,7 @@ const MEASURING = {
   cluster: [directory, 'it has no client keys'],
   before: [CLONE, '"id":"before:4"'],
   data: [DATA, 'import of data.jsonl (1 record)'],
-  quick: [null, '"warmUpSeconds":0.'],
+  quick: [null, '"warmUpSeconds":2'],
 } as const satisfies Partial<Record<BenchFlag, readonly [string | null, string]>>;
 /** `runBenchmark` applies these to every plan. */
 const OF_THE_RUN: readonly BenchFlag[] = ['minutes', 'directory'];
@@ -115,6 +115,15 @@ test.for([
   ['publish --rounds 4', /at least 5 --rounds/u],
 ] as const)('%s is refused', async ([line, message]) => {
   await expect(planOf(...line.split(' '))).rejects.toThrow(message);
+});
+
+test('--quick plans the loads of the README, and announces its duration', async () => {
+  const { rows, measure } = await planOf('--quick');
+  const loads = ['put-200-1', 'put-200-256', 'put-200-64-from-64'];
+  expect(rows.map(({ workload }) => workload.id)).toEqual([...loads, ...loads]);
+  const lines: string[] = [];
+  await measure({ isLate: () => true, log: (line: string) => lines.push(line) } as never);
+  expect(lines).toEqual([expect.stringContaining('about 3 minutes')]);
 });
 
 test('--quick shortens the report that is named', () => {

@@ -30,6 +30,7 @@ async function run(
     rounds = 1,
     windows = 12,
     workload = PUTS,
+    onMeasured = (): unknown => undefined,
     isLate = (): boolean => false,
     warmUp = (msLeft: number): boolean => msLeft > 0,
   } = {},
@@ -53,6 +54,7 @@ async function run(
   const context = {
     stop: { aborted: false },
     isLate,
+    onMeasured,
     msLeft: () => 17,
     log: () => undefined,
   } as unknown as BenchRunContext;
@@ -75,6 +77,13 @@ test.for([
     expect([order, runningMax]).toEqual([expected, 1]);
   },
 );
+
+test('a load is reported as soon as it is measured', async () => {
+  let order = '';
+  const onMeasured = () => (order += '.');
+  await run((name) => () => (order += name).length, { rounds: 2, windows: 2, onMeasured });
+  expect(order).toBe('ABBA.BAAB.');
+});
 
 test('a cluster that fails loses its round, and the other keeps all of its own', async () => {
   let turns = 0;
