@@ -246,3 +246,19 @@ test('if no guarantee applies, the report says so, and names the attacks that su
     ),
   ).toBeNull();
 });
+
+test('a fork that stops all nodes is reported once', () => {
+  const honest = honestViews().map(({ node }) => ({ node, view: null }));
+  const fallen = honest.map(({ node }, at) => `${node}: this node halted (forked): index ${at}`);
+  const logAudits = makeRound().logAudits.map((audit) => ({ ...audit, forked: 1 }));
+  const round = makeRound({ honest, fallen, logAudits, audits: [], peakBytes: null });
+  const raft = { protocol: 'raft' } as const;
+  const report = makeLabReport([makeAttackResult(LEADER_ATTACK, [round], { options: raft })], raft);
+  expect(textReport(report).match(/.*(?:forked|differs|returned|memory|evidence).*/gu)).toEqual([
+    'Data was damaged: a committed entry differs from that of another honest node.',
+    'node2, node3 and node4 stopped, although honest: the logs forked.',
+  ]);
+  expect(textReport(report, { verbose: true })).toContain(
+    'node4: this node halted (forked): index 2',
+  );
+});

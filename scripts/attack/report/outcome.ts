@@ -2,6 +2,7 @@
  * Describes in sentences what one attack did to the data, the answers, the service and the attacker, for readers who do
  * not know the table. Each sentence states only what the rounds measured.
  */
+import { describeStops } from '../lab/judge.ts';
 import { RECORD_DEFECTS, type RecordDefect } from '../load/audit.ts';
 import { LOG_DEFECTS, type LogDefect } from '../load/log-audit.ts';
 import type { AttackResult, RoundResult } from '../result.ts';
@@ -12,15 +13,23 @@ export function describeAttackOutcome(result: AttackResult): readonly string[] {
   const { medians, verdict, rounds } = result;
   if (medians === null || (verdict === 'failed' && !rounds.some(({ tookPlace }) => tookPlace)))
     return [];
+  const memory = medians.peakBytes === null ? ['The memory of the nodes was not measured.'] : [];
   const opening = { held: [], failed: ['The lab could not judge every guarantee.'] };
   return [
     ...(verdict === 'held' || verdict === 'failed' ? opening[verdict] : ['The attack succeeded.']),
     dataLine(rounds),
     ...answerLine(rounds),
     serviceLine(rounds, medians),
-    ...(medians.peakBytes === null ? ['The memory of the nodes was not measured.'] : []),
-    convictionLine(result),
+    ...describeStops(rounds.flatMap(({ fallen }) => fallen)).map((text) =>
+      text.replace(/\.?$/u, '.'),
+    ),
+    ...(hasLostAllNodes(result) ? [] : [...memory, convictionLine(result)]),
   ];
+}
+
+/** Whether every honest node stopped in every round. Their silence then needs no further words. */
+export function hasLostAllNodes({ rounds }: AttackResult): boolean {
+  return rounds.every(({ fallen, honest }) => fallen.length > 0 && fallen.length === honest.length);
 }
 
 function sum(numbers: readonly number[]): number {
@@ -37,7 +46,6 @@ const DEFECT_WORDS: Readonly<Record<RecordDefect, string>> = {
 
 function dataLine(rounds: readonly RoundResult[]): string {
   const nodes = new Set(rounds.flatMap(({ audits }) => audits.map(({ node }) => node)));
-  if (nodes.size === 0) return 'No honest node returned its data.';
   // The nodes of a round hold the same records, so each counts once. Reports of earlier releases lack some defects.
   const count = (of: 'found' | RecordDefect): number =>
     sum(rounds.map(({ audits }) => Math.max(0, ...audits.map((audit) => audit[of] || 0))));
@@ -50,6 +58,7 @@ function dataLine(rounds: readonly RoundResult[]): string {
     logs.some((log) => log[kind as LogDefect] > 0),
   );
   if (inLogs.length > 0) return `Data was damaged: ${inLogs.map(([, text]) => text).join('; ')}.`;
+  if (nodes.size === 0) return 'No honest node returned its data.';
   const checked = `${pluralize(count('found'), 'record was', 'records were')} checked at ${[...nodes].join(', ')}`;
   return rounds.every(isAuditComplete)
     ? `No data was lost or changed: ${checked}.`

@@ -6,7 +6,7 @@ import type { LabReport, AttackResult } from '../result.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatReproduceCommand, formatRunCommand } from './command.ts';
 import { verboseRoundLines } from './details.ts';
-import { describeAttackOutcome } from './outcome.ts';
+import { describeAttackOutcome, hasLostAllNodes } from './outcome.ts';
 import {
   GROUP_TITLES,
   groupByAttackGroup,
@@ -36,7 +36,10 @@ export function textReport(
   const [only, ...others] = results;
   const outcome = only === undefined || others.length > 0 ? [] : describeAttackOutcome(only);
   const hasTable = others.length > 0 || (table && only !== undefined);
+  // The findings would repeat the sentences, and add only what follows from the stops.
+  const isBrief = !verbose && !hasTable && only?.verdict === 'fell' && hasLostAllNodes(only);
   const allNotes = [
+    ...(isBrief ? ['--verbose lists each finding'] : []),
     ...(hasTable ? noiseWarnings(report) : []),
     ...(verbose ? [] : hiddenOutput(results)),
     ...notes,
@@ -46,7 +49,7 @@ export function textReport(
     ...outcome.map((sentence) => paragraph(sentence)),
     outcome.length === 0 ? '' : '\n',
     hasTable ? `${resultTable(results)}\n${LEGEND}\n` : '',
-    ...results.flatMap((result) => reasonLines(report, result)),
+    ...(isBrief ? [] : results.flatMap((result) => reasonLines(report, result))),
     ...(verbose ? results.flatMap((result) => verboseRoundLines(report, result)) : []),
     limit === null ? '' : paragraph(limit),
     `${formatVerdictCounts(results)}\n`,

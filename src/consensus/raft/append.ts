@@ -16,7 +16,7 @@ export function onAppendEntries(s: RaftState, from: NodeId, message: RaftAppendE
   const { previous, entries } = message;
   // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm."
   if (!contains(s, previous)) {
-    if (previous.index <= s.commitIndex) return haltContradicted(s, previous);
+    if (previous.index <= s.commitIndex) return haltContradicted(s, previous.index);
     return refuse(s, from, conflictHint(s, message));
   }
   const last = entries.at(-1);
@@ -98,7 +98,7 @@ function appendNew(s: RaftState, entries: readonly Entry[]): boolean {
   const first = entries[fresh] as Entry;
   const { index } = first.header;
   if (index <= s.commitIndex) {
-    haltContradicted(s, { index, hash: first.hash });
+    haltContradicted(s, index);
     return false;
   }
   const dropped = index <= s.log.last.index ? s.log.truncate((index - 1) as LogIndex) : [];
@@ -130,7 +130,7 @@ function isAtCapacity(log: RaftLog): boolean {
   );
 }
 
-function haltContradicted(s: RaftState, { index, hash }: Position): void {
-  const what = `The leader of term ${s.term} has a different entry at index ${index} (${hash})`;
+function haltContradicted(s: RaftState, index: LogIndex): void {
+  const what = `The leader of term ${s.term} has a different entry at index ${index}`;
   haltOnFork(s, `${what} than this node committed there.`);
 }

@@ -65,7 +65,7 @@ test.each<
   [
     'a node that stopped, reported once, with its last message',
     { honest: [first, second, { node: 'node4', view: null }], fallen: ['node4: out of memory'] },
-    'an honest node stopped: node4: out of memory',
+    'node4 stopped, although honest: out of memory',
   ],
   [
     'a node that does not answer',

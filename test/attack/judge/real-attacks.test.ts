@@ -134,7 +134,7 @@ test(
     const views = round!.honest.map(({ view }) => view);
     const isForked =
       round!.fallen.length > 0 || new Set(views.map((view) => view?.stateDigest)).size > 1;
-    const FORK = /an honest node stopped|different states|entry differs/u;
+    const FORK = /stopped, although honest|different states|entry differs/u;
     if (isForked) expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORK)]);
     else expect(views.flatMap((view) => view?.culprits)).toContain(round!.terms?.leader);
   },
