@@ -48,9 +48,8 @@ export async function* readLines(
   let isAfterReturn = false;
   const add = (piece: Uint8Array): void => {
     pending += piece.length;
-    const message = `${name}:${number}: the line is longer than ${bytesMax} bytes`;
-    if (pending > bytesMax)
-      throw new CliError('input', message, { code: 'line-too-long', hint: advice });
+    const message = `${name}:${number}: the line is longer than ${bytesMax} bytes${advice === undefined ? '' : `: ${advice}`}`;
+    if (pending > bytesMax) throw new CliError('input', message, { code: 'line-too-long' });
     if (piece.length > 0) pieces.push(piece);
   };
   const take = (isEnded: boolean): InputLine => {

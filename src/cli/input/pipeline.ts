@@ -4,6 +4,7 @@
  */
 import { TangaroaError } from '../../client/errors.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
+import { ETCD_CONVERSION } from './conversions.ts';
 import { readLines, type InputLine } from './lines.ts';
 import { RECORD_LINE_BYTES_MAX, parseRecordLine, type KeyValueRecord } from './record.ts';
 import type { InputSource } from './source.ts';
@@ -110,7 +111,7 @@ export async function importRecords(
 ): Promise<ImportResult> {
   const { name, chunks, size } = source;
   const window = new Window(options, put);
-  const advice = 'split the record: a value has at most 1 MiB';
+  const advice = `write one record on each line, with a value of at most 1 MiB; convert etcdctl's JSON with ${ETCD_CONVERSION}`;
   let next = 1;
   try {
     for await (const line of readLines(chunks, { name, bytesMax: RECORD_LINE_BYTES_MAX, advice })) {

@@ -2,6 +2,7 @@
 import { limits } from '../../base/limits.ts';
 import type { Expiry, Item } from '../../client/api.ts';
 import { bytesAsJsonField, valueAsJsonField } from '../../client/readable.ts';
+import { conversionAdvice } from './conversions.ts';
 import { parseJsonObject } from './fields.ts';
 
 export type KeyValueRecord = Pick<Item, 'key' | 'value'> & Expiry;
@@ -22,11 +23,15 @@ export function parseRecordLine(line: string): KeyValueRecord | string {
     return 'the line starts a multi-line record: write each record on one line, as jq -c . does';
   if (line.startsWith('['))
     return "the line begins an array: write each record on one line, as jq -c '.[]' does";
-  return parseJsonObject(
+  const record = parseJsonObject(
     line,
     (fields) => ({ key: fields.key(), ...fields.expiry(), value: fields.valueOrFail() }),
     'the line ',
   );
+  if (typeof record !== 'string') return record;
+  const advice = conversionAdvice(line);
+  if (advice === null) return record;
+  return `${line.startsWith('{') ? record : 'the line is not JSON'}. ${advice}`;
 }
 
 export function formatRecordLine({ key, value, expiresAtMs }: KeyValueRecord): string {
