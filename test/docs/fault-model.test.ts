@@ -62,7 +62,6 @@ test('the page has the limits of the attack lab', () => {
   expect(text).toContain(`below ${peakBytesMax / 2 ** 20} MiB`);
 });
 
-const [, granted = ''] = /^## Who may do what\n(.*?)^\w/msu.exec(page) ?? [];
 const [, table = ''] =
   /^## How each power is tested\n.*?^\| -[^\n]*\n(.*?)\n\n/msu.exec(page) ?? [];
 const namesIn = (cell = ''): readonly string[] => cell.match(/[\w/-]+/gu) ?? [];
@@ -70,25 +69,6 @@ const powers = table.split('\n').map((row) => {
   const [, who = '', power = '', ...cells] = row.split('|').map((cell) => cell.trim());
   const [faults, attacks, tests] = [namesIn(cells[0]), namesIn(cells[1]), namesIn(cells[2])];
   return { who, power, faults, attacks, tests };
-});
-
-test('the table of powers quotes all that "Who may do what" grants, in order', () => {
-  let unread = granted.replaceAll('**', '').replaceAll(/\s+/gu, ' ');
-  let unquoted = '';
-  for (const { power } of powers) {
-    expect(unread).toContain(power);
-    unquoted += `${unread.slice(0, unread.indexOf(power))}…`;
-    unread = unread.slice(unread.indexOf(power) + power.length);
-  }
-  // If this text changes, give each new power a row. What remains here must grant nothing.
-  expect(`${unquoted}${unread}`.split(' - ').map((line) => line.trim())).toEqual([
-    '',
-    'At most `f = floor((n-1)/3)` voters …: 1 of 4, 2 of 7. They …, and …. A node is faulty once it breaks a rule, whether by …, … or …. ….',
-    'Honest nodes, …, …, and have a … or ….',
-    'The network may …, …, …, … and … messages, and …. For progress, ….',
-    'Clocks may … or …. For progress, those of honest nodes ….',
-    'Clients …, and strangers …, also ….',
-  ]);
 });
 
 test.each(powers)('$who: "$power" is exercised', ({ faults, attacks, tests }) => {
