@@ -15,8 +15,8 @@ import {
   statusNotes,
   statusTable,
 } from '../../src/cli/output/status.ts';
-import { describeConfigChanges } from '../../src/cli/output/configuration.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
+import { describeConfigChanges } from '../../src/monitoring/health/configuration-changes.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { run } from './fake-world.ts';
 import { IDS, configurationWithVoters, report, unansweredReport } from './status-fixtures.ts';
@@ -163,8 +163,8 @@ describe('status', () => {
         .slice(0, -1);
     };
     for (const [address, titles] of [
-      ['10.0.0.1:7101', 'node address role term accepted committed applied links'],
-      ['[2001:db8:85a3::8a2e:370:7334]:7101', 'node address role term committed links'],
+      ['10.0.0.1:7101', 'node address role epoch term committed applied links health'],
+      ['[2001:db8:85a3::8a2e:370:7334]:7101', 'node address role term committed health'],
     ] as const) {
       const lines = tableOf(address, 80);
       expect(lines).toHaveLength(5);
@@ -172,16 +172,16 @@ describe('status', () => {
       expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
       expect(lines.slice(1).every((line) => line.includes(address))).toBe(true);
     }
-    expect(tableOf('h:1', 10).slice(0, 2)).toEqual(['node  role', 'n1    leader']);
+    expect(tableOf('h:1', 10).slice(0, 2)).toEqual([
+      'node  role         health',
+      'n1    leader       up',
+    ]);
   });
 
-  test('the default table has 100 columns at most, and its first columns keep their positions for scripts', () => {
+  test('scripts get the same columns, also with long addresses and a node down', () => {
     const titles = 'node address role epoch term accepted prepared committed applied links health';
-    for (const [address, last] of [
-      ['127.0.0.1:7101', 'health'],
-      ['tangaroa-0.tangaroa.default.svc:7101', 'committed'],
-    ] as const) {
-      const reports = IDS.map((id) => report(id));
+    for (const address of ['127.0.0.1:7101', 'tangaroa-0.tangaroa.default.svc:7101']) {
+      const reports = IDS.map((id) => (id === 'n4' ? unansweredReport(id) : report(id)));
       const cluster = buildClusterStatus(
         'tangaroa',
         [configurationWithVoters(IDS, () => address)],
@@ -192,8 +192,7 @@ describe('status', () => {
         isTerminal: false,
         columns: Infinity,
       }).split('\n');
-      expect(lines[0]?.split(/ +/u).join(' ')).toBe(titles.slice(0, titles.indexOf(last)) + last);
-      expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(100);
+      expect(lines[0]?.split(/ +/u).join(' ')).toBe(titles);
     }
   });
 

@@ -1,4 +1,5 @@
 /** Loads evidence for commands, from the nodes of a cluster or from a file. */
+import { shortHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { EvidenceReport, HeldEvidence } from '../../client/admin/evidence.ts';
 import { EvidenceChecker, type EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
@@ -8,7 +9,6 @@ import { readLines, type InputLine } from '../input/lines.ts';
 import { openInput } from '../input/source.ts';
 import type { CliRuntime } from '../runtime.ts';
 import type { ClusterFiles } from './files.ts';
-import { shortHex } from './members.ts';
 import type { CliSession } from './session.ts';
 import { recheckLaggingNodes, statusFromReports, type ClusterStatus } from './status.ts';
 

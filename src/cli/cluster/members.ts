@@ -11,7 +11,7 @@ import {
 } from '../../consensus/model/configuration.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
-import type { Epoch, NodeId, PublicKey } from '../../consensus/model/ids.ts';
+import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { CliSession } from './session.ts';
@@ -41,13 +41,6 @@ export function listConfigurations(
 
 export function knownConfigurations({ client, cluster }: CliSession): ConfigurationList {
   return listConfigurations(cluster.genesis, client.epochs);
-}
-
-const FINGERPRINT_CHARACTERS = 16;
-
-/** The first hexadecimal digits of a public key or an id, which are enough to tell it from others. */
-export function shortHex(key: PublicKey | string): string {
-  return (typeof key === 'string' ? key : toHex(key)).slice(0, FINGERPRINT_CHARACTERS);
 }
 
 /** Derives the details of the node `id`, which must be a member of the newest configuration. */

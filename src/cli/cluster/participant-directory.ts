@@ -5,12 +5,13 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import { equalBytes } from '../../base/bytes.ts';
+import { equalBytes, shortHex } from '../../base/bytes.ts';
 import { nextVotingKey } from '../../consensus/model/change.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
 import { DEFAULT_PARAMETERS, type Configuration } from '../../consensus/model/configuration.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
+import { describeConfigChanges } from '../../monitoring/health/configuration-changes.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
 import { makeDirectories } from '../../platform/make-directory.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
@@ -28,13 +29,12 @@ import { formatGenesis, type Genesis } from '../../wire/genesis.ts';
 import type { KeyKind } from '../../wire/key-file.ts';
 import { CliError, withErrorContext } from '../cli-error.ts';
 import { diffConfigurations } from '../output/changed-fields.ts';
-import { configurationJson, describeConfigChanges } from '../output/configuration.ts';
+import { configurationJson } from '../output/configuration.ts';
 import type { JsonObject } from '../output/encode.ts';
 import type { TextStyler } from '../output/style.ts';
 import { leftAlignedColumn, formatItemTable, type ColumnWithFormatter } from '../output/table.ts';
 import { pluralize, joinLines } from '../output/text.ts';
 import { GENESIS_FILE, loadGenesis } from './files.ts';
-import { shortHex } from './members.ts';
 import { describeClusterIn } from './source-cluster.ts';
 
 interface KeyOwner {

@@ -13,7 +13,7 @@ import {
   type RestoreSignatures,
 } from '../../backup/restore-proposal.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
-import { fromHex, toHex } from '../../base/bytes.ts';
+import { fromHex, toHex, shortHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
 import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
 import { invocationOf } from '../invocation.ts';
@@ -48,7 +48,6 @@ import {
   openParticipantDirectory,
   type ParticipantKeyDirectory,
 } from './participant-directory.ts';
-import { shortHex } from './members.ts';
 import {
   COMPARE_FINGERPRINT_STEP,
   genesisDifferences,

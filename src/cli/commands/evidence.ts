@@ -1,4 +1,5 @@
 /** `tangaroa evidence list|show|export|verify|watch`. */
+import { shortHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
 import { describeEquivocation } from '../../monitoring/health/evidence.ts';
@@ -13,7 +14,6 @@ import {
   verifyEvidenceFile,
 } from '../cluster/evidence.ts';
 import { loadClusterFiles, writeNewFile } from '../cluster/files.ts';
-import { shortHex } from '../cluster/members.ts';
 import { cliHandlerWithClient, withClient, type CliSession } from '../cluster/session.ts';
 import type { ExitCodeName } from '../exit-codes.ts';
 import {

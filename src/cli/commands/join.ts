@@ -1,6 +1,7 @@
 /** `tangaroa join`. */
 import { InvalidArgumentError, Option } from 'commander';
 import path from 'node:path';
+import { shortHex } from '../../base/bytes.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
@@ -26,7 +27,6 @@ import {
   formatKeyCreationTime,
   signJoinRequest,
 } from '../cluster/join-request.ts';
-import { shortHex } from '../cluster/members.ts';
 import { normalizeNodeAddress, parseAddressArgument } from '../cluster/plan.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import type { CliContext, CliCommand } from '../command.ts';

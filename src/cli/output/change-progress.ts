@@ -4,10 +4,11 @@
  */
 import type { ChangeStep } from '../../client/admin/reconfigurer.ts';
 import type { Joining } from '../../client/admin/joining.ts';
+import { describeConfigChanges } from '../../monitoring/health/configuration-changes.ts';
 import type { CliContext } from '../command.ts';
 import type { ConfigurationList } from '../cluster/members.ts';
 import type { JsonFlags } from '../flags.ts';
-import { describeConfigChanges, changeWarnings } from './configuration.ts';
+import { changeWarnings } from './configuration.ts';
 import { ProgressLine } from './progress.ts';
 import { joinLines, printResult } from './text.ts';
 

@@ -2,7 +2,7 @@
  * The output of `evidence show --explain`: the two statements side by side, the hash chain from each to the conflicting
  * index, and the rules that forbid signing both.
  */
-import { toHex } from '../../base/bytes.ts';
+import { toHex, shortHex } from '../../base/bytes.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
@@ -12,7 +12,6 @@ import type { ConflictingStatement } from '../../consensus/model/equivocation.ts
 import type { Position } from '../../consensus/model/position.ts';
 import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
-import { shortHex } from '../cluster/members.ts';
 import { pluralize, joinLines, wrapText } from './text.ts';
 import type { TextStyler } from './style.ts';
 import { formatTable, leftAlignedColumn, rightAlignedColumn } from './table.ts';

@@ -1,8 +1,8 @@
 /** The output of `evidence watch`, which prints only what has changed since the previous poll. */
+import { shortHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import { describeEquivocation } from '../../monitoring/health/evidence.ts';
-import { shortHex } from '../cluster/members.ts';
 import type { ClusterEvidence } from '../cluster/evidence.ts';
 import { toJson } from './encode.ts';
 import { heldEvidenceJson } from './evidence.ts';

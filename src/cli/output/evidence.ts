@@ -1,5 +1,5 @@
 /** Formats evidence as JSON, and as tables that separate proofs from unproven claims. */
-import { toHex } from '../../base/bytes.ts';
+import { toHex, shortHex } from '../../base/bytes.ts';
 import { groupDigits } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { UnprovenEvidence } from '../../client/admin/evidence-fetch.ts';
@@ -7,7 +7,6 @@ import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import { findDivergedNodes, findStateOutliers } from '../../monitoring/health/divergence.ts';
 import { EVIDENCE_KIND_NAMES } from '../../monitoring/health/evidence.ts';
-import { shortHex } from '../cluster/members.ts';
 import type { ClusterEvidence } from '../cluster/evidence.ts';
 import type { JsonObject } from './encode.ts';
 import { RULES_BY_EVIDENCE_KIND } from './evidence-explain.ts';

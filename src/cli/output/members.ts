@@ -1,4 +1,5 @@
 /** Formats the output of `member list` and `client list`. */
+import { shortHex } from '../../base/bytes.ts';
 import { formatHint, type Invocation } from '../../base/hint.ts';
 import { formatAge, formatList, groupDigits } from '../../base/text.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
@@ -8,7 +9,6 @@ import {
   describeNodeFaults,
   evidenceAgainst,
 } from '../../client/cluster-view.ts';
-import { shortHex } from '../cluster/members.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
   formatHealth,

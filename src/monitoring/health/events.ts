@@ -30,11 +30,12 @@ export interface NumberedClusterEvent extends ClusterEvent {
 
 /**
  * Returns the events that lead from `before` to `now`. For the first view, `before` is null, and the events report the
- * leader and all present problems.
+ * leader and all present problems. `changes` describe how the configuration differs. Each change begins a term.
  */
 export function clusterEventsBetween(
   now: ClusterOverview,
   before: ClusterOverview | null,
+  changes: readonly string[] = [],
 ): readonly ClusterEvent[] {
   const members = now.members.flatMap(({ id, state, fault }): readonly ClusterEvent[] => {
     const was = before?.members.find((member) => member.id === id)?.state ?? 'up';
@@ -61,7 +62,7 @@ export function clusterEventsBetween(
       return { type: 'divergence', text, detail: { node, index } };
     });
   return [
-    ...termEvents(now, before),
+    ...termEvents(now, before, changes),
     ...members,
     ...exchanges,
     ...writeEvents(now.stalled, before?.stalled ?? null),
@@ -79,7 +80,21 @@ function writeEvents(
   return [{ type: 'writes', text, detail: { cause: now?.code ?? null } }];
 }
 
-function termEvents(now: ClusterOverview, before: ClusterOverview | null): readonly ClusterEvent[] {
+/** One change can add thousands of clients. */
+const CHANGES_NAMED_MAX = 5;
+
+function changesSuffix(changes: readonly string[]): string {
+  if (changes.length === 0) return '';
+  const others = changes.length - CHANGES_NAMED_MAX;
+  const named = changes.slice(0, CHANGES_NAMED_MAX).join('; ');
+  return ` with a change: ${named}${others > 0 ? `; and ${groupDigits(others)} more` : ''}`;
+}
+
+function termEvents(
+  now: ClusterOverview,
+  before: ClusterOverview | null,
+  changes: readonly string[],
+): readonly ClusterEvent[] {
   const { epoch, term, leader } = now;
   const isNew = term !== before?.term || epoch !== before.epoch;
   const detail = { epoch, term, leader };
@@ -90,7 +105,7 @@ function termEvents(now: ClusterOverview, before: ClusterOverview | null): reado
       text:
         before === null
           ? `${now.node} starts in term ${groupDigits(term)}`
-          : `term ${groupDigits(term)} began`,
+          : `term ${groupDigits(term)} began${changesSuffix(changes)}`,
       detail,
     });
   if (!isNew && leader === before.leader) return events;

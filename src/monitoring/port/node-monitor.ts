@@ -3,6 +3,8 @@
  * itself.
  */
 import { PerformanceHistory } from '../health/history.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
+import { listConfigChanges } from '../health/configuration-changes.ts';
 import { clusterEventsBetween } from '../health/events.ts';
 import { buildOverview, type ClusterOverview } from '../health/overview.ts';
 import {
@@ -40,6 +42,8 @@ export class NodeMonitor {
   latest: MetricsInput | null = null;
   /** The last views, the oldest first. */
   #views: readonly ClusterView[] = [];
+  /** A node may learn of a configuration some polls before its core enters that epoch. */
+  #reportedConfiguration: Configuration | null = null;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: NodeMonitorOptions) {
@@ -83,9 +87,16 @@ export class NodeMonitor {
       notReady: [...own.notReady, ...missing()],
     };
     const before = this.latest?.overview ?? null;
-    for (const event of clusterEventsBetween(overview, before))
+    const changes = overview.epoch === before?.epoch ? [] : this.#takeChanges(view.configuration);
+    for (const event of clusterEventsBetween(overview, before, changes))
       this.events.publish(event, overview.timeMs);
     this.latest = { report, overview, connections: connections() };
     this.history.record(report);
+  }
+
+  #takeChanges(configuration: Configuration): readonly string[] {
+    const before = this.#reportedConfiguration;
+    this.#reportedConfiguration = configuration;
+    return before === null ? [] : listConfigChanges(before, configuration);
   }
 }

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { clusterEventsBetween } from '../../../src/monitoring/health/events.ts';
-import { FakeMonitoredNode } from '../port/admin-port-fixture.ts';
+import { NodeMonitor } from '../../../src/monitoring/port/node-monitor.ts';
+import { FakeMonitoredNode, NAMES } from '../port/admin-port-fixture.ts';
 import { CONTRADICTION } from './reports.ts';
 
 test('an outage is reported when it begins and when it ends', () => {
@@ -65,4 +66,21 @@ test('G10: a node reports which standby replaced a voter, and again at its start
   expect(clusterEventsBetween(node.overview(), null).map(({ type }) => type)).not.toContain(
     'exchange',
   );
+});
+
+test('a term that begins with a change of the configuration names it', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const [node, monitor] = [new FakeMonitoredNode(), new NodeMonitor(NAMES)];
+  monitor.begin(node, (error) => expect.fail(String(error)));
+  const publish = vi.spyOn(monitor.events, 'publish');
+  node.configuration = { ...node.configuration, epoch: 1 as Epoch, administrators: 2 };
+  for (const epoch of [0, 1, 2]) {
+    node.said = { epoch };
+    vi.advanceTimersByTime(2_000);
+  }
+  expect(publish.mock.calls.flatMap(([{ type, text }]) => (type === 'term' ? text : []))).toEqual([
+    'term 5 began with a change: 2 administrators must sign a change',
+    'term 5 began',
+  ]);
 });
