@@ -4,7 +4,7 @@ import { limits } from '../../src/base/limits.ts';
 import type { Random } from '../../src/base/random.ts';
 import { lastSequenceNumber, type ClientRequest } from '../../src/consensus/model/request.ts';
 import { encodeCommand } from '../../src/key-value/command.ts';
-import { encodeQuery } from '../sim/simulator/queries.ts';
+import { encodeQuery } from '../lib/protocol/queries.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import { makeRequest } from '../../src/wire/request.ts';
 import { logUniform, randomSize } from '../sim/simulator/calm/parameters.ts';

@@ -11,7 +11,7 @@ import {
   type HashedHeader,
 } from '../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../src/consensus/model/header.ts';
-import { makeEntry } from '../sim/simulator/make-entry.ts';
+import { makeEntry } from '../lib/protocol/make-entry.ts';
 import type {
   Epoch,
   LogIndex,

@@ -9,7 +9,7 @@ import { faultModelOf, type ProtocolName } from '../../src/wire/protocol.ts';
 import type { RaftAttackDescriptor } from '../adversary/raft/traitor.ts';
 import type { AttackedNode } from './lab/attacked-node.ts';
 import type { AttackReporter } from './reporter.ts';
-import type { CompiledScript } from '../lib/attack-script-file.ts';
+import type { CompiledScript } from '../sim/attack-script-file.ts';
 
 export const ATTACK_GROUPS = [
   'control',

@@ -23,7 +23,7 @@ import {
   type LabReport,
 } from './result.ts';
 import { attackOfScript } from './script-attack.ts';
-import { compileScript, ScriptError } from '../lib/attack-script-file.ts';
+import { compileScript, ScriptError } from '../sim/attack-script-file.ts';
 import { runAttackSession } from './session.ts';
 
 async function resolveAttacks({

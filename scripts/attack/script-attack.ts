@@ -6,7 +6,7 @@ import {
   ScriptError,
   type CompiledScript,
   type ScriptRunOptions,
-} from '../lib/attack-script-file.ts';
+} from '../sim/attack-script-file.ts';
 
 /** Only the attacker's process needs `options`, because hooks run nowhere else. @throws ScriptError */
 export function attackOfScript(

@@ -11,7 +11,7 @@ import { EpochHistory } from '../../src/crypto/epochs.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { NODE_RUNTIME } from '../sim/node-runtime.ts';
 import { simulatedClientClock } from '../sim/simulator/clients/library.ts';
-import { fakeEd25519 as ed25519 } from '../sim/simulator/fake-ed25519.ts';
+import { fakeEd25519 as ed25519 } from '../lib/protocol/fake-ed25519.ts';
 import { VirtualTimeScheduler } from '../sim/simulator/scheduler.ts';
 import type { FuzzCluster } from './fuzz-cluster.ts';
 

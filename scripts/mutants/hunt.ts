@@ -3,7 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { InvariantViolation } from '../sim/simulator/checkers/checker.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../sim/simulator/plan.ts';
 import { runSeed, SimFailure } from '../sim/simulator/run.ts';
-import { runScenario } from '../lib/scenario/run.ts';
+import { runScenario } from '../sim/scenario/run.ts';
 import { NODE_RUNTIME } from '../sim/node-runtime.ts';
 
 export interface MutantJob {

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SimPlanOverrides } from '../sim/simulator/plan.ts';
-import { parseScenario } from '../lib/scenario/language.ts';
+import { parseScenario } from '../sim/scenario/language.ts';
 
 /**
  * A text that occurs once in one file, and its replacement. The text may move to another file, or be wrapped

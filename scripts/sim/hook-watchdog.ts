@@ -5,7 +5,7 @@ import {
   HOOKS,
   ScriptError,
   type CompiledScript,
-} from '../lib/attack-script-file.ts';
+} from './attack-script-file.ts';
 import type { ScriptHooks } from '../../src/library/attack-script.ts';
 
 /** The places in the shared memory. `HOOK` is -1 between calls. */

@@ -12,7 +12,7 @@ import { SIM_FEATURES } from './simulator/features.ts';
 import { parseSchedule } from './simulator/terms/schedule.ts';
 import { reportContrast } from './contrast-report.ts';
 import { currentAttackName } from '../adversary/former-names.ts';
-import { compileScript, isScriptPath, ScriptError } from '../lib/attack-script-file.ts';
+import { compileScript, isScriptPath, ScriptError } from './attack-script-file.ts';
 import { jsonOutputProblem, runManySeeds } from './many-seeds.ts';
 import { scriptVerdicts, unrepeatableScriptWarnings } from './run-scripted.ts';
 import { SeedWorker, type SimJob } from './seed-worker.ts';

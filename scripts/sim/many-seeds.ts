@@ -1,7 +1,7 @@
 /** Runs many seeds on all cores, and reports them. */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { resolveTypedPath } from '../lib/attack-script-file.ts';
+import { resolveTypedPath } from './attack-script-file.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
 import type { SimRunResult } from './simulator/run.ts';
 import { scriptVerdicts, seedsWithEffect } from './run-scripted.ts';

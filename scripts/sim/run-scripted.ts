@@ -1,5 +1,5 @@
 /** Runs seeds in which traitors follow attack scripts (docs/attacks.md). */
-import { loadScript, ScriptError, type CompiledScript } from '../lib/attack-script-file.ts';
+import { loadScript, ScriptError, type CompiledScript } from './attack-script-file.ts';
 import type { ScriptHooks } from '../../src/library/attack-script.ts';
 import type { SimPlanOverrides } from './simulator/plan.ts';
 import { formatReplayCommand, runSeed, type SimRunResult } from './simulator/run.ts';

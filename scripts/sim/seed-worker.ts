@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { ScriptError, type CompiledScript } from '../lib/attack-script-file.ts';
+import { ScriptError, type CompiledScript } from './attack-script-file.ts';
 import type { SimPlanOverrides } from './simulator/plan.ts';
 import { formatReplayCommand, SimFailure, type SimRunResult } from './simulator/run.ts';
 import { createHookMarker, hungHookError, markHook, watchHooks } from './hook-watchdog.ts';

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { compileScript } from '../../scripts/lib/attack-script-file.ts';
+import { compileScript } from '../../scripts/sim/attack-script-file.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../src/wire/protocol.ts';

@@ -11,7 +11,7 @@ import type { EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { ReadRequest } from '../../src/consensus/model/message.ts';
 import { encodeCustomMachineResult } from '../../src/machine/custom-encoding.ts';
-import { encodeQueryResult } from '../../scripts/sim/simulator/queries.ts';
+import { encodeQueryResult } from '../../scripts/lib/protocol/queries.ts';
 import { proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
 import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { ADMIN_KEY, clusterWithSession, type FakeCluster } from './fake-cluster.ts';

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
-import { makeEntry } from '../../scripts/sim/simulator/make-entry.ts';
+import { makeEntry } from '../../scripts/lib/protocol/make-entry.ts';
 import type { ClientId } from '../../src/consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../src/consensus/model/message.ts';
 import type { Position } from '../../src/consensus/model/position.ts';

@@ -19,7 +19,7 @@ const VERIFIED_CAST =
   /\bas\s+(?:unknown\s+as\s+)?[^;(){}=]*?\bVerified\s*<|<\s*Verified\s*<[^;]*>\s*[\w(]/u;
 
 /** The product, and the tools that also run in a browser. */
-const MODULE_FOLDERS = ['src', 'scripts/playground', ...SIMULATOR_MODULES];
+const MODULE_FOLDERS = ['src', 'scripts/lib/protocol', 'scripts/playground', ...SIMULATOR_MODULES];
 const OTHER_FOLDERS = ['bench', 'examples', 'scripts'];
 
 /** Returns one line for each error, sorted by file: `file: the error`. */
@@ -29,11 +29,18 @@ export function checkModules(root: string): string[] {
 
 /** Tests may use the tools, so the tools must not use the tests. */
 export function importsFromTests(root: string): string[] {
-  return checkFolders(root, OTHER_FOLDERS, (path, text) =>
+  return importsFrom(root, OTHER_FOLDERS, /^test\//u);
+}
+
+/** The tools share `scripts/lib`, so it must not use one of them. */
+export function importsFromTools(root: string): string[] {
+  return importsFrom(root, ['scripts/lib'], /^(?:bench|scripts(?!\/lib\/))\//u);
+}
+
+function importsFrom(root: string, folders: readonly string[], targets: RegExp): string[] {
+  return checkFolders(root, folders, (path, text) =>
     importsOf(text)
-      .filter(
-        (specifier) => specifier.startsWith('.') && resolve(path, specifier).startsWith('test/'),
-      )
+      .filter((specifier) => specifier.startsWith('.') && targets.test(resolve(path, specifier)))
       .map((specifier) => `imports ${specifier}`),
   );
 }

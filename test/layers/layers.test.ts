@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { checkModules, importsFromTests } from './check.ts';
+import { checkModules, importsFromTests, importsFromTools } from './check.ts';
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -15,6 +15,7 @@ test('nothing outside test/ imports from it', () => {
 test('the check finds each error in a test folder', () => {
   expect(checkModules(here('../fixtures/modules'))).toEqual([
     'scripts/adversary/clock.ts: reads the clock (Date)',
+    'scripts/lib/protocol/tool.ts: imports scripts/sim/simulator (../../sim/simulator/clock.ts)',
     'scripts/playground/files.ts: imports node:fs, which only modules on Node may',
     'scripts/sim/simulator/clock.ts: reads the clock (Date)',
     'src/attic/lost.ts: belongs to no module',
@@ -34,5 +35,12 @@ test('the check finds each error in a test folder', () => {
 test('the check finds a tool that imports from the tests', () => {
   expect(importsFromTests(here('../fixtures/modules'))).toEqual([
     'bench/main.ts: imports ../test/support.ts',
+  ]);
+});
+
+test('scripts/lib imports from no tool', () => {
+  expect(importsFromTools(here('../..'))).toEqual([]);
+  expect(importsFromTools(here('../fixtures/modules'))).toEqual([
+    'scripts/lib/protocol/tool.ts: imports ../../sim/simulator/clock.ts',
   ]);
 });

@@ -116,6 +116,8 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     ],
     packages: [],
   },
+  // Entries, signatures, proofs and queries, for the simulator, the adversary and the fixtures.
+  'scripts/lib/protocol': { imports: HOST, packages: [] },
   // Whole clusters in one process, for tests and demonstrations. No node needs it.
   'scripts/sim/simulator': {
     imports: [
@@ -128,12 +130,20 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'server',
       'library/attack-script',
       'scripts/adversary',
+      'scripts/lib/protocol',
     ],
     packages: ['memory-level'],
   },
   // The traitors and their attacks, for the simulator and the attack lab.
   'scripts/adversary': {
-    imports: [...HOST, 'etcd/machine', 'replica', 'library/attack-script', 'scripts/sim/simulator'],
+    imports: [
+      ...HOST,
+      'etcd/machine',
+      'replica',
+      'library/attack-script',
+      'scripts/lib/protocol',
+      'scripts/sim/simulator',
+    ],
     packages: [],
   },
   // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.

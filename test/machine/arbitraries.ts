@@ -8,7 +8,7 @@ import type {
 } from '../../src/key-value/command.ts';
 import type { OperationResult, KeyValueResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
-import type { SimQuery, SimQueryResult } from '../../scripts/sim/simulator/queries.ts';
+import type { SimQuery, SimQueryResult } from '../../scripts/lib/protocol/queries.ts';
 import {
   COUNTER_MAX,
   COUNTER_MIN,

@@ -4,7 +4,7 @@ import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
 import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../src/key-value/command.ts';
 import { commandProblem } from '../../src/key-value/command-problem.ts';
-import { decodeQuery } from '../../scripts/sim/simulator/queries.ts';
+import { decodeQuery } from '../../scripts/lib/protocol/queries.ts';
 import { encodeResult } from '../../src/key-value/result.ts';
 import { RESULT_CODES } from '../../src/machine/error-result.ts';
 import { compareBytes, prefixRange } from '../../src/base/bytes.ts';

@@ -10,7 +10,7 @@ import { openExecutor } from '../../src/machine/executor.ts';
 import { EXPIRY_INDEX_RANGE } from '../../src/machine/layout.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../src/machine/built-in-query.ts';
-import { encodeQuery } from '../../scripts/sim/simulator/queries.ts';
+import { encodeQuery } from '../../scripts/lib/protocol/queries.ts';
 import {
   ALICE,
   entryAt,

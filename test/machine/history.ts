@@ -15,7 +15,7 @@ import type {
   RequestOutcome,
   ReplicatedStateMachine,
 } from '../../src/machine/machine.ts';
-import { encodeQuery, type SimQuery } from '../../scripts/sim/simulator/queries.ts';
+import { encodeQuery, type SimQuery } from '../../scripts/lib/protocol/queries.ts';
 import { COUNTER_MAX, COUNTER_MIN, type Value } from '../../src/key-value/value.ts';
 import {
   entryAt,

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
-import { decodeQueryResult, encodeQuery } from '../../scripts/sim/simulator/queries.ts';
+import { decodeQueryResult, encodeQuery } from '../../scripts/lib/protocol/queries.ts';
 import {
   ALICE,
   applyNext,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../src/base/random.ts';
 import type { EntryToExecute, RequestOutcome } from '../../src/machine/machine.ts';
-import { encodeQuery } from '../../scripts/sim/simulator/queries.ts';
+import { encodeQuery } from '../../scripts/lib/protocol/queries.ts';
 import { digestOfHistory, type HistoryStep } from './history.ts';
 import {
   ALICE,

@@ -14,7 +14,7 @@ import { openClient } from '../../src/network/client-transport.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
 import { startNode } from '../../src/server/node.ts';
-import { testSecretKey } from '../../scripts/sim/simulator/fake-ed25519.ts';
+import { testSecretKey } from '../../scripts/lib/protocol/fake-ed25519.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
 import { makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
-import { ScenarioInvariants } from '../../scripts/lib/scenario/invariants.ts';
+import { ScenarioInvariants } from '../../scripts/sim/scenario/invariants.ts';
 
 test('a core that stops, or accuses an honest node as rogue, is a violation', () => {
   const n2 = 'n2' as NodeId;

@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 import { randomScript } from './random.ts';
-import { runScenario } from '../../scripts/lib/scenario/run.ts';
+import { runScenario } from '../../scripts/sim/scenario/run.ts';
 
 const SEEDS = { 4: 150, 7: 25 } as const;
 

@@ -4,7 +4,7 @@
  */
 import { Random } from '../../src/base/random.ts';
 import { faultsTolerated, quorumSize } from '../../src/consensus/model/quorum.ts';
-import { MESSAGE_KINDS } from '../../scripts/lib/scenario/selection.ts';
+import { MESSAGE_KINDS } from '../../scripts/sim/scenario/selection.ts';
 
 /** The same number always gives the same script. */
 export function randomScript(seed: number, size: number): string {

@@ -7,8 +7,8 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
-import { parseScenario } from '../../scripts/lib/scenario/language.ts';
-import { runScenario } from '../../scripts/lib/scenario/run.ts';
+import { parseScenario } from '../../scripts/sim/scenario/language.ts';
+import { runScenario } from '../../scripts/sim/scenario/run.ts';
 
 const UPDATE = 'SCENARIO_UPDATE=1 npx vitest run --config test/vitest.config.ts test/scenario';
 

@@ -15,7 +15,7 @@ import {
 import { certifiedPosition, type EpochProof } from '../../src/consensus/model/certificate.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { LostEntriesError } from '../../src/storage/log-errors.ts';
-import { fakeEd25519 } from '../../scripts/sim/simulator/fake-ed25519.ts';
+import { fakeEd25519 } from '../../scripts/lib/protocol/fake-ed25519.ts';
 import { FaultInjector } from '../../scripts/sim/simulator/faults.ts';
 import type { DiskImage } from '../../scripts/sim/simulator/node/disk.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';

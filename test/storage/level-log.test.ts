@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
-import { makeEntry } from '../../scripts/sim/simulator/make-entry.ts';
+import { makeEntry } from '../../scripts/lib/protocol/make-entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { LogBatch, LogDatabase } from '../../src/storage/log-database.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';

@@ -9,7 +9,7 @@ import { itemDbKeyRange } from '../../src/machine/layout.ts';
 import type { MachineDatabase } from '../../src/machine/database.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { withAutoCompaction } from '../../src/storage/state-database.ts';
-import { decodeQueryResult, encodeQuery } from '../../scripts/sim/simulator/queries.ts';
+import { decodeQueryResult, encodeQuery } from '../../scripts/lib/protocol/queries.ts';
 import { ALICE, applyNext, key, open, put, request } from '../../scripts/lib/fixtures/machine.ts';
 
 const ALL = itemDbKeyRange(new Uint8Array(), null);

@@ -1,6 +1,6 @@
 /** Exact values for the tests of this folder. */
 import { limits } from '../../src/base/limits.ts';
-import { makeEntry } from '../../scripts/sim/simulator/make-entry.ts';
+import { makeEntry } from '../../scripts/lib/protocol/make-entry.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../src/consensus/model/header.ts';
 import type {

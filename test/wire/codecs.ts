@@ -13,7 +13,7 @@ import {
   decodeQueryResult,
   encodeQuery,
   encodeQueryResult,
-} from '../../scripts/sim/simulator/queries.ts';
+} from '../../scripts/lib/protocol/queries.ts';
 import { BODY_CODECS, encodeBody } from '../../src/wire/body.ts';
 import {
   decodeClientMessage,

@@ -10,7 +10,7 @@ import {
   type HashedHeader,
 } from '../../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../../src/consensus/model/header.ts';
-import { makeEntry } from '../../sim/simulator/make-entry.ts';
+import { makeEntry } from '../../lib/protocol/make-entry.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import {
   ZERO_HASH,

@@ -16,7 +16,7 @@ import {
   toScriptError,
   type CompiledScript,
   type ScriptError,
-} from '../../lib/attack-script-file.ts';
+} from '../../sim/attack-script-file.ts';
 import { serveParent } from '../../lib/processes/worker.ts';
 import { TraitorMembers } from './members.ts';
 import { AttackRecorder } from './recorder.ts';

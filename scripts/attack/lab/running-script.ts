@@ -8,7 +8,7 @@ import {
   describeHungHook,
   HOOK_LIMIT_MS,
   type CompiledScript,
-} from '../../lib/attack-script-file.ts';
+} from '../../sim/attack-script-file.ts';
 
 const CHECK_MS = 500;
 

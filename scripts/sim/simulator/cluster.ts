@@ -16,7 +16,7 @@ import { SimClientKeys, type SimClientKind } from './clients/client-keys.ts';
 import { SimClient, type SimClientDeps, type HonestSimClient } from './clients/client.ts';
 import { SimClients } from './clients/clients.ts';
 import type { SimClientEnvironment } from './clients/environment.ts';
-import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
+import { fakeEd25519, testSecretKey } from '../../lib/protocol/fake-ed25519.ts';
 import { SimNetwork, nodeIdOfAddress, type ProcessAddress } from './network.ts';
 import { SimNodeKeys } from './node/keys.ts';
 import { SimNode } from './node/node.ts';

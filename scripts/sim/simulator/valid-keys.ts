@@ -3,7 +3,7 @@
  * change (G4). Only one key in sixteen is valid, so the results are cached.
  */
 import { publicKeyProblem } from '../../../src/crypto/key.ts';
-import { fakeEd25519, testSecretKey } from './fake-ed25519.ts';
+import { fakeEd25519, testSecretKey } from '../../lib/protocol/fake-ed25519.ts';
 
 const found = new Map<number, Uint8Array[]>();
 

@@ -4,7 +4,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
-import { encodeQueryResult } from '../../../scripts/sim/simulator/queries.ts';
+import { encodeQueryResult } from '../../../scripts/lib/protocol/queries.ts';
 import { clusterWithSession, type FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
 

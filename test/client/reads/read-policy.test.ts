@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import type { OrderedReadReason } from '../../../src/client/ports.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
-import { encodeQueryResult } from '../../../scripts/sim/simulator/queries.ts';
+import { encodeQueryResult } from '../../../scripts/lib/protocol/queries.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 
 function observedClient(cluster: FakeCluster) {

@@ -33,7 +33,7 @@ import type {
 import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { SuspectReason } from '../../../src/consensus/model/statement.ts';
-import { makeEntry } from '../../../scripts/sim/simulator/make-entry.ts';
+import { makeEntry } from '../../../scripts/lib/protocol/make-entry.ts';
 import {
   TangaroaTestCluster,
   depsOf,

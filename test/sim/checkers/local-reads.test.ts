@@ -1,6 +1,6 @@
 /** Tests that the checker notices a node whose answers go back, or do not match its state. */
 import { expect, test } from 'vitest';
-import type { SimQueryResult } from '../../../scripts/sim/simulator/queries.ts';
+import type { SimQueryResult } from '../../../scripts/lib/protocol/queries.ts';
 import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { LocalReadChecker } from '../../../scripts/sim/simulator/checkers/local-reads.ts';
 

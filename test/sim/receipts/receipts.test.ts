@@ -10,7 +10,7 @@ import { hashHeader } from '../../../src/consensus/model/header.ts';
 import type { LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../src/crypto/sign.ts';
 import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { fakeEd25519 as ed25519 } from '../../../scripts/sim/simulator/fake-ed25519.ts';
+import { fakeEd25519 as ed25519 } from '../../../scripts/lib/protocol/fake-ed25519.ts';
 import { healAllFaults, FaultInjector } from '../../../scripts/sim/simulator/faults.ts';
 import { NO_PLAN_OVERRIDES } from '../../../scripts/sim/simulator/plan.ts';
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';

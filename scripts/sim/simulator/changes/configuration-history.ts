@@ -13,7 +13,7 @@ import type { ClientId, Epoch, NodeId, Term } from '../../../../src/consensus/mo
 import { EpochHistory } from '../../../../src/crypto/epochs.ts';
 import type { SignatureCheckerOptions } from '../../../../src/crypto/signatures.ts';
 import type { Genesis } from '../../../../src/wire/genesis.ts';
-import { fakeEd25519 } from '../fake-ed25519.ts';
+import { fakeEd25519 } from '../../../lib/protocol/fake-ed25519.ts';
 
 export class ConfigurationHistory {
   readonly #epochs: EpochHistory;

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/consensus/model/certificate.ts';
 import type { VoteBundle } from '../../../../src/consensus/model/entry.ts';
 import type { Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { ProofVerifier } from '../proof-verifier.ts';
+import type { ProofVerifier } from '../../../lib/protocol/proof-verifier.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
 
 export class CertificateChecker implements InvariantChecker {

@@ -3,7 +3,7 @@
  * their index, and must not go back in time while its process runs.
  */
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { SimQueryResult } from '../queries.ts';
+import type { SimQueryResult } from '../../../lib/protocol/queries.ts';
 import { InvariantViolation, type AppliedEntry, type InvariantChecker } from './checker.ts';
 
 export interface PendingLocalRead {

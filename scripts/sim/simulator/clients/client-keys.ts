@@ -2,7 +2,7 @@
 import { toHex } from '../../../../src/base/bytes.ts';
 import type { Role } from '../../../../src/base/role.ts';
 import type { PublicKey } from '../../../../src/consensus/model/ids.ts';
-import { fakeEd25519, testSecretKey } from '../fake-ed25519.ts';
+import { fakeEd25519, testSecretKey } from '../../../lib/protocol/fake-ed25519.ts';
 import type { SimPlan } from '../plan.ts';
 import { etcdServerClientNames } from '../etcd-plan.ts';
 import { nthValidSecretKey } from '../valid-keys.ts';

@@ -15,7 +15,7 @@ import type {
 } from '../../../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../../../src/consensus/model/request.ts';
 import { encodeCommand } from '../../../../src/key-value/command.ts';
-import { decodeQueryResult, encodeQuery, type SimQuery } from '../queries.ts';
+import { decodeQueryResult, encodeQuery, type SimQuery } from '../../../lib/protocol/queries.ts';
 import { decodeResult } from '../../../../src/key-value/result.ts';
 import {
   toNormalizedReply,

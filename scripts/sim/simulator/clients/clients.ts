@@ -6,7 +6,7 @@ import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/id
 import type { NodeToClientMessage, RefusalCode } from '../../../../src/consensus/model/message.ts';
 import { decodeNodeToClientMessage } from '../../../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../../../src/wire/request.ts';
-import { testSecretKey } from '../fake-ed25519.ts';
+import { testSecretKey } from '../../../lib/protocol/fake-ed25519.ts';
 import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { SimAdministrator } from '../changes/administrator.ts';
 import { FaultyClient } from '../../../adversary/faulty-client.ts';

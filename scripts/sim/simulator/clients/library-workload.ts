@@ -10,7 +10,7 @@ import { verifyReceipt } from '../../../../src/client/receipt-proof.ts';
 import type { ClientId, Epoch } from '../../../../src/consensus/model/ids.ts';
 import type { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
-import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import { fakeEd25519 as ed25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import { BurstWorkload, PATIENT_MS } from './burst-workload.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEnvironment } from './environment.ts';

@@ -12,7 +12,7 @@ import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
 import { HandshakeAcceptor } from '../../../../src/crypto/acceptor.ts';
 import { decodeClientMessage } from '../../../../src/wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../../src/wire/handshake.ts';
-import { fakeEd25519 as ed25519 } from '../fake-ed25519.ts';
+import { fakeEd25519 as ed25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import type { VirtualTimeScheduler } from '../scheduler.ts';
 import type { DeliverFrame, DirectedLink } from '../tampering.ts';
 import type { SimClientEnvironment } from './environment.ts';

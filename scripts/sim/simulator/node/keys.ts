@@ -5,7 +5,7 @@
 import { equalBytes } from '../../../../src/base/bytes.ts';
 import type { PublicKey } from '../../../../src/consensus/model/ids.ts';
 import type { KeyPair } from '../../../../src/platform/native-crypto.ts';
-import { fakeEd25519 } from '../fake-ed25519.ts';
+import { fakeEd25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import { nthValidSecretKey } from '../valid-keys.ts';
 
 /** Keys that are created during a run are derived from seeds starting here. Each node has its own range of seeds. */

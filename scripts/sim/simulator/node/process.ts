@@ -24,7 +24,7 @@ import { NodeSnapshots } from '../../../../src/server/snapshots.ts';
 import { openNodeLog } from '../../../../src/storage/level-log.ts';
 import { dropIncompleteState } from '../../../../src/storage/restore-state.ts';
 import { encodeBody } from '../../../../src/wire/body.ts';
-import { fakeEd25519 } from '../fake-ed25519.ts';
+import { fakeEd25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import type { NodeLogLine } from '../checkers/checker.ts';
 import {
   simulatedProcessClock,

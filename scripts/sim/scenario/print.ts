@@ -7,7 +7,7 @@ import type {
   PeerMessage,
   TermProof,
 } from '../../../src/consensus/model/message.ts';
-import type { TestNode } from '../cores/node.ts';
+import type { TestNode } from '../../lib/cores/node.ts';
 import type { ScenarioRegistry } from './registry.ts';
 import type { ScenarioEvent } from './cluster.ts';
 

@@ -13,7 +13,7 @@ import type { NodeId, AppendEntriesSequence, Term } from '../../../src/consensus
 import type { PeerMessage, TermProof } from '../../../src/consensus/model/message.ts';
 import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
 import { SUSPECT_REASONS } from '../../../src/consensus/model/statement.ts';
-import { entryOn } from '../fixtures/crypto.ts';
+import { entryOn } from '../../lib/fixtures/crypto.ts';
 import {
   EPOCH,
   assembleBundle,

@@ -1,6 +1,6 @@
 /** Runs a scenario. The same text always has the same result. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
+import { InvariantViolation } from '../simulator/checkers/checker.ts';
 import { OUTCOME_INDENT, parseScenario, type ScenarioLine } from './language.ts';
 import { describeNode, groupEvents } from './print.ts';
 import { ImpossibleActionError, ScriptError } from './tokenizer.ts';

@@ -1,8 +1,8 @@
 /** The end of every scenario: the network heals, and all clients' requests must be executed. */
 import { limits } from '../../../src/base/limits.ts';
 import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
-import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
-import { TICK_MS } from '../cores/cores.ts';
+import { InvariantViolation } from '../simulator/checkers/checker.ts';
+import { TICK_MS } from '../../lib/cores/cores.ts';
 import type { ScenarioCluster } from './cluster.ts';
 
 /**

@@ -5,16 +5,16 @@ import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../../src/crypto/epochs.ts';
-import type { ProofVerifier } from '../../sim/simulator/proof-verifier.ts';
+import type { ProofVerifier } from '../../lib/protocol/proof-verifier.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
-import { AgreementChecker } from '../../sim/simulator/checkers/agreement.ts';
-import { CertificateChecker } from '../../sim/simulator/checkers/certificates.ts';
-import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
-import { FalseConvictionChecker } from '../../sim/simulator/checkers/convictions.ts';
-import { SpecificationChecker } from '../../sim/simulator/checkers/specification.ts';
-import type { TestCluster } from '../fixtures/crypto.ts';
-import type { TestNode } from '../cores/node.ts';
+import { AgreementChecker } from '../simulator/checkers/agreement.ts';
+import { CertificateChecker } from '../simulator/checkers/certificates.ts';
+import { InvariantViolation } from '../simulator/checkers/checker.ts';
+import { FalseConvictionChecker } from '../simulator/checkers/convictions.ts';
+import { SpecificationChecker } from '../simulator/checkers/specification.ts';
+import type { TestCluster } from '../../lib/fixtures/crypto.ts';
+import type { TestNode } from '../../lib/cores/node.ts';
 
 export class ScenarioInvariants {
   readonly agreement = new AgreementChecker();

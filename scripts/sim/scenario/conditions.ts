@@ -1,6 +1,6 @@
 /** The conditions about nodes. `assert` checks one now, and `until` waits for it. */
 import { samePosition } from '../../../src/consensus/model/position.ts';
-import type { TestNode } from '../cores/node.ts';
+import type { TestNode } from '../../lib/cores/node.ts';
 import { readSelection } from './selection.ts';
 import type { LineTokenizer } from './tokenizer.ts';
 import type { ScenarioCluster } from './cluster.ts';

@@ -1,6 +1,6 @@
 /** Selects messages by kind, sender and receiver: `append vote from n1 to n2 n3`. A missing part matches anything. */
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
-import type { MessageFilter } from '../cores/cores.ts';
+import type { MessageFilter } from '../../lib/cores/cores.ts';
 import type { LineTokenizer } from './tokenizer.ts';
 
 /** Short words for the kinds of messages. */
