@@ -19,7 +19,7 @@ import {
   type BenchResult,
   type MeasuredRow,
 } from '../run/result.ts';
-import { formatFactor, formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
+import { formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
 import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
 import { hasReads, loadName, mixName, readPercentOf } from '../workloads.ts';
 
@@ -129,8 +129,16 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
   return [
     `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
     `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
-    `Compared with plain Raft, Tangaroa's throughput is ${formatFactor(min)} to ${formatFactor(max)}, depending on [the load](#speed).`,
+    `Tangaroa reaches ${describeShare(min)} to ${describeShare(max)} of plain Raft's throughput, depending on [the load](#speed).`,
   ].join('\n');
+}
+
+const FRACTIONS = { 'a fifth': 1 / 5, 'a quarter': 1 / 4, 'a third': 1 / 3, 'a half': 1 / 2 };
+
+/** A fraction in words if one is within 5 % of the share, and otherwise a percentage. */
+function describeShare(share: number): string {
+  const near = Object.entries(FRACTIONS).find(([, value]) => Math.abs(share / value - 1) <= 0.05);
+  return near?.[0] ?? `${Math.round(100 * share)} %`;
 }
 
 /** The blocks of each page, by their names. */

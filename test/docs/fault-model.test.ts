@@ -62,8 +62,7 @@ test('the page has the limits of the attack lab', () => {
   expect(text).toContain(`below ${peakBytesMax / 2 ** 20} MiB`);
 });
 
-const [, table = ''] =
-  /^## How each power is tested\n.*?^\| -[^\n]*\n(.*?)\n\n/msu.exec(page) ?? [];
+const [, table = ''] = /^\| -[^\n]*\n(.*?)\n\n/msu.exec(read('test/attacker-powers.md')) ?? [];
 const namesIn = (cell = ''): readonly string[] => cell.match(/[\w/-]+/gu) ?? [];
 const powers = table.split('\n').map((row) => {
   const [, who = '', power = '', ...cells] = row.split('|').map((cell) => cell.trim());
