@@ -107,7 +107,7 @@ export async function chooseRecoveryChain(
     epochs,
     configuration: ending === undefined ? configuration : configurationOfEntry(ending),
     certified,
-    uncompared: await compareCommitted(best, logs, verifier),
+    uncompared: await compareCommitted({ ...best, certified }, logs, verifier),
     others: others.filter(
       ({ log }, i) => log !== best.log && others.findIndex((each) => each.log === log) === i,
     ),
@@ -120,12 +120,16 @@ export async function chooseRecoveryChain(
  * @throws BackupError `forked`
  */
 async function compareCommitted(
-  chain: VerifiedLogPrefix,
+  chain: VerifiedLogPrefix & Pick<RecoveryChain, 'certified'>,
   logs: readonly StoppedNodeLog[],
   verifier: BackupVerifyContext,
 ): Promise<readonly StoppedNodeLog[]> {
   const uncompared: StoppedNodeLog[] = [];
   const { epochs, base } = chain.log;
+  const { header: last } = chain.last;
+  // A later term than the chain's may have replaced its uncommitted entries.
+  const mustBeOnChain = (rank: CertificateRank): boolean =>
+    rank.index <= (compareEpochTerm(rank, last) > 0 ? chain.certified : last.index);
   for (const log of logs) {
     const { genesis, committed, recent, tail } = log.recovered;
     const { epoch } = log.epochs.configuration;
@@ -136,9 +140,8 @@ async function compareCommitted(
     const isDropped = ({ kind, index }: EntryHeader): boolean =>
       kind === 'term' && index > (end?.header.index ?? Infinity);
     const witnessed = log.haltCertificates
-      .filter((one) => !isDropped(certifiedHeader(one)))
-      .map(certifiedPosition)
-      .filter(({ index }) => index <= chain.last.header.index);
+      .filter((one) => !isDropped(certifiedHeader(one)) && mustBeOnChain(certificateRankOf(one)))
+      .map(certifiedPosition);
     const leadsToEnd = [...recent, ...tail].some(({ hash }) => hash === end?.hash);
     for (const position of leadsToEnd ? witnessed : [committed, ...witnessed])
       if (!(await containsPosition(chain, position, verifier))) throw forkError(chain, position);

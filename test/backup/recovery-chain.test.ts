@@ -7,9 +7,10 @@ import {
   type StoppedNodeLogCopy,
   type StoppedNodeLog,
 } from '../../src/backup/offline-log.ts';
-import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
+import { electionBaseOf, type CommitCertificate } from '../../src/consensus/model/certificate.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
+import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { entryKey } from '../../src/storage/log-records.ts';
 import {
   bundleOf,
@@ -106,13 +107,16 @@ test('two chains with signatures of quorums prove that too many nodes were fault
   for (const { hash } of [itemAt(CHAIN, 3), opening]) expect(message).toContain(hash);
 });
 
+function haltRecord(commit: CommitCertificate): StoreRecord {
+  const body = { term: { type: 'genesis' }, commit } as const;
+  const proof = [cluster.signer(itemAt(cluster.nodes, 3)).signBody({ kind: 'proof', body })];
+  return { type: 'halt', code: 'forked', text: 'Forked.', proof };
+}
+
 test('E5: a certificate that only a halt has stored proves a fork, if a quorum signed it', async () => {
   const haltedAt = async (entry: Entry, signers: number) => {
     const { responses, ...rest } = certificateOf(cluster, 'commit', [entry]);
-    const commit = { ...rest, responses: responses.slice(0, signers) };
-    const body = { term: { type: 'genesis' }, commit } as const;
-    const proof = [cluster.signer(itemAt(cluster.nodes, 3)).signBody({ kind: 'proof', body })];
-    const halt = { type: 'halt', code: 'forked', text: 'Forked.', proof } as const;
+    const halt = haltRecord({ ...rest, responses: responses.slice(0, signers) });
     return choose(
       await stoppedLogOf(2, CHAIN),
       await stoppedLogOf(3, [...CHAIN.slice(0, 3), entry], halt),
@@ -121,6 +125,16 @@ test('E5: a certificate that only a halt has stored proves a fork, if a quorum s
   await expect(haltedAt(conflictingEntry(5), 3)).rejects.toMatchObject({ code: 'forked' });
   await expect(haltedAt(conflictingEntry(5), 2)).resolves.toMatchObject({ uncompared: [] });
   await expect(haltedAt(itemAt(CHAIN, 3), 3)).resolves.toMatchObject({ uncompared: [] });
+});
+
+test('E5: the certificate of a halt proves no fork against uncommitted entries of an earlier term', async () => {
+  const base = electionBaseOf(certificateOf(cluster, 'prepare', CHAIN.slice(1, 2)));
+  const opening = termEntryOn(cluster, itemAt(CHAIN, 1), 2, base);
+  const halt = haltRecord(certificateOf(cluster, 'commit', [opening]));
+  const choice = await choose(await stoppedLogOf(3, CHAIN, halt));
+  expect(choice.last.hash).toBe(itemAt(CHAIN, -1).hash);
+  const committed = await stoppedLogOf(3, CHAIN, committedRecord(CHAIN.slice(3)), halt);
+  await expect(choose(committed)).rejects.toMatchObject({ code: 'forked' });
 });
 
 /** The log of a node that installed a snapshot from its peers. The snapshot ends with `named` as entry 4. */
