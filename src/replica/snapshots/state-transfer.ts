@@ -121,13 +121,12 @@ export class StateTransfer {
     const rivals = candidates.filter(
       ([other, { snapshot }]) => snapshot !== download.of.snapshot && lacksPart(other, download),
     );
-    // Any faulty peer can offer an older snapshot, so that takes f+1 voters.
+    const { voters } = this.#deps.epochs.configuration;
+    // One rival may be faulty. It counts only with a newer snapshot, and only if all who serve this one may be faulty.
     const isContested =
-      rivals.some(([, { index }]) => index > download.of.index) ||
-      isBlockingSet(
-        this.#deps.epochs.configuration.voters,
-        new Set(rivals.flatMap(([peer]) => peer ?? [])),
-      );
+      isBlockingSet(voters, new Set(rivals.flatMap(([peer]) => peer ?? []))) ||
+      (rivals.some(([, { index }]) => index > download.of.index) &&
+        !isBlockingSet(voters, download.servingPeers));
     const yields = this.#yields.get(source) ?? 0;
     if (isContested && nowMs - download.startedMs > STALL_TIMEOUT_MS * 2 ** yields) {
       this.#yields.set(source, yields + 1);

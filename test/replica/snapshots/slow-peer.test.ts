@@ -110,6 +110,12 @@ test('F6, K6: one peer that offers an older snapshot does not interrupt a long d
   expect(tried).toEqual([32]);
 });
 
+test('K6: one peer that offers a newer snapshot does not interrupt a download that f+1 voters serve', async () => {
+  const serving: Peer = [snapshotAt(32, 100), 500];
+  const { tried } = await transferFrom([serving, serving, [snapshotAt(48, 100), 250]]);
+  expect(tried).toEqual([32]);
+});
+
 test.for([1, 2])(
   'F6, K8: slow parts postpone a new snapshot only if f+1 peers serve them: %i',
   async (serving) => {
