@@ -133,10 +133,6 @@ export class AdmissionWindow {
     return 1.5 * (this.#base?.ms ?? 0) + QUEUEING_MS;
   }
 
-  get #isOverloaded(): boolean {
-    return this.#clock.monotonicMs() <= this.#overload.atMs + this.#overload.timeoutMs;
-  }
-
   /** The time that the outstanding bytes need, judging by the window, but at most a quarter of the batch's timeout. */
   backlogMs({ timeoutMs }: OutstandingBatch): number {
     const neededMs =
@@ -170,8 +166,9 @@ export class AdmissionWindow {
     const overload = this.#overload;
     if (waitingCalls === 0) overload.atMs = -Infinity;
     if (waitingCalls < OVERLOADED_CALLS_MAX || timeoutMs > overload.timeoutMs) return false;
-    if (!this.#isOverloaded) return false;
-    overload.atMs = this.#clock.monotonicMs();
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs > overload.atMs + overload.timeoutMs) return false;
+    overload.atMs = nowMs;
     return true;
   }
 
@@ -213,8 +210,8 @@ export class AdmissionWindow {
     let isIdle = this.size === 0;
     const skipped: C[] = [];
     for (const call of waiting) {
-      const { deadlineMs, timeoutMs } = call.caller;
-      if (deadlineMs - nowMs > Math.min(neededMs, 0.9 * timeoutMs)) {
+      const { deadlineMs } = call.caller;
+      if (deadlineMs - nowMs > neededMs) {
         isIdle = false;
         yield call;
       } else if (isIdle && deadlineMs > nowMs) skipped.push(call);
@@ -318,12 +315,15 @@ export class AdmissionWindow {
 
   /**
    * Called when the last caller of a batch has left. The nodes and the network still work on it, so it keeps its room
-   * until its answer. After as long again as it has taken, it counts as lost, and the window calls `onLost`.
+   * until its answer. After its deadline, and as long again as it has taken, it counts as lost: the window calls `onLost`.
    */
   abandon(batch: OutstandingBatch, onLost: () => void): void {
     if (!this.#outstanding.has(batch)) return onLost();
     const nowMs = this.#clock.monotonicMs();
-    const holdMs = Math.min(Math.max(nowMs - batch.sentMs, this.#targetMs), ABANDONED_MS_MAX);
+    const holdMs = Math.min(
+      Math.max(nowMs - batch.sentMs, batch.deadlineMs - nowMs),
+      ABANDONED_MS_MAX,
+    );
     this.#abandoned.set(batch, { untilMs: nowMs + holdMs, onLost });
   }
 
@@ -356,9 +356,11 @@ export class AdmissionWindow {
     this.#lateSinceMs = Math.min(this.#lateSinceMs, nowMs);
     this.#lateWindowBytes = bytes;
     if (nowMs <= Math.min(this.#lateSinceMs + (this.#base?.ms ?? 0), batch.deadlineMs)) return;
-    // A narrower window usually brings the latency back to the target.
-    const staysLate = batch.wasWindowSmall || this.#isOverloaded;
-    this.#latencyMs = Math.min(nowMs - batch.sentMs, staysLate ? Infinity : this.#targetMs);
+    // The latency returns to the target, unless the window is small already.
+    this.#latencyMs = Math.min(
+      nowMs - batch.sentMs,
+      batch.wasWindowSmall ? Infinity : this.#targetMs,
+    );
     if (batch.sentMs < this.#shrunkMs) return;
     this.#shrunkMs = nowMs;
     const wasTooLarge = batch.wasWindowSmall && batch.filledWindow && nowMs > batch.deadlineMs;

@@ -55,8 +55,7 @@ describe('C14: the window', () => {
     expect([...window.admit([hopeless])]).toEqual([hopeless]);
     window.onSend([timely]);
     expect([...window.admit([older, newer])]).toEqual([]);
-    const impatient = call(10, 0, 100);
-    expect([...window.admit([impatient])]).toEqual([impatient]);
+    expect([...window.admit([older, newer], { calls: 2, bytes: 21 })]).toEqual([older, newer]);
   });
 
   test('admits a call of any size when idle, whatever the latencies were', () => {

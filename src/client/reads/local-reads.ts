@@ -233,8 +233,9 @@ export class NodeQuerySender {
 
   /** Sends waiting queries to a node while it has room. */
   #admitAt(link: ClientLink): void {
+    const share = { calls: this.#pending.size / this.#deps.links.all.length, bytes: 0 };
     while (this.#hasRoom(link)) {
-      const [next] = this.#windowOf(link).admit(this.#waitingFor(link));
+      const [next] = this.#windowOf(link).admit(this.#waitingFor(link), share);
       if (next === undefined) return;
       this.#sendTo(link, next);
     }

@@ -43,7 +43,8 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
     const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
       if (await judge(drawOrdinaryLoad(seed))) succeeded++;
     });
-    await fc.assert(property, { numRuns });
+    // The examples once failed: behind a stall, in a cold start, behind a large get, and as local reads.
+    await fc.assert(property, { numRuns, examples: [[30], [34], [51], [5_050]] });
     expect(succeeded).toBeGreaterThan(0.8 * numRuns);
   });
 
