@@ -66,7 +66,10 @@ export class LoadGenerator extends WorkerProcess<LoadRequest> {
     return value as Awaited<ReturnType<LoadTasks[Type]>>;
   }
 
-  /** Writes every key, and warms the nodes up. Single puts do that soonest, because most code runs once for each entry. */
+  /**
+   * Writes every key, and warms the nodes up with single puts, because most code runs once for each entry. The cost of
+   * many clients settles sooner, but they make fewer entries.
+   */
   async prepare({ keys, valueBytes, warmUpSeconds }: ClusterPreparation): Promise<void> {
     if (keys > 0)
       await this.do('writeKeys', { keys, valueBytes }, keys * (KEY_MS + valueBytes / BYTES_PER_MS));
