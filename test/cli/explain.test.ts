@@ -53,8 +53,8 @@ test("explain knows every code in nodes' logs, and every one that a page names",
   expect(unknownOf([...logged, ...SUSPECT_REASONS])).toEqual([]);
 
   const named = [...sourceOf('docs').matchAll(/`([a-z]+(?:-[a-z]+)+)`/gu)];
-  // These are names of attacks, reports and changes. The other exceptions come from RFC 9266, etcdctl, transactions,
-  // outcomes and Debian.
+  // These are names of attacks, reports, changes and C5's reasons. The other exceptions come from RFC 9266, etcdctl,
+  // transactions and outcomes.
   const names = sourceOf(
     'scripts/adversary',
     'scripts/sim/simulator',
@@ -62,16 +62,9 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'bench/reports',
     'test/scenario/files',
     'src/client/admin',
+    'src/client/reads',
   );
-  const others = [
-    'tls-exporter',
-    'tangaroa-encryption',
-    'make-mirror',
-    'not-equal',
-    'not-applied',
-    'systemd-analyze',
-    'util-linux',
-  ];
+  const others = ['tls-exporter', 'tangaroa-encryption', 'make-mirror', 'not-equal', 'not-applied'];
   const left = named
     .map(([, word = '']) => word)
     .filter((word) => !others.includes(word) && !names.includes(`'${word}'`));
