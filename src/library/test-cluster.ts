@@ -2,7 +2,7 @@
 import { BASIC_CLIENT_ROLES, type BasicClientRole } from '../base/role.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { checkArguments } from '../client/errors.ts';
-import { DEFAULT_PARAMETERS } from '../consensus/model/configuration.ts';
+import { NEW_CLUSTER_PARAMETERS } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { openClient } from '../network/client-transport.ts';
 import { findFreePorts } from '../network/free-ports.ts';
@@ -60,7 +60,7 @@ export async function startTestCluster(
   const roles = BASIC_CLIENT_ROLES.flatMap((role) =>
     Array.from({ length: CLIENTS_OF_ROLE }, (_, i) => ({ role, name: `${role}${i}` })),
   );
-  const parameters = DEFAULT_PARAMETERS;
+  const parameters = NEW_CLUSTER_PARAMETERS;
   const plan = { protocol: 'tangaroa', name: 'test', voters, clients: roles, parameters } as const;
   const planned = generateCluster(plan, Date.now());
   if (!planned.ok) throw new RangeError(planned.reason);

@@ -7,6 +7,7 @@ import { fromHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { roleHasPrivilege } from '../../base/role.ts';
 import { formatAge, formatList } from '../../base/text.ts';
+import { genesisParameters } from '../../consensus/model/configuration.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { configurationKeyProblem } from '../../crypto/key.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
@@ -130,6 +131,7 @@ export function genesisFromRequests(
   ] as number;
   const document = {
     ...settings,
+    parameters: genesisParameters(settings.parameters, voters.length),
     voters,
     clients: clientsOf(flags, requests, known),
     createdMs,

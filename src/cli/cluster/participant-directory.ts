@@ -8,7 +8,11 @@ import path from 'node:path';
 import { equalBytes, shortHex } from '../../base/bytes.ts';
 import { nextVotingKey } from '../../consensus/model/change.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
-import { DEFAULT_PARAMETERS, type Configuration } from '../../consensus/model/configuration.ts';
+import {
+  genesisParameters,
+  NEW_CLUSTER_PARAMETERS,
+  type Configuration,
+} from '../../consensus/model/configuration.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
 import { describeConfigChanges } from '../../monitoring/health/configuration-changes.ts';
@@ -216,7 +220,7 @@ export function describeCluster(
     limits: [],
     sealed: [],
     encrypted: false,
-    parameters: DEFAULT_PARAMETERS,
+    parameters: genesisParameters(NEW_CLUSTER_PARAMETERS, document.voters.length),
   };
   const settings =
     diffConfigurations(usual, configuration).length === 0

@@ -9,7 +9,7 @@ import { BASIC_CLIENT_ROLES } from '../../base/role.ts';
 import type { SpaceLimitChange } from '../../base/space-limit.ts';
 import { formatExactSize } from '../../base/text.ts';
 import {
-  DEFAULT_PARAMETERS,
+  NEW_CLUSTER_PARAMETERS,
   type ProtocolParameters,
 } from '../../consensus/model/configuration.ts';
 import { isNodeId, type NodeId } from '../../consensus/model/ids.ts';
@@ -190,7 +190,7 @@ export interface ClusterParameterFlags {
 
 export function clusterParameterFlags(): readonly Option[] {
   const { heartbeatIntervalMs, electionTimeoutMs, requestTimeoutMs, clockDriftMs, capacityBytes } =
-    DEFAULT_PARAMETERS;
+    NEW_CLUSTER_PARAMETERS;
   return [
     durationFlag('--heartbeat', 'interval between heartbeats', heartbeatIntervalMs),
     durationFlag('--election-timeout', 'timeout for a silent leader', electionTimeoutMs),
@@ -276,7 +276,7 @@ export function nodesFromFlags(
 
 export function parametersFromFlags(
   flags: ClusterParameterFlags,
-  known: ProtocolParameters = DEFAULT_PARAMETERS,
+  known: ProtocolParameters = NEW_CLUSTER_PARAMETERS,
 ): ProtocolParameters {
   return {
     heartbeatIntervalMs: flags.heartbeat ?? known.heartbeatIntervalMs,

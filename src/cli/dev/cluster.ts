@@ -5,7 +5,7 @@ import { shellQuote } from '../../base/text.ts';
 import type { ProtocolName } from '../../wire/protocol.ts';
 import type { ServiceName } from '../../wire/service.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
-import { DEFAULT_PARAMETERS, type Member } from '../../consensus/model/configuration.ts';
+import { NEW_CLUSTER_PARAMETERS, type Member } from '../../consensus/model/configuration.ts';
 import { parseAddress } from '../../network/address.ts';
 import { ROOT_CERTIFICATE_FILE } from '../../network/certificates/files.ts';
 import { findFreePorts, isPortFree } from '../../network/free-ports.ts';
@@ -125,7 +125,7 @@ export async function findOrCreateDevCluster(cli: CliContext<DevFlags>): Promise
       voters,
       `stop it, or use other ports: ${formatDevCommand(flags.dir, cli)}`,
     );
-    const [clients, parameters] = [defaultClients(), DEFAULT_PARAMETERS];
+    const [clients, parameters] = [defaultClients(), NEW_CLUSTER_PARAMETERS];
     const trustDomain = flags.tls === true ? 'dev' : undefined;
     const { service } = flags;
     const plan = { protocol, service, name: 'dev', voters, clients, parameters, trustDomain };
