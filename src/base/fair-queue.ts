@@ -20,6 +20,10 @@ interface Lane<Item> {
  */
 const ITEM_OVERHEAD_BYTES = 576;
 
+function oldestOf<Item>({ items, head }: Lane<Item>): QueuedItem<Item> {
+  return items[head] as QueuedItem<Item>;
+}
+
 export class FairQueue<Key, Item> {
   readonly #laneBytesMax: number;
   readonly #bytesMax: number;
@@ -60,7 +64,7 @@ export class FairQueue<Key, Item> {
    */
   push(key: Key, item: Item, bytes: number): number {
     const cost = bytes + ITEM_OVERHEAD_BYTES;
-    const used = this.#lanes.get(key)?.bytes ?? 0;
+    const used = this.bytesOf(key);
     const missing = this.#bytes + cost - this.#bytesMax;
     if (
       used + cost > this.#laneBytesMax ||
@@ -84,8 +88,12 @@ export class FairQueue<Key, Item> {
     return lane === undefined ? 0 : lane.items.length - lane.head;
   }
 
-  hasFor(mayServe: (key: Key) => boolean): boolean {
-    for (const key of this.#lanes.keys()) if (mayServe(key)) return true;
+  bytesOf(key: Key): number {
+    return this.#lanes.get(key)?.bytes ?? 0;
+  }
+
+  hasFor(mayServe: (key: Key, oldest: Item) => boolean): boolean {
+    for (const [key, lane] of this.#lanes) if (mayServe(key, oldestOf(lane).item)) return true;
     return false;
   }
 
@@ -94,11 +102,11 @@ export class FairQueue<Key, Item> {
    * passed to `push`.
    */
   take(
-    mayServe: (key: Key) => boolean = () => true,
+    mayServe: (key: Key, oldest: Item) => boolean = () => true,
   ): { readonly key: Key; readonly item: Item; readonly bytes: number } | null {
     for (const [key, lane] of this.#lanes) {
-      if (!mayServe(key)) continue;
-      const { item, bytes } = lane.items[lane.head] as QueuedItem<Item>;
+      const { item, bytes } = oldestOf(lane);
+      if (!mayServe(key, item)) continue;
       lane.items[lane.head] = null;
       lane.head++;
       this.#count(lane, -1, -bytes - ITEM_OVERHEAD_BYTES);

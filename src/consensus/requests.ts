@@ -13,15 +13,33 @@ import {
   type HashedHeader,
   type EntryHasher,
 } from './model/entry.ts';
-import type { LogIndex, NodeId } from './model/ids.ts';
+import type { ClientId, LogIndex, NodeId } from './model/ids.ts';
 import type { ClientRequest } from './model/request.ts';
 
+type StateWithRole<M> = CoreState<M> & { readonly role: { readonly type: string } };
+
 /** S4: keeps a client's request, or defers it until it fits this node's share. Otherwise answers `overloaded`. */
-export function onClientRequest<M>(s: CoreState<M>, request: ClientRequest): void {
+export function onClientRequest<M>(s: StateWithRole<M>, request: ClientRequest): void {
   if (s.pool.wasExecuted(request)) s.effects.push({ type: 'repeated', request });
+  else if (s.role.type === 'leader' && s.pool.addSpare(request, s.now.monotonicMs)) return;
   else if (s.pool.add(request, s.self, s.now.monotonicMs)) s.forwarding = true;
   else s.effects.push({ type: 'overloaded', request });
   admitDeferredRequests(s);
+}
+
+/** A cluster that has not executed a request within this many request timeouts has stalled, whatever its load. */
+const STALL_TIMEOUTS = 3;
+
+/** S4: a large request waits for space only while the cluster makes progress. Otherwise its client needs an answer. */
+export function shouldHoldRequest<M>(
+  s: StateWithRole<M>,
+  client: ClientId,
+  bytes: number,
+): boolean {
+  if (s.pool.isReadyFor(client, bytes)) return false;
+  if (s.role.type === 'leader' && s.pool.fitsSpare(client, bytes)) return false;
+  const waitedMs = s.now.monotonicMs - (s.pool.oldestMs() ?? -Infinity);
+  return waitedMs < STALL_TIMEOUTS * s.configuration.parameters.requestTimeoutMs;
 }
 
 function admitDeferredRequests<M>(s: CoreState<M>): void {

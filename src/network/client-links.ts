@@ -15,6 +15,7 @@ import {
   type KeepaliveOptions,
 } from './connection.ts';
 import { FRAGMENT_BYTES, type SendQueue } from './send-queue.ts';
+import { UploadScheduler, type UploadSchedulerDeps } from './upload-scheduler.ts';
 
 export interface ClientLinkHandlers extends Pick<ConnectionHandlers, 'read'> {
   readonly frame: (bytes: Uint8Array, from: ConnectionId) => void;
@@ -45,12 +46,14 @@ export class ClientLinks {
   /** The connections of each client, in order of arrival. Clients without a connection are not here. */
   readonly #clients = new Map<ClientId, Map<ConnectionId, Connection>>();
   readonly #limitLoggedMs = new Map<ClientId, number>();
+  readonly #uploads: UploadScheduler;
   #lastId = 0;
   #unmeasuredBytes = 0;
   connections = 0;
 
-  constructor(deps: { readonly log: Logger }) {
+  constructor(deps: { readonly log: Logger } & Partial<UploadSchedulerDeps>) {
     this.#log = deps.log;
+    this.#uploads = new UploadScheduler({ acceptsUpload: () => true, ...deps });
   }
 
   has(client: ClientId, among?: readonly ConnectionId[]): boolean {
@@ -136,8 +139,12 @@ export class ClientLinks {
     this.#clients.set(client, connections);
     this.connections++;
     connection.handlers = {
-      frame: (bytes) => handlers.frame(bytes, id),
+      frame: (bytes) => {
+        this.#uploads.onEnd(client, connection);
+        handlers.frame(bytes, id);
+      },
       read: (bytes, isControl) => {
+        this.#uploads.onRead(client, connection, bytes);
         this.#noteBuffered(bytes);
         return handlers.read(bytes, isControl);
       },
@@ -145,6 +152,7 @@ export class ClientLinks {
       closed: (reason) => {
         if (!connections.delete(id)) return;
         this.connections--;
+        this.#uploads.onEnd(client, connection);
         const text = `connection ended: ${toPrintableAscii(reason)}`;
         this.#log('debug', 'client-down', text, { client });
         if (connections.size === 0) this.#clients.delete(client);
@@ -187,6 +195,7 @@ export class ClientLinks {
   /** Called every second. */
   check(): void {
     for (const connection of this.all()) connection.check(KEEPALIVE);
+    this.#uploads.check();
     this.#limitBuffers();
   }
 
@@ -195,19 +204,25 @@ export class ClientLinks {
     if (this.#unmeasuredBytes >= MEASURE_BYTES) this.#limitBuffers();
   }
 
-  /** Idle connections take nothing from either bound. */
+  /** Idle connections take nothing from the bound. */
   #limitBuffers(): void {
     this.#unmeasuredBytes = 0;
-    this.#limitPartialFrames();
-    this.#limitAnswers();
+    const all = this.all();
+    const [partial, queued] = [sumOf(all, partialBytesOf), sumOf(all, queuedBytesOf)];
+    const total = limits.connectionBuffersBytesMax;
+    this.#limitPartialFrames(partial, Math.max(total / 2, total - queued));
+    this.#limitAnswers(queued, Math.max(total / 2, total - partial));
   }
 
-  /** If incomplete frames hold too many bytes, ends the slowest connections. */
-  #limitPartialFrames(): void {
-    const all = this.all();
-    let excess = sumOf(all, ({ partialBytes }) => partialBytes) - limits.partialBytesMax;
+  /** If incomplete frames hold too many bytes, ends the slowest connections of the clients that exceed an equal share. */
+  #limitPartialFrames(bytes: number, bytesMax: number): void {
+    let excess = bytes - bytesMax;
     if (excess <= 0) return;
-    const holders = all.filter(({ partialBytes }) => partialBytes > 0);
+    const groups = [...this.#byClient().values()]
+      .map((connections) => connections.filter(partialBytesOf))
+      .filter(({ length }) => length > 0);
+    const share = bytesMax / groups.length;
+    const holders = groups.filter((group) => sumOf(group, partialBytesOf) > share).flat();
     holders.sort((a, b) => secondsHeld(b) - secondsHeld(a) || b.partialBytes - a.partialBytes);
     for (const connection of holders) {
       if (excess <= 0) return;
@@ -220,8 +235,8 @@ export class ClientLinks {
    * If send queues hold too many bytes, drops the answers that have not begun, which clients request again (C4). If that
    * is not enough, it ends connections. Both begin with the client that holds most.
    */
-  #limitAnswers(): void {
-    let excess = sumOf(this.all(), queuedBytesOf) - limits.answersBytesMax;
+  #limitAnswers(bytes: number, bytesMax: number): void {
+    let excess = bytes - bytesMax;
     if (excess <= 0) return;
     for (const connection of this.#bySendBacklog()) {
       if (excess <= 0) return;
@@ -283,6 +298,10 @@ function findReplaceable(
 
 function sumOf(connections: readonly Connection[], bytesOf: (each: Connection) => number): number {
   return connections.reduce((sum, each) => sum + bytesOf(each), 0);
+}
+
+function partialBytesOf({ partialBytes }: Connection): number {
+  return partialBytes;
 }
 
 function queuedBytesOf({ queuedBytes }: Connection): number {

@@ -88,6 +88,7 @@ export class Connection {
   #closeTimer: NodeJS.Timeout | undefined;
   #corked = false;
   #pause: NodeJS.Timeout | undefined;
+  #isSuspended = false;
   #pingedMs: number | null = null;
   #flushedBytes = 0;
   #flushedMs: number;
@@ -225,7 +226,7 @@ export class Connection {
   }
 
   #sendClose(code: number, reason: string): void {
-    if (this.#closeTimer !== undefined) this.#ws.resume();
+    if (this.#closeTimer !== undefined || this.#isSuspended) this.#ws.resume();
     this.#ws.close(code, reason.slice(0, CLOSE_REASON_CHARACTERS));
     if (code === CLOSE_CODES.policy) this.#discardInput();
   }
@@ -236,6 +237,17 @@ export class Connection {
     this.#ws.terminate();
   }
 
+  /** L2: stops reading until `resume` is called. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#ws.pause();
+  }
+
+  resume(): void {
+    this.#isSuspended = false;
+    if (this.#pause === undefined && this.#closeTimer === undefined) this.#ws.resume();
+  }
+
   /** Called every second. Pings an idle connection, and ends it if the other end does not answer or does not read. */
   check(keepalive: KeepaliveOptions): void {
     const now = this.#nowMs();
@@ -243,6 +255,7 @@ export class Connection {
     this.#readAtCheck = this.#dataRead;
     // Arriving data counts as an answer to the ping, because on a slow network the pong waits behind that data.
     if (this.progressBytes > 0) this.#pingedMs = null;
+    if (this.#isSuspended) this.#noteActivity();
     const flushed = this.#flushed;
     if (flushed > this.#flushedBytes) this.#sentMs = now;
     if (flushed > this.#flushedBytes || this.#ws.bufferedAmount === 0) {
@@ -309,7 +322,7 @@ export class Connection {
       this.#pause = undefined;
       // Reading was paused, so the pause must not count as idle time of the other end.
       this.#noteActivity();
-      this.#ws.resume();
+      if (!this.#isSuspended) this.#ws.resume();
       // Ask again whether to pause: meanwhile the client may have used up its rate limit over another connection.
       this.#charge(0, false);
     }, pauseMs);

@@ -47,7 +47,7 @@ export type LinkHandlers = Pick<
   ReplicaHost,
   'peerFrame' | 'clientFrame' | 'charge' | 'peerConnected' | 'clientDisconnected'
 > &
-  Partial<Pick<ReplicaHost, 'peerTakesSnapshots'>>;
+  Partial<Pick<ReplicaHost, 'peerTakesSnapshots' | 'acceptsUpload'>>;
 
 export interface NodeLinksOptions
   extends HandshakeFactoryOptions, Pick<LinkServerDeps, 'filesFor'> {
@@ -131,7 +131,10 @@ export class NodeLinks implements Links {
           ? this.#peerUp(connection, id as NodeId, key, id as NodeId)
           : this.#clientUp(connection, id as ClientId),
     });
-    this.#clients = new ClientLinks({ log });
+    this.#clients = new ClientLinks({
+      log,
+      acceptsUpload: (client) => this.#handlers?.acceptsUpload?.(client) ?? true,
+    });
     this.clocks = new PeerClockMonitor(options, deps);
     this.#peers = new PeerTable(options, {
       initiate: handshakes.initiate,

@@ -188,6 +188,7 @@ function createClientSide<M extends AnyPeerMessage>(
       shared.onRequest(request);
       onEvent({ type: 'requested', request });
     },
+    shouldHold: (client, bytes) => core.shouldHold?.(client, bytes) ?? false,
     isPastEpoch: () => core.basicStatus().isPastEpoch === true,
     prepared: () => core.basicStatus().prepared,
     // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a

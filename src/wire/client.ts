@@ -85,6 +85,11 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
   return encodeFrame(clientMessages, message);
 }
 
+/** The size of the request that follows a frame's version and kind, without decoding it; 0 for other kinds. */
+export function requestBytesOf(frame: Uint8Array): number {
+  return frame[1] === STATEMENT_CODE['client-request'] ? frame.length - 2 : 0;
+}
+
 /**
  * Decodes a client's message. It is then canonical, within limits, and matches its signed digests, but `crypto/` still
  * has to verify it.

@@ -105,6 +105,28 @@ const RELATIONS: readonly (readonly [string, boolean])[] = [
   ],
   ['all open requests of a client are kept', limits.sessionWindow <= limits.pendingPerClientMax],
   ['all entries in memory may wait for the disk', limits.heldBytesMax < limits.writesBytesMax],
+  [
+    "L2: the reserves and all budgets of clients fit a node's memory",
+    limits.runtimeReserveBytes +
+      limits.levelDbReserveBytes +
+      limits.garbageReserveBytes +
+      limits.connectionBuffersBytesMax +
+      2 * limits.inboxBytesMax +
+      limits.deferredBytesMax +
+      limits.queuedReadsBytesMax +
+      limits.deferredReadsBytesMax +
+      limits.awaitedReadsBytesMax +
+      limits.watchedBytesMax <=
+      limits.nodeMemoryBytesMax,
+  ],
+  [
+    'W17: the budgets of the etcd API leave a quarter of its memory to its thread',
+    3 * (limits.apiRequestsBytesMax + limits.apiAnswersBytesMax) <= 0.75 * limits.apiMemoryBytesMax,
+  ],
+  [
+    'the uploads in progress fit the buffers',
+    limits.uploadsMax * limits.requestBytesMax <= limits.connectionBuffersBytesMax,
+  ],
 ];
 
 test.each(RELATIONS)('%s', (_, holds) => {

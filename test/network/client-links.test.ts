@@ -51,10 +51,10 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
     const fake = addTo(links, name);
     return Object.assign(fake, { partialBytes: bytes, progressBytes: progress });
   };
-  // Three hundred puts of a megabyte over slow links. The connection that has buffered most is closest to completing
+  // As many puts as a node receives at once, of a megabyte over slow links. The connection that has buffered most is closest to completing
   // its frame.
-  const honest = Array.from({ length: 300 }, (_, i) =>
-    add(`slow${i}`, (i / 300) * limits.requestBytesMax, 10_000),
+  const honest = Array.from({ length: limits.uploadsMax }, (_, i) =>
+    add(`slow${i}`, (i / limits.uploadsMax) * limits.requestBytesMax, 10_000),
   );
   const small = add('small', 100, 0);
   links.check();
@@ -67,9 +67,23 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
   links.check();
   const gone = flood.filter(({ ended }) => ended === 'too much buffered data in incomplete frames');
   const held = honest.reduce((sum, { partialBytes }) => sum + partialBytes, 100);
-  const kept = Math.floor((limits.partialBytesMax - held) / limits.frameBytesMax);
+  const kept = Math.floor((limits.connectionBuffersBytesMax - held) / limits.frameBytesMax);
   expect(gone).toHaveLength(40 - kept);
   expect(all.every(({ ended }) => ended === null)).toBe(true);
+});
+
+it('L2: unfinished frames and answers share one bound, and the keys that hold most give way', () => {
+  const links = new ClientLinks({ log: () => undefined });
+  const partialBytes = limits.valueBytesMax;
+  const stalled = Object.assign(addTo(links, 'modest'), { partialBytes });
+  const senders = fill(links, 'sender', 100);
+  for (const fake of senders) Object.assign(fake, { partialBytes, progressBytes: 10_000 });
+  links.check();
+  expect(countEnded(senders)).toBe(0);
+  const readers = fill(links, 'reader', 100);
+  for (const { answers } of readers) answers.push(new Uint8Array(partialBytes));
+  links.check();
+  expect([countEnded([stalled]), countEnded(senders), countEnded(readers)]).toEqual([0, 37, 37]);
 });
 
 function fill(
@@ -151,7 +165,7 @@ describe('L2: send queues', () => {
     while (links.send(idOf('slow'), answer) > 0);
     for (const at of deaf.keys()) links.send(idOf('deaf'), answer, [(at + 1) as ConnectionId]);
     expect((deaf.length - countEnded(deaf)) * answer.length).toBeLessThan(
-      1.2 * limits.answersBytesMax,
+      1.2 * limits.connectionBuffersBytesMax,
     );
     expect(slow.ended).toBeNull();
   });
@@ -162,7 +176,7 @@ describe('L2: send queues', () => {
     for (let copies = 0; copies < 7; copies++) links.send(idOf('page'), answer);
     links.check();
     const queued = slow.map(({ queuedBytes }) => queuedBytes);
-    expect(queued.reduce((a, b) => a + b)).toBeLessThanOrEqual(limits.answersBytesMax);
+    expect(queued.reduce((a, b) => a + b)).toBeLessThanOrEqual(limits.connectionBuffersBytesMax);
     expect(Math.min(...queued)).toBeGreaterThan(answer.length);
     expect(countEnded(slow)).toBe(0);
   });

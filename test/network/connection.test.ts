@@ -59,6 +59,19 @@ afterEach(() => {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+it('L2, L8: a suspended connection reads nothing until it is resumed, and does not count as silent', async () => {
+  const frame = vi.fn<() => void>();
+  connection.handlers = { ...handlers, frame };
+  connection.suspend();
+  const before = line.bytesRead;
+  for (const ws of server.clients) ws.send(Uint8Array.of(1));
+  await until(() => line.bytesRead > before);
+  for (let i = 0; i < 3; i++) connection.check({ pingIntervalMs: 0, silenceMs: 0 });
+  expect(frame).not.toHaveBeenCalled();
+  connection.resume();
+  await until(() => frame.mock.calls.length === 1);
+});
+
 describe('L2: writes', () => {
   it('L2: all frames of one turn of the event loop are sent in one write', async () => {
     await turn();

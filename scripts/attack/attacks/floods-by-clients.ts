@@ -218,7 +218,7 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     tries:
       'asks for answers of a megabyte on as many connections as it may have, and never reads them',
     holds:
-      'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, answersBytesMax)',
+      'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, connectionBuffersBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
       await writeHugeValue(client);
@@ -298,7 +298,7 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     tries:
       'begins a frame of four megabytes on every connection that it may have, and never finishes it',
     holds:
-      'nodes charge bytes before their frame is complete (L2), bound the unfinished frames of all clients together, and close the slowest connection beyond that (partialBytesMax)',
+      'nodes charge bytes before their frame is complete (L2), bound the unfinished frames of all clients together, and close the slowest connection beyond that (uploadsMax, connectionBuffersBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
       const links: RawLink[] = [];

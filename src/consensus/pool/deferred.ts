@@ -15,12 +15,19 @@ interface Deferred {
 
 export class DeferredRequests {
   readonly #byClient = new Map<ClientId, Deferred>();
+  /** The number of requests, by the leading zeros of their size. */
+  readonly #countsBySize = new Uint16Array(32);
   #bytes = 0;
   /** The virtual time: the bytes that a client would have got by now, if it had always been waiting. */
   #servedBytes = 0;
 
   get size(): number {
     return this.#byClient.size;
+  }
+
+  /** Whether a request of this client waits, or one whose size has the same power of two. */
+  hasSimilar(client: ClientId, bytes: number): boolean {
+    return this.#byClient.has(client) || (this.#countsBySize[Math.clz32(bytes)] ?? 0) > 0;
   }
 
   /** Returns whether the request waits now. */
@@ -32,7 +39,7 @@ export class DeferredRequests {
     const isSmall = length <= limits.deferredBytesMax / limits.clientsMax;
     if (!isSmall && this.#bytes + length > limits.deferredBytesMax) return false;
     this.#byClient.set(client, { request, finish: this.#servedBytes + length });
-    this.#bytes += length;
+    this.#count(length, 1);
     return true;
   }
 
@@ -40,7 +47,13 @@ export class DeferredRequests {
     const waiting = this.#byClient.get(client);
     if (waiting?.request.digest !== digest) return;
     this.#byClient.delete(client);
-    this.#bytes -= waiting.request.bytes.length;
+    this.#count(waiting.request.bytes.length, -1);
+  }
+
+  #count(bytes: number, delta: 1 | -1): void {
+    const at = Math.clz32(bytes);
+    this.#countsBySize[at] = (this.#countsBySize[at] ?? 0) + delta;
+    this.#bytes += delta * bytes;
   }
 
   /** Takes the next request, if it has at most `bytesMax` bytes. */

@@ -25,6 +25,9 @@ interface PoolUsage {
   requests: number;
 }
 
+/** The origin of a leader's spare request. It is no valid id, so the pool treats that request as a forwarded one. */
+const SPARE = '' as NodeId;
+
 export class RequestPool {
   readonly #self: NodeId;
   /** How many bytes each voter may keep and forward: the capacity divided by the number of voters. */
@@ -122,6 +125,40 @@ export class RequestPool {
 
   isNew(request: ClientRequest): boolean {
     return !this.#byDigest.has(request.digest) && !this.wasExecuted(request);
+  }
+
+  /** Whether this node's share has space for a request of this size, or the request would be the next of its size. */
+  isReadyFor(client: ClientId, bytes: number): boolean {
+    if (this.#deferred.size === 0 && this.#fitsOwn(client, bytes)) return true;
+    return !this.#usage.has(`${this.#self} ${client}`) && !this.#deferred.hasSimilar(client, bytes);
+  }
+
+  #fitsOwn(client: ClientId, bytes: number): boolean {
+    return this.#fits(
+      bytes,
+      this.#usageOf(this.#self).bytes,
+      this.#usageOf(`${this.#self} ${client}`),
+    );
+  }
+
+  /**
+   * S4: whether a leader may take a request as its _spare_ one. The smallest share holds only one large request, so a
+   * single writer could otherwise not keep two entries in flight.
+   */
+  fitsSpare(client: ClientId, bytes: number): boolean {
+    const total = this.#bytes + bytes;
+    if (total <= limits.requestBytesMax || total > 2 * limits.requestBytesMax) return false;
+    return this.#deferred.size === 0 && !this.#usage.has(SPARE) && !this.#fitsOwn(client, bytes);
+  }
+
+  /** Returns whether the request is the spare one now. */
+  addSpare(request: ClientRequest, nowMs: number): boolean {
+    const known = this.#byDigest.get(request.digest);
+    if (known !== undefined) return known.origin === SPARE;
+    return (
+      this.fitsSpare(request.statement.client, request.bytes.length) &&
+      this.add(request, SPARE, nowMs)
+    );
   }
 
   /** Keeps or defers a request, unless it was executed. Returns false if it can do neither (S4). */

@@ -2,7 +2,6 @@
  * Handles frames from clients: verifies them, passes requests to the core and reads to the `ReadDispatcher`, and sends
  * refusals (docs/specification/client-protocol.md).
  */
-import { FairQueue } from '../../base/fair-queue.ts';
 import { limits } from '../../base/limits.ts';
 import type { ConfigurationChange } from '../../consensus/model/change.ts';
 import type { Configuration, ReleaseGatedFeature } from '../../consensus/model/configuration.ts';
@@ -16,6 +15,8 @@ import { decodeClientMessage, messageIdForRefusal } from '../../wire/client.ts';
 import { decodeReadQuery, isPoll } from '../../wire/read-query.ts';
 import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
 import type { ClientConnection } from '../ports.ts';
+import { ClientInbox, type ClientInboxDeps, type ReceivedFrame } from './client-inbox.ts';
+import { WAIT_RECHECK_MS } from './client-scheduler.ts';
 import type { ReceivedRead } from './client-responder.ts';
 import { describeStaleEpoch, ReadDispatcher, type ReadDispatcherDeps } from './read-dispatcher.ts';
 import { ReadQueue } from './read-queue.ts';
@@ -24,7 +25,10 @@ import type { QueueSizes } from '../../wire/report.ts';
 import { WORK_COST_US } from '../work.ts';
 
 export interface ClientHandlerDeps
-  extends ReadDispatcherDeps, Pick<ReplicaComponentDeps, 'verifier'> {
+  extends
+    ReadDispatcherDeps,
+    Pick<ReplicaComponentDeps, 'verifier'>,
+    Pick<ClientInboxDeps, 'shouldHold'> {
   /** C2: whether the cluster accepts requests in per-process sessions. */
   readonly supportsSessions: () => boolean;
   /**
@@ -59,17 +63,9 @@ const FRAME_BYTES_MAX: number = limits.requestBytesMax + 2;
 
 const THROTTLE_LOG_INTERVAL_MS = 60_000;
 
-interface ReceivedFrame {
-  readonly from: ClientConnection;
-  readonly frame: Uint8Array;
-}
-
 export class ClientHandler {
   readonly #deps: ClientHandlerDeps;
-  readonly #inbox = new FairQueue<ClientId, ReceivedFrame>({
-    laneBytesMax: limits.clientQueueBytesMax,
-    bytesMax: limits.queuesBytesMax,
-  });
+  readonly #inbox: ClientInbox;
   readonly #reads: ReadQueue;
   readonly #dispatcher: ReadDispatcher;
   readonly #throttleLoggedMs = new Map<ClientId, number>();
@@ -78,7 +74,15 @@ export class ClientHandler {
 
   constructor(deps: ClientHandlerDeps) {
     this.#deps = deps;
-    const { scheduler, links, wake, onFailure } = deps;
+    const { scheduler, links, wake, onFailure, counters, shouldHold, nowMs } = deps;
+    this.#inbox = new ClientInbox({
+      scheduler,
+      nowMs,
+      mayServe: this.#mayServe,
+      shouldHold: (client, bytes) => !this.#refusing && shouldHold(client, bytes),
+      serve: (received) => this.#onFrame(received),
+      onDropped: () => counters.framesDropped++,
+    });
     const connectionsOf = (client: ClientId): number => links.countConnections?.(client) ?? 1;
     this.#reads = new ReadQueue({
       scheduler,
@@ -92,7 +96,7 @@ export class ClientHandler {
 
   /** Whether frames or reads are ready to be served. */
   get waiting(): boolean {
-    return this.#reads.isReady || this.#inbox.hasFor(this.#mayServe);
+    return this.#reads.isReady || this.#inbox.isReady;
   }
 
   get queued(): Pick<QueueSizes, 'clientFrames' | 'clientBytes' | 'lookups' | 'reads'> {
@@ -108,11 +112,11 @@ export class ClientHandler {
   /** L2: queues a frame. If the queue is full, a frame is dropped, and its client will send it again. */
   push(from: ClientConnection, frame: Uint8Array): void {
     this.#charge(from.client, WORK_COST_US.frame);
-    this.#deps.counters.framesDropped += this.#inbox.push(
-      from.client,
-      { from, frame },
-      frame.length,
-    );
+    this.#inbox.push(from, frame);
+  }
+
+  acceptsUpload(client: ClientId): boolean {
+    return this.#inbox.acceptsUpload(client);
   }
 
   /**
@@ -123,7 +127,7 @@ export class ClientHandler {
     this.#charge(client, us);
     const waitMs = this.#deps.scheduler.waitMs(client);
     if (waitMs > 0) this.#logThrottled(client, this.#deps.nowMs());
-    return waitMs;
+    return this.#inbox.isFull(client) ? WAIT_RECHECK_MS : waitMs;
   }
 
   #logThrottled(client: ClientId, nowMs: number): void {
@@ -172,7 +176,7 @@ export class ClientHandler {
   disconnected(ended: ClientConnection): void {
     this.#deps.replyModes.disconnected(ended);
     this.#dispatcher.drop(ended);
-    this.#inbox.drop(ended.client, ({ from }) => from.connection === ended.connection);
+    this.#inbox.drop(ended);
   }
 
   clear(): void {
@@ -187,11 +191,7 @@ export class ClientHandler {
    */
   drain(): void {
     this.#reads.begin();
-    while (!this.#deps.scheduler.isTurnOver) {
-      const next = this.#inbox.take(this.#mayServe);
-      if (next === null) break;
-      this.#onFrame(next.item);
-    }
+    this.#inbox.drain();
     this.#dispatcher.flush();
   }
 

@@ -28,7 +28,7 @@ const TOLERANCE = 1.25;
 const FREE_SHARE = 0.1;
 /** The longest wait. A client closes a connection on which it receives nothing for 15 s. */
 const WAIT_MS_MAX = 10_000;
-const WAIT_RECHECK_MS = 25;
+export const WAIT_RECHECK_MS = 25;
 
 class Account {
   usedUs = 0;

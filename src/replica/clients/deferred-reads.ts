@@ -3,11 +3,14 @@
  * take far less memory than their answers would.
  */
 import { limits } from '../../base/limits.ts';
+import { SharedBudget } from '../../base/shared-budget.ts';
+import type { ClientId } from '../../consensus/model/ids.ts';
 import type { ClientConnection, Links } from '../ports.ts';
+import { connectionKeyOf } from './client-inbox.ts';
 import type { QueuedRead, ReadQueue } from './read-queue.ts';
 
 /** The memory that a waiting read takes besides its query. */
-const READ_OVERHEAD_BYTES = 1_024;
+export const READ_OVERHEAD_BYTES = 1_024;
 
 export interface DeferrableRead extends QueuedRead {
   readonly from: ClientConnection;
@@ -23,9 +26,15 @@ export interface DeferredReadsDeps {
 
 export class DeferredReads {
   readonly #deps: DeferredReadsDeps;
-  /** By `keyOf` connection, and then by answer id, in order of arrival. */
+  /** By `connectionKeyOf`, and then by answer id, in order of arrival. */
   readonly #waiting = new Map<string, Map<string, DeferrableRead>>();
-  #bytes = 0;
+  readonly #budget = new SharedBudget<ClientId, DeferrableRead>(
+    limits.deferredReadsBytesMax,
+    (read) => {
+      this.#waiting.get(connectionKeyOf(read.from))?.delete(read.answerId);
+      read.refuse();
+    },
+  );
 
   constructor(deps: DeferredReadsDeps) {
     this.#deps = deps;
@@ -45,19 +54,18 @@ export class DeferredReads {
     const { links } = this.#deps;
     if (links.isAnswerInTransit?.(read.from, read.answerId) === true) return true;
     if (links.isBacklogged?.(read.from) !== true) return false;
-    const key = keyOf(read.from);
+    const key = connectionKeyOf(read.from);
     const waiting = this.#waiting.get(key) ?? new Map<string, DeferrableRead>();
     if (waiting.has(read.answerId)) return true;
     const isFull =
       waiting.size >= limits.readsPerClientMax ||
-      this.#bytes + costOf(read) > limits.deferredReadsBytesMax;
+      !this.#budget.add(read.from.client, read, read.queryBytes + READ_OVERHEAD_BYTES);
     if (isFull) {
       read.refuse();
       return true;
     }
-    if (waiting.size === 0) this.#resumeWhenDrained(read.from);
+    if (!this.#waiting.has(key)) this.#resumeWhenDrained(read.from);
     this.#waiting.set(key, waiting.set(read.answerId, read));
-    this.#bytes += costOf(read);
     return true;
   }
 
@@ -73,21 +81,13 @@ export class DeferredReads {
 
   clear(): void {
     this.#waiting.clear();
-    this.#bytes = 0;
+    this.#budget.clear();
   }
 
   #take(from: ClientConnection): readonly DeferrableRead[] {
-    const reads = [...(this.#waiting.get(keyOf(from))?.values() ?? [])];
-    this.#waiting.delete(keyOf(from));
-    for (const read of reads) this.#bytes -= costOf(read);
+    const reads = [...(this.#waiting.get(connectionKeyOf(from))?.values() ?? [])];
+    this.#waiting.delete(connectionKeyOf(from));
+    for (const read of reads) this.#budget.delete(from.client, read);
     return reads;
   }
-}
-
-function keyOf({ client, connection }: ClientConnection): string {
-  return `${client} ${connection}`;
-}
-
-function costOf({ queryBytes }: DeferrableRead): number {
-  return queryBytes + READ_OVERHEAD_BYTES;
 }

@@ -25,7 +25,10 @@ export class ReadIndexQueue {
 
   constructor(deps: ReadIndexQueueDeps) {
     this.#deps = deps;
-    const bounds = { laneBytesMax: limits.clientQueueBytesMax, bytesMax: limits.queuesBytesMax };
+    const bounds = {
+      laneBytesMax: limits.clientQueueBytesMax,
+      bytesMax: limits.queuedReadsBytesMax,
+    };
     this.#waiting = new FairQueue(bounds, deps.fail);
   }
 

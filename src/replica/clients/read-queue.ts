@@ -27,7 +27,7 @@ export interface ReadQueueDeps {
 export class ReadQueue {
   readonly #deps: ReadQueueDeps;
   readonly #waiting = new FairQueue<ClientId, QueuedRead>(
-    { laneBytesMax: limits.clientQueueBytesMax, bytesMax: limits.queuesBytesMax },
+    { laneBytesMax: limits.clientQueueBytesMax, bytesMax: limits.queuedReadsBytesMax },
     (read) => read.refuse(),
   );
   #running = 0;

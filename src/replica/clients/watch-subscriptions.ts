@@ -4,6 +4,7 @@
  */
 import { equalBytes, prefixRange } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
+import { SharedBudget } from '../../base/shared-budget.ts';
 import { PrefixTree } from '../../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
 import {
@@ -59,7 +60,10 @@ export class WatchSubscriptions {
    */
   readonly #marked = new Set<Watchers>();
   readonly #due = new Set<Subscription>();
-  #bytes = 0;
+  readonly #budget = new SharedBudget<ClientId, Subscription>(limits.watchedBytesMax, (evicted) => {
+    this.#remove(evicted.read.from.client, evicted);
+    this.#notify(evicted.read, []);
+  });
 
   constructor(deps: WatchSubscriptionsDeps) {
     this.#deps = deps;
@@ -77,9 +81,8 @@ export class WatchSubscriptions {
     // Replace an earlier copy: a client repeats its subscription if notifications may have been lost.
     const earlier = ofClient.get(key);
     if (earlier !== undefined) this.#remove(client, earlier);
-    const { subscriptionsPerClientMax, watchedBytesMax, watchedMs } = limits;
+    const { subscriptionsPerClientMax, watchedMs } = limits;
     if (ofClient.size >= subscriptionsPerClientMax) return false;
-    if (this.#bytes + costOf(read, watched) > watchedBytesMax) return false;
     const open = new Map(watched.entries());
     const untilMs = this.#deps.nowMs() + watchedMs;
     const due = new Set(open.keys());
@@ -94,8 +97,8 @@ export class WatchSubscriptions {
       expiries,
       isEvaluating: false,
     };
+    if (!this.#budget.add(client, subscription, costOf(read, watched))) return false;
     this.#subscriptions.set(client, ofClient.set(key, subscription));
-    this.#bytes += costOf(read, watched);
     for (const [queryIndex, one] of watched.entries()) {
       const watchers = this.#register(subscription, queryIndex, one);
       if (isUnchanged(one, subscription, watchers)) due.delete(queryIndex);
@@ -185,7 +188,7 @@ export class WatchSubscriptions {
     for (const watched of subscription.watched) this.#unregister(subscription, watched);
     subscription.open.clear();
     this.#due.delete(subscription);
-    this.#bytes -= costOf(subscription.read, subscription.watched);
+    this.#budget.delete(client, subscription);
   }
 
   readonly #mark = (watchers: Watchers | undefined): void => {

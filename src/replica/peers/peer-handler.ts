@@ -45,7 +45,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
   readonly #shareBytes: number;
   readonly #inbox = new FairQueue<NodeId, Uint8Array>({
     laneBytesMax: limits.peerQueueBytesMax,
-    bytesMax: limits.queuesBytesMax,
+    bytesMax: limits.peerQueuesBytesMax,
   });
   /**
    * S4: for each voter, the requests that it forwarded needlessly in the last term that this node led: their total

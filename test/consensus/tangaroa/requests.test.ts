@@ -1,6 +1,7 @@
 /** S4, C2, C4, L2: how clients' requests reach a leader. `pool.test.ts` tests which requests a pool returns. */
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
+import { NEW_CLUSTER_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import { FORWARD_RETRY_LIMITS } from '../../../src/consensus/tangaroa/forward.ts';
 import { TangaroaTestCluster, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
@@ -96,4 +97,31 @@ describe("S4, L2: a follower's waiting requests", () => {
     expect(p.sent('forward')).toHaveLength(3);
     expect(forwarded(p)).toEqual(requests);
   });
+});
+
+test('S4: a request is held if it would be refused or wait behind a similar one, unless the cluster has stalled', () => {
+  const cluster = new TangaroaTestCluster(4, {}, NEW_CLUSTER_PARAMETERS);
+  cluster.run(200);
+  cluster.passes = () => false;
+  const holds = (name: string, bytes = 1_000_000): boolean | undefined =>
+    cluster.nodes[1]!.core.shouldHold?.(makeRequest(name).statement.client, bytes);
+  expect(holds('aa')).toBe(false);
+  cluster.propose(2, makeRequest('aa', undefined, 1_000_000));
+  expect([holds('aa'), holds('bb')]).toEqual([true, false]);
+  cluster.propose(2, makeRequest('bb', undefined, 1_000_000));
+  expect([holds('bb', 20_000), holds('cc'), holds('cc', 20_000)]).toEqual([true, true, false]);
+  cluster.run(4 * NEW_CLUSTER_PARAMETERS.requestTimeoutMs);
+  expect(holds('aa')).toBe(false);
+});
+
+test('S4: a leader takes one spare request beyond its share, and forgets it with its term', () => {
+  const cluster = new TangaroaTestCluster(4, {}, NEW_CLUSTER_PARAMETERS);
+  cluster.run(200);
+  const leader = cluster.nodes[0]!;
+  cluster.passes = ({ message }) => message.kind === 'suspect';
+  const [first, spare, third] = [1n, 2n, 3n].map((at) => makeRequest('aa', at, 700_000));
+  for (const request of [first, spare, spare, third]) cluster.propose(1, request);
+  expect([leader.core.status().pending, leader.overloaded.length]).toEqual([2, 1]);
+  cluster.run(1_500);
+  expect(leader.core.status()).toMatchObject({ role: 'follower', pending: 1 });
 });

@@ -6,8 +6,9 @@ import { DeferredReads } from '../../../src/replica/clients/deferred-reads.ts';
 import type { QueuedRead } from '../../../src/replica/clients/read-queue.ts';
 import type { ConnectionId } from '../../../src/replica/ports.ts';
 
+/** Connection 9 has a key of its own. */
 const from = (connection: number) => ({
-  client: 'page' as ClientId,
+  client: (connection === 9 ? 'other' : 'page') as ClientId,
   connection: connection as ConnectionId,
 });
 
@@ -81,4 +82,14 @@ test('L2: the number and the size of waiting reads are bounded, and an ended con
   add(2, 'large', limits.deferredReadsBytesMax - 2_000);
   drain();
   expect(serve()).toEqual(['large']);
+});
+
+test('L2: a key whose waiting reads fill the budget gives way to another key', () => {
+  const { add, serve, drain, refused, backlogged } = open();
+  backlogged.add(9);
+  add(1, 'large', limits.deferredReadsBytesMax - 2_000);
+  add(9, 'modest');
+  add(1, 'later');
+  drain();
+  expect([refused, serve()]).toEqual([['large'], ['later', 'modest']]);
 });

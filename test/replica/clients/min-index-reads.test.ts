@@ -4,6 +4,8 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { encodeMinIndexQuery } from '../../../src/wire/min-index-query.ts';
 import type { NodeToClientMessage } from '../../../src/consensus/model/message.ts';
+import type { ReceivedRead } from '../../../src/replica/clients/client-responder.ts';
+import { MinIndexReadQueue } from '../../../src/replica/clients/min-index-reads.ts';
 import { chainOf } from '../../../scripts/lib/fixtures/crypto.ts';
 import { sendRead, nonceOf, readOf } from './client-frames.ts';
 import { alice, cluster, type HostFixture, test } from '../harness.ts';
@@ -80,4 +82,23 @@ describe('C8: a query that waits for an entry', () => {
     await apply(rig);
     expect(waiting()).toEqual(new Set());
   });
+});
+
+test('C8, L2: keys whose queries fill the budget give way to another key, and each query is answered once', () => {
+  const answered: string[] = [];
+  const queue = new MinIndexReadQueue({
+    replyModes: { readsWaiting: 0 },
+    nowMs: () => 0,
+    answer: ({ from }) => answered.push(from.client),
+  });
+  const query = new Uint8Array(limits.awaitedReadBytesMax);
+  const add = (client: string, nonce: number): boolean =>
+    queue.add({ from: { client }, statement: { nonce }, query } as unknown as ReceivedRead, 2, 100);
+  let added = 0;
+  while (add(`flood${added % 16}`, added)) added++;
+  expect(added * query.length).toBeLessThan(limits.awaitedReadsBytesMax);
+  expect(add('modest', 0)).toBe(true);
+  expect(answered).toEqual(['flood0']);
+  queue.onApplied(2);
+  expect([answered.length, queue.length]).toEqual([added + 1, 0]);
 });

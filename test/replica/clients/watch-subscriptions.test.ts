@@ -237,7 +237,7 @@ test('C9: subscriptions expire, and beyond the limit a voter reports that it can
 });
 
 test(
-  'C9: short queries count with the memory that watching them takes',
+  'C9: short queries count with the memory that watching them takes, and their key gives way to another',
   { tags: 'long' },
   async () => {
     const voter = new Voter();
@@ -249,7 +249,10 @@ test(
     for (; voter.told.length === 0 && held * 512 < watchedBytesMax; held += length)
       await voter.ask(seenFrom(held), 9, `n${held}`);
     expect(voter.told).toEqual([[]]);
-    expect(held).toBeGreaterThan(150_000);
+    expect(held).toBeGreaterThan(60_000);
+    await voter.ask(seenFrom(held), 1, 'n', 'other');
+    await voter.write(`k${held}`, '2');
+    await expect.poll(() => voter.told).toEqual([[], [], [0]]);
   },
 );
 

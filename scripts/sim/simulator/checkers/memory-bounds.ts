@@ -101,9 +101,10 @@ export function waitingRequestBounds({
     'batches.recent': 4,
     'batches.clients': clients,
     'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
-    'pool.bytes': capacityBytes,
+    // S4: a leader may have a spare request, which has two sums.
+    'pool.bytes': capacityBytes + limits.requestBytesMax,
     'pool.clients': clients,
-    'pool.sums': voters * (clients + 1),
+    'pool.sums': voters * (clients + 1) + 2,
     'pool.own': capacityBytes / REQUEST_BYTES_MIN,
     'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
     'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
