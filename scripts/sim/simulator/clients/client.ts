@@ -99,6 +99,7 @@ export class SimClient implements HonestSimClient {
   readonly #reads = new Map<string, PendingLocalRead>();
   #leader: NodeId;
   #paused = false;
+  #isRetired = false;
   answered = 0;
 
   constructor(id: ClientId, deps: SimClientDeps) {
@@ -133,6 +134,7 @@ export class SimClient implements HonestSimClient {
 
   /** Begins to send requests, as many at a time as allowed. After each answer, another request follows. */
   resume(): void {
+    if (this.#isRetired) return;
     this.#paused = false;
     this.#askForEarlyReplies();
     for (let i = 0; i < this.#deps.profile.inFlightMax; i++) this.#scheduleNext();
@@ -254,6 +256,7 @@ export class SimClient implements HonestSimClient {
 
   /** Stops a client that was removed, because no node answers it any more. */
   #retire(): void {
+    this.#isRetired = true;
     this.pause();
     this.#inFlight.clear();
   }
