@@ -60,6 +60,8 @@ export interface OutstandingBatch {
   readonly deadlineMs: number;
   readonly sentMs: number;
   readonly answeredBytesBefore: number;
+  /** A longer latency says nothing about the next batch, because one stall or one pause may have caused it. */
+  readonly usualMsMax: number;
   readonly wasWindowSmall: boolean;
   readonly filledWindow: boolean;
   /** The longest time for which the program has kept the client from reading the answer. */
@@ -99,6 +101,7 @@ export class AdmissionWindow {
   #base: BaseLatency | null = null;
   /** The expected latency of the next batch. */
   #latencyMs = 0;
+  #lastTookMs = 0;
   /** The expected size of a call's result, and the sizes in the last answer. */
   #resultBytes = 0;
   #lastResultSizes: readonly number[] = [];
@@ -242,6 +245,7 @@ export class AdmissionWindow {
       deadlineMs,
       sentMs: this.#clock.monotonicMs(),
       answeredBytesBefore: this.#answeredBytes,
+      usualMsMax: Math.max(this.#targetMs, this.#lastTookMs),
       wasWindowSmall: this.#windowBytes <= SMALL_WINDOW_BYTES,
       filledWindow: !this.hasRoom,
       pausedMs: 0,
@@ -259,7 +263,8 @@ export class AdmissionWindow {
     this.#answeredBytes += bytes;
     this.#answeredMs = nowMs;
     this.#notePause(batch, nowMs);
-    this.#resize(batch, bytes, Math.max(1, nowMs - batch.sentMs));
+    this.#lastTookMs = Math.max(1, nowMs - batch.sentMs);
+    this.#resize(batch, bytes, this.#lastTookMs);
   }
 
   #resize(batch: OutstandingBatch, bytes: number, tookMs: number): void {
@@ -274,7 +279,7 @@ export class AdmissionWindow {
     if (ratio < 1 && !isLightLoad(answeredBytes, batch))
       return this.#onLate(batch, ratio * Math.min(this.#windowBytes, answeredBytes));
     this.#lateSinceMs = this.#lateWindowBytes = Infinity;
-    this.#latencyMs = tookMs;
+    this.#latencyMs = Math.min(tookMs, batch.usualMsMax);
     // The bytes beyond those of the base took at most the time beyond it, which bounds the bandwidth from below.
     const growth = Math.min(GROWTH_MAX, queueingMs / (tookMs - base.ms + 1));
     const provenBytes = growth * (bytes - base.bytes - SMALL_WINDOW_BYTES);
@@ -359,7 +364,7 @@ export class AdmissionWindow {
     // The latency returns to the target, unless the window is small already.
     this.#latencyMs = Math.min(
       nowMs - batch.sentMs,
-      batch.wasWindowSmall ? Infinity : this.#targetMs,
+      batch.wasWindowSmall ? Infinity : Math.min(this.#targetMs, batch.usualMsMax),
     );
     if (batch.sentMs < this.#shrunkMs) return;
     this.#shrunkMs = nowMs;

@@ -45,9 +45,11 @@ function trickle(cluster: FakeCluster, ...numbers: readonly number[]): void {
 describe('C14: the window', () => {
   test('skips calls with too little time left, and tries those with a chance if it is idle', () => {
     const { time, window, call } = windowAt();
-    const first = window.onSend([call(10)]);
-    time.nowMs += 200;
-    window.onAnswer(first, []);
+    for (let i = 0; i < 2; i++) {
+      const batch = window.onSend([call(10)]);
+      time.nowMs += 200;
+      window.onAnswer(batch, []);
+    }
     const [hopeless, older, newer] = [call(9, 2_900), call(10, 2_780), call(11, 2_750)];
     const timely = call(12, 2_500);
     expect([...window.admit([older, newer, timely])]).toEqual([timely]);
@@ -56,6 +58,17 @@ describe('C14: the window', () => {
     window.onSend([timely]);
     expect([...window.admit([older, newer])]).toEqual([]);
     expect([...window.admit([older, newer], { calls: 2, bytes: 21 })]).toEqual([older, newer]);
+  });
+
+  test.each(['stall', 'pause'])('skips no call because one %s has delayed answers', (cause) => {
+    const { time, window, call, pass, roundTrip } = windowAt();
+    roundTrip(10);
+    const batches = [10, 20_000].map((bytes) => window.onSend([call(bytes)]));
+    if (cause === 'stall') pass(2_000);
+    else time.nowMs += 2_000;
+    for (const batch of batches) window.onAnswer(batch, []);
+    const waiting = [call(10, 1_900), call(11)];
+    expect([...window.admit(waiting)]).toEqual(waiting);
   });
 
   test('admits a call of any size when idle, whatever the latencies were', () => {
