@@ -105,8 +105,7 @@ async function run(load: OrdinaryLoad, coldMs: number): Promise<LoadResult> {
     onOrderedRead: (reason) => reasons.push(reason),
   });
   cluster.clients = [client];
-  await cluster.until(client.put('ready', 'yes'));
-  const { entries } = cluster;
+  const { index } = await cluster.until(client.put('ready', 'yes'));
 
   program.start();
   const call = callOf(load, valueBytes);
@@ -124,7 +123,7 @@ async function run(load: OrdinaryLoad, coldMs: number): Promise<LoadResult> {
   const failures = cluster.ended.flatMap(({ error, beganMs }) =>
     error === null ? [] : [`the call at ${beganMs - program.startMs} ms: ${error.message}`],
   );
-  return { failures, reasons, entries: cluster.entries - entries };
+  return { failures, reasons, entries: cluster.entries - Number(index) };
 }
 
 function callOf({ kind }: OrdinaryLoad, valueBytes: number): Call {
