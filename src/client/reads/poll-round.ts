@@ -80,6 +80,8 @@ export interface QuorumPollRoundOptions {
   readonly longPollEndMs: number | null;
   /** Plain Raft: how long the previous round took, or waited in vain. */
   readonly previousMs: number;
+  /** The time within which a quorum can answer; Infinity until one has. */
+  readonly quorumMs: number;
   readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
 }
 
@@ -113,6 +115,7 @@ export class QuorumPollRound implements RoundFacts {
     this.open = new Set(polls);
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
     this.#sentMs = nowMs;
+    if (this.isReadIndex) this.overdueMs = nowMs + 2 * options.quorumMs;
     this.endMs =
       options.longPollEndMs ?? nowMs + (this.isReadIndex ? this.#readIndexTimeoutMs() : SILENCE_MS);
   }
@@ -151,7 +154,8 @@ export class QuorumPollRound implements RoundFacts {
     if (this.isLongPoll || this.#responded.has(voter)) return;
     if (this.#responded.add(voter).size !== this.options.answers.faults + 1) return;
     const tookMs = nowMs - this.#sentMs;
-    this.overdueMs = nowMs + tookMs;
+    const { quorumMs } = this.options;
+    this.overdueMs = this.#sentMs + 2 * Math.max(tookMs, quorumMs < Infinity ? quorumMs : 0);
     this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * tookMs;
   }
 
@@ -162,6 +166,7 @@ export class QuorumPollRound implements RoundFacts {
 
   /** C5: keeps the polls out of the log, which would send the same large answers over the same slow links again. */
   awaitTransfers(nowMs: number): void {
+    this.overdueMs = Infinity;
     this.endMs = Math.max(this.endMs, nowMs + POLL_TIMEOUT_MS);
   }
 

@@ -67,7 +67,7 @@ export interface QuorumPollerDeps extends Omit<
 > {
   readonly onCounted: ClientDeps['onCounted'];
   readonly onOrderedRead: ClientDeps['onOrderedRead'];
-  readonly leader: Pick<LeaderTracker, 'current'>;
+  readonly leader: Pick<LeaderTracker, 'current' | 'quorumRoundTripMs' | 'onTimeout'>;
   readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly tickFaster: () => void;
@@ -128,13 +128,8 @@ export class QuorumPoller {
     const bytes = encodeCustomMachineCommand('query', query);
     const judgeAll: EncodedQuorumPoll<T>['judge'] = (encoded, faults) =>
       judge(encoded.flatMap(decodeVoterResult), faults);
-    const poll = {
-      type: 'query',
-      bytes,
-      since,
-      settlesWrites: since === null,
-      judge: judgeAll,
-    } as const;
+    const settlesWrites = since === null;
+    const poll = { type: 'query', bytes, since, settlesWrites, judge: judgeAll } as const;
     return isPatient ? this.#longPoll(poll) : this.inquire(poll, options);
   }
 
@@ -245,16 +240,14 @@ export class QuorumPoller {
       if (this.#route(poll, facts) === 'log') poll.caller.resolve(null);
       else polls.push(poll);
     if (polls.length === 0) return;
-    const {
-      configuration,
-      trust: { verifies },
-    } = this.#deps.identity;
+    const { identity, leader, links } = this.#deps;
+    const { verifies } = identity.trust;
     const answers = verifies
-      ? new PollAnswerCollector(configuration.voters)
-      : new ReadIndexAnswerCollector(this.#deps.leader.current, this.#deps.links);
+      ? new PollAnswerCollector(identity.configuration.voters)
+      : new ReadIndexAnswerCollector(leader.current, links);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
-    const previousMs = this.#previousMs;
-    this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, onCounted });
+    const [previousMs, quorumMs] = [this.#previousMs, leader.quorumRoundTripMs];
+    this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, quorumMs, onCounted });
   }
 
   /**
@@ -345,7 +338,7 @@ export class QuorumPoller {
       open.delete(poll);
       poll.caller.resolve(null);
     }
-    if (open.size < openBefore && pollRound.lacksQuorum) this.#backOff(facts.nowMs);
+    if (open.size < openBefore && pollRound.lacksQuorum) this.#backOff(pollRound, facts.nowMs);
     if (isRetryDue) {
       this.#end(pollRound);
       options.answers.startNextRound();
@@ -355,9 +348,11 @@ export class QuorumPoller {
   }
 
   /** Rounds that fail during one backoff count as one failure. */
-  #backOff(nowMs: number): void {
-    if (nowMs >= this.#backoffUntilMs)
-      this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
+  #backOff({ isReadIndex, hasResponses }: QuorumPollRound, nowMs: number): void {
+    if (nowMs < this.#backoffUntilMs) return;
+    this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
+    // Otherwise the request with these reads would wait for the same silent node.
+    if (isReadIndex && !hasResponses) this.#deps.leader.onTimeout();
   }
 
   #end(pollRound: QuorumPollRound): void {

@@ -33,7 +33,7 @@ export interface ClientFacts {
 export interface RoundFacts {
   /** When the client asks again, because the answers of a quorum did not suffice. */
   readonly retryAtMs: number;
-  /** When the other voters have taken twice as long as the first f+1. */
+  /** When the missing voters have taken twice as long as the first f+1, and as their distance explains. */
   readonly overdueMs: number;
   readonly endMs: number;
   readonly isLast: boolean;

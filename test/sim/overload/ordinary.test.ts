@@ -2,6 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { AdmissionWindow } from '../../../src/client/admission.ts';
+import type { ClientId } from '../../../src/consensus/model/ids.ts';
+import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
 import { get, LoadedCluster, put } from './open-loop.ts';
 import {
   drawOrdinaryLoad,
@@ -97,6 +99,33 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
   ])('%s', { tags: 'long' }, async (_, load) => {
     const { failures, reasons } = await runWithWindow({ ...PLAIN, ...load });
     expect([failures.length, reasons.length], failures[0] ?? reasons[0]).toEqual([0, 0]);
+  });
+});
+
+describe('C5: gets with short timeouts succeed', () => {
+  async function failuresOfGets(cluster: LoadedCluster, timeoutMs: number) {
+    await cluster.offer(get, 10, 1_000, timeoutMs);
+    await cluster.timed.run(2 * timeoutMs);
+    return cluster.ended.flatMap(({ error }) => error?.message ?? []);
+  }
+
+  test('while the leader of plain Raft hangs', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1, protocol: 'raft' });
+    const { leader } = cluster.timed;
+    cluster.timed.delay = ({ from, to }) => (from === leader || to === leader ? 60_000 : 1);
+    expect(await failuresOfGets(cluster, 500)).toEqual([]);
+  });
+
+  test('if a quorum needs a distant voter', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1 });
+    const { world, leader, clientIds } = cluster.timed;
+    const distant = new Set<string>(world.nodeIds.filter((id) => id !== leader).slice(1));
+    await cluster.client.close();
+    cluster.timed.delay = ({ from, to }) => (distant.has(from) === distant.has(to) ? 1 : 75);
+    cluster.clients = [openClientInSimulator(clientIds[0] as ClientId, world)];
+    await cluster.until(cluster.client.put('ready', 'yes'));
+    await cluster.timed.run(1_000);
+    expect(await failuresOfGets(cluster, 220)).toEqual([]);
   });
 });
 
