@@ -16,6 +16,8 @@ const LARGE_BYTES = 8_192;
 const SIGNATURE_COST_BYTES = 8_192;
 /** Reading stops at this fraction of a bound, which leaves space for the frames that are nearly read. */
 const HIGH_WATER = 0.75;
+/** What a key queues beyond this stops no upload of another key. A full queue drops those frames first. */
+const KEY_SHARE_BYTES: number = 2 * limits.requestBytesMax;
 
 export interface ReceivedFrame {
   readonly from: ClientConnection;
@@ -44,6 +46,8 @@ export class ClientInbox {
   readonly #held: FairQueue<ClientId, HeldFrame>;
   /** The number of held frames, by `connectionKeyOf`. */
   readonly #heldCounts = new Map<string, number>();
+  /** The few clients that may have more than `KEY_SHARE_BYTES` queued. */
+  readonly #aboveShare = new Set<ClientId>();
 
   constructor(deps: ClientInboxDeps) {
     this.#deps = deps;
@@ -77,7 +81,18 @@ export class ClientInbox {
 
   /** Whether to read a large frame of the client. Few keys cannot fill the inbox, because each gets space for two. */
   acceptsUpload(client: ClientId): boolean {
-    return !this.#isNearlyFull && this.#bytesOf(client) < limits.requestBytesMax;
+    if (this.#bytesOf(client) >= limits.requestBytesMax) return false;
+    return this.bytes - this.#bytesAboveShares() < HIGH_WATER * limits.inboxBytesMax;
+  }
+
+  #bytesAboveShares(): number {
+    let sum = 0;
+    for (const client of this.#aboveShare) {
+      const excess = this.#bytesOf(client) - KEY_SHARE_BYTES;
+      if (excess > 0) sum += excess;
+      else this.#aboveShare.delete(client);
+    }
+    return sum;
   }
 
   get #isNearlyFull(): boolean {
@@ -90,6 +105,7 @@ export class ClientInbox {
 
   push(from: ClientConnection, frame: Uint8Array): void {
     this.#arrived.push(from.client, { from, frame }, frame.length);
+    if (this.#bytesOf(from.client) > KEY_SHARE_BYTES) this.#aboveShare.add(from.client);
   }
 
   /** Does one turn's work. Each queue has its own budget, so that neither starves the other. */

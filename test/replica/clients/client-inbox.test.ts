@@ -73,3 +73,12 @@ test('L2: reading stops before a frame is dropped, but not for the small frames 
   expect(['app0', 'modest'].map((name) => inbox.isFull(idOf(name)))).toEqual([true, false]);
   expect(world.dropped).toBe(0);
 });
+
+test('L2: keys that fill the inbox with small frames give way to the upload of another key', () => {
+  const { world, inbox, push, serve } = open();
+  for (const flood of ['a', 'b']) while (!inbox.isFull(idOf(flood))) push(flood, 60_000);
+  expect(inbox.acceptsUpload(idOf('modest'))).toBe(true);
+  push('modest', LARGE);
+  world.space = 1;
+  expect(serve()).toContain('modest1 large');
+});
