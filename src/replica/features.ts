@@ -30,7 +30,7 @@ export function peersWithFeature(feature: PeerFeature, { links }: Deps): readonl
  * Whether the cluster may begin to use a feature. All connected nodes must support it, and they must form a quorum. A
  * node that is offline now must be upgraded before it can follow the log again.
  */
-export function clusterSupportsFeature(
+function clusterSupportsFeature(
   feature: PeerFeature,
   { self, voters }: Voting,
   deps: Deps,
@@ -51,6 +51,19 @@ export function acceptsProcessSessions(
   deps: Deps & { readonly machine: Pick<ReplicatedStateMachine, 'hasProcesses'> },
 ): boolean {
   return deps.machine.hasProcesses || clusterSupportsFeature('sessions', voting, deps);
+}
+
+/**
+ * G3: whether to accept a change that begins to use a feature. An ordinary fifth voter needs `capacity`, so no single
+ * peer may deny it for long. Every release that can follow metered entries (A9) has that feature.
+ */
+export function acceptsChangeWith(
+  feature: ReleaseGatedFeature,
+  voting: Voting,
+  deps: Deps & { readonly machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries'> },
+): boolean {
+  if (feature === 'capacity' && deps.machine.hasMeteredEntries) return true;
+  return clusterSupportsFeature(feature, voting, deps);
 }
 
 const OUTDATED_OR_OFFLINE =
