@@ -10,7 +10,7 @@ import { readErrorCode } from '../../machine/error-result.ts';
 import { encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { encodeMinIndexQuery } from '../../wire/min-index-query.ts';
 import { encodeReadIndexQuery } from '../../wire/read-query.ts';
-import type { OutstandingBatch, WaitingCall } from '../admission.ts';
+import type { AdmissionWindow, OutstandingBatch, WaitingCall } from '../admission.ts';
 import type { CommandType } from '../answers.ts';
 import type { WaitingCaller } from '../deadlines.ts';
 import type { QuorumReadAnswers } from '../ports.ts';
@@ -129,6 +129,12 @@ export class QuorumPollRound implements RoundFacts {
     const longMs = Math.min(SILENCE_MS, POLL_TIMEOUT_MS + 2 * previousMs);
     const canWait = polls.every(({ halfTimeMs }) => halfTimeMs >= this.#sentMs + longMs);
     return canWait ? longMs : POLL_TIMEOUT_MS;
+  }
+
+  /** C14: takes room in the window. The time that the client's own backlog needs is no silence of the voters. */
+  occupy(window: AdmissionWindow): void {
+    this.batch = window.onSend(this.options.polls);
+    if (!this.isReadIndex) this.endMs += window.backlogMs(this.batch);
   }
 
   get isLongPoll(): boolean {

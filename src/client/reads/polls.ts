@@ -272,7 +272,7 @@ export class QuorumPoller {
       }),
     );
     this.#rounds.add(pollRound);
-    if (!pollRound.isLongPoll) pollRound.batch = this.#window.onSend(options.polls);
+    if (!pollRound.isLongPoll) pollRound.occupy(this.#window);
     for (const link of links.all) this.#sendTo(link, pollRound);
   }
 
