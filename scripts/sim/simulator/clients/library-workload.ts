@@ -56,7 +56,17 @@ export class LibraryWorkloadClient implements HonestSimClient {
   }
 
   get idle(): boolean {
+    if (this.#isStranded) return true;
     return this.#inFlight === 0 && this.#watchWorkload?.isUpToDate !== false;
+  }
+
+  /** G5: whether all nodes that the client knows have left. A real program then needs a newer `epochs.json`. */
+  get #isStranded(): boolean {
+    const { history } = this.#world;
+    const epoch = this.#library?.epochs.length ?? Infinity;
+    if (epoch >= history.configuration.epoch) return false;
+    const { members } = history.configurationOf(epoch as Epoch);
+    return members.every(({ id }) => !this.#world.node(id).isInstalled);
   }
 
   pause(): void {
