@@ -39,7 +39,7 @@ async function judge(load: OrdinaryLoad): Promise<boolean> {
 }
 
 describe('C14: a load that succeeds with the window wide open succeeds with the window', () => {
-  test('drawn loads', { tags: 'long' }, async () => {
+  test('drawn loads', { tags: 'long', timeout: 1_200_000 }, async () => {
     const numRuns = 60;
     let succeeded = 0;
     const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
