@@ -68,7 +68,7 @@ export interface QuorumPollerDeps extends Omit<
   readonly onCounted: ClientDeps['onCounted'];
   readonly onOrderedRead: ClientDeps['onOrderedRead'];
   readonly leader: Pick<LeaderTracker, 'current' | 'quorumRoundTripMs' | 'onTimeout'>;
-  readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send'>;
+  readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send' | 'onPollWithoutQuorum'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly tickFaster: () => void;
 }
@@ -351,8 +351,9 @@ export class QuorumPoller {
   #backOff({ isReadIndex, hasResponses }: QuorumPollRound, nowMs: number): void {
     if (nowMs < this.#backoffUntilMs) return;
     this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
-    // Otherwise the request with these reads would wait for the same silent node.
-    if (isReadIndex && !hasResponses) this.#deps.leader.onTimeout();
+    // Otherwise the request with these reads would wait for the same silent nodes.
+    if (!isReadIndex) this.#deps.pipeline.onPollWithoutQuorum();
+    else if (!hasResponses) this.#deps.leader.onTimeout();
   }
 
   #end(pollRound: QuorumPollRound): void {

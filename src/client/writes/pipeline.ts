@@ -265,6 +265,11 @@ export class RequestPipeline {
     this.#inFlight.linkDown(link);
   }
 
+  /** C7: early replies need a quorum, too, so the next request would wait for its timeout. */
+  onPollWithoutQuorum(): void {
+    this.#replyModes.pause();
+  }
+
   tick(nowMs: number): void {
     if (this.#inFlight.lacksEarlyReplies(nowMs)) this.#replyModes.pause();
     this.#replyModes.tick(nowMs);

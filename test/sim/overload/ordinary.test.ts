@@ -116,6 +116,14 @@ describe('C5: gets with short timeouts succeed', () => {
     expect(await failuresOfGets(cluster, 500)).toEqual([]);
   });
 
+  test('C7: while the answers of two voters are lost', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1 });
+    const { world, leader, clientIds } = cluster.timed;
+    const silent = new Set<string>(world.nodeIds.filter((id) => id !== leader).slice(1));
+    cluster.timed.delay = ({ from, to }) => (silent.has(from) && to === clientIds[0] ? 60_000 : 1);
+    expect(await failuresOfGets(cluster, 400)).toEqual([]);
+  });
+
   test('if a quorum needs a distant voter', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1 });
     const { world, leader, clientIds } = cluster.timed;
