@@ -46,7 +46,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
     'The run': {
       quick: [
         '',
-        'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft in three to four minutes',
+        'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft in about four minutes',
       ],
       seconds: ['N', 'measured time of each row in each round (default 5)'],
       rounds: ['N', 'how often each cluster is started (default 5)'],
