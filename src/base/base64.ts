@@ -1,5 +1,5 @@
 /** Base64 (RFC 4648, section 4) in its one canonical form. */
-import { toBinaryString } from './bytes.ts';
+import { fromBinaryString, toBinaryString } from './bytes.ts';
 
 // Node and browsers both have `btoa` and `atob`. They are declared here because this module is compiled without Node
 // and DOM types.
@@ -14,10 +14,7 @@ export function toBase64(bytes: Uint8Array): string {
 export function fromBase64(text: string): Uint8Array | null {
   try {
     const binary = atob(text);
-    if (btoa(binary) !== text) return null;
-    const bytes = new Uint8Array(binary.length);
-    for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
-    return bytes;
+    return btoa(binary) === text ? fromBinaryString(binary) : null;
   } catch {
     return null;
   }

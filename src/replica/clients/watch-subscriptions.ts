@@ -2,10 +2,9 @@
  * C9: serves clients that watch keys. A client subscribes with a list of queries. For each query, the node sends one
  * notification, when the query's result first changes.
  */
-import { equalBytes, prefixRange } from '../../base/bytes.ts';
+import { fromBinaryString, toBinaryString } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import { SharedBudget } from '../../base/shared-budget.ts';
-import { PrefixTree } from '../../base/prefix-tree.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
 import {
   encodeWatchNotification,
@@ -16,28 +15,40 @@ import {
 import type { ClientConnection } from '../ports.ts';
 import { readKeyOf, type ClientResponder, type ReceivedRead } from './client-responder.ts';
 import type { QueuedRead } from './read-queue.ts';
+import { WatchIndex, type IndexedWatcher } from './watch-index.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 import { WORK_COST_US } from '../work.ts';
 
-/** The memory that a watched query takes besides its bytes, so that the bound on bytes also holds for short queries. */
-const WATCHER_BYTES = 768;
+/** The memory that a subscription takes, and each of its queries besides its bytes. */
+const SUBSCRIPTION_BYTES = 1_536;
+const WATCHER_BYTES = 256;
+/** A new watcher is compared with at most this many older ones: two for each client. */
+const COMPARED_MAX: number = 2 * limits.clientsMax;
+const NO_BYTES: Uint8Array = new Uint8Array();
 
-/** A client's watch request. `open` holds its queries that have not yet been reported as changed. */
+/** A client's watch request. */
 interface Subscription {
+  /** Lacks the query and the signature, which would keep the whole frame in memory. */
   readonly read: ReceivedRead;
   readonly since: number;
   readonly untilMs: number;
-  readonly watched: readonly WatchedRead[];
-  readonly open: Map<number, WatchedRead>;
-  /** The indexes of the queries whose results may have changed. */
-  readonly due: Set<number>;
-  /** X3: for each query index, the time at which a record in that query's result expires. */
-  readonly expiries: Map<number, number>;
+  /** The queries that have not yet been reported as changed. */
+  readonly open: Set<Watcher>;
+  /** The queries whose results may have changed. */
+  readonly due: Set<Watcher>;
+  /** X3: when a record in a query's result expires. */
+  readonly expiries: Map<Watcher, number>;
   isEvaluating: boolean;
 }
 
-/** The queries that watch one key or prefix: for each subscription, the indexes of these queries. */
-type Watchers = Map<Subscription, Set<number>>;
+/** One query of a subscription. It has no byte array, each of which takes a hundred bytes besides its content. */
+interface Watcher extends IndexedWatcher<Watcher> {
+  readonly subscription: Subscription;
+  readonly queryIndex: number;
+  /** A binary string. */
+  readonly query: string;
+  readonly seen: bigint;
+}
 
 export interface WatchSubscriptionsDeps extends Pick<
   ReplicaComponentDeps,
@@ -52,13 +63,12 @@ export class WatchSubscriptions {
   readonly #deps: WatchSubscriptionsDeps;
   /** By client, and then by `readKeyOf`. */
   readonly #subscriptions = new Map<ClientId, Map<string, Subscription>>();
-  readonly #keyWatchers = new PrefixTree<Watchers>();
-  readonly #prefixWatchers = new PrefixTree<Watchers>();
+  readonly #index: WatchIndex<Watcher>;
   /**
-   * The groups of watchers that the current entry has already marked as due. This avoids repeated work when an entry
+   * The heads of the lists that the current entry has already marked as due. This avoids repeated work when an entry
    * writes many keys with the same prefix.
    */
-  readonly #marked = new Set<Watchers>();
+  readonly #marked = new Set<Watcher>();
   readonly #due = new Set<Subscription>();
   readonly #budget = new SharedBudget<ClientId, Subscription>(limits.watchedBytesMax, (evicted) => {
     this.#remove(evicted.read.from.client, evicted);
@@ -67,6 +77,8 @@ export class WatchSubscriptions {
 
   constructor(deps: WatchSubscriptionsDeps) {
     this.#deps = deps;
+    // No client knows the nanoseconds of this moment.
+    this.#index = new WatchIndex(Math.floor(deps.nowMs() * 1e6));
   }
 
   subscribe(read: ReceivedRead, query: WatchQuery): void {
@@ -83,36 +95,27 @@ export class WatchSubscriptions {
     if (earlier !== undefined) this.#remove(client, earlier);
     const { subscriptionsPerClientMax, watchedMs } = limits;
     if (ofClient.size >= subscriptionsPerClientMax) return false;
-    const open = new Map(watched.entries());
-    const untilMs = this.#deps.nowMs() + watchedMs;
-    const due = new Set(open.keys());
-    const expiries = new Map<number, number>();
-    const subscription = {
-      read,
+    const subscription: Subscription = {
+      read: { ...read, query: NO_BYTES, signature: NO_BYTES },
       since,
-      untilMs,
-      watched,
-      open,
-      due,
-      expiries,
+      untilMs: this.#deps.nowMs() + watchedMs,
+      open: new Set(),
+      due: new Set(),
+      expiries: new Map(),
       isEvaluating: false,
     };
-    if (!this.#budget.add(client, subscription, costOf(read, watched))) return false;
+    if (!this.#budget.add(client, subscription, costOf(watched))) return false;
     this.#subscriptions.set(client, ofClient.set(key, subscription));
-    for (const [queryIndex, one] of watched.entries()) {
-      const watchers = this.#register(subscription, queryIndex, one);
-      if (isUnchanged(one, subscription, watchers)) due.delete(queryIndex);
-    }
+    for (const [queryIndex, one] of watched.entries())
+      this.#register(subscription, queryIndex, one);
     // The queries are registered before they are evaluated, so that no write is missed.
-    if (due.size > 0) this.#scheduleEvaluation(subscription);
+    if (subscription.due.size > 0) this.#scheduleEvaluation(subscription);
     return true;
   }
 
   /** Called when an entry writes or deletes a key. */
   wrote(key: Uint8Array): void {
-    if (this.#subscriptions.size === 0) return;
-    this.#mark(this.#keyWatchers.get(key));
-    this.#prefixWatchers.visitPrefixes(key, this.#mark);
+    if (this.#subscriptions.size > 0) this.#index.visit(key, this.#mark);
   }
 
   /** Called when reads see all writes of the last entry. */
@@ -135,10 +138,10 @@ export class WatchSubscriptions {
   }
 
   #expire(subscription: Subscription, nowMs: number): void {
-    for (const [queryIndex, expiresMs] of subscription.expiries)
+    for (const [watcher, expiresMs] of subscription.expiries)
       if (expiresMs <= nowMs) {
-        subscription.expiries.delete(queryIndex);
-        subscription.due.add(queryIndex);
+        subscription.expiries.delete(watcher);
+        subscription.due.add(watcher);
         this.#due.add(subscription);
       }
   }
@@ -153,29 +156,27 @@ export class WatchSubscriptions {
       for (const subscription of ofClient.values()) this.#remove(client, subscription);
   }
 
-  /**
-   * Where the watchers of this key range are kept: the tree for single keys or the tree for prefixes, and the key in
-   * that tree.
-   */
-  #groupOf({ start, end }: WatchedRead): readonly [PrefixTree<Watchers>, Uint8Array] {
-    const isKey = end?.at(-1) === 0 && equalBytes(end.subarray(0, -1), start);
-    return isKey ? [this.#keyWatchers, start] : [this.#prefixWatchers, prefixOf(start, end)];
+  #register(subscription: Subscription, queryIndex: number, watched: WatchedRead): void {
+    const watcher: Watcher = {
+      subscription,
+      queryIndex,
+      query: toBinaryString(watched.query),
+      seen: BigInt(`0x${watched.seen}`),
+      hash: this.#index.hashOf(watched),
+      newer: undefined,
+      older: undefined,
+    };
+    subscription.open.add(watcher);
+    this.#index.add(watcher);
+    if (!isUnchanged(watcher)) subscription.due.add(watcher);
   }
 
-  /** Registers a query as a watcher of its keys, and returns all watchers of the same keys. */
-  #register(subscription: Subscription, queryIndex: number, watched: WatchedRead): Watchers {
-    const [group, name] = this.#groupOf(watched);
-    let watchers = group.get(name);
-    if (watchers === undefined) group.set(name, (watchers = new Map()));
-    const queryIndexes = watchers.get(subscription) ?? new Set();
-    return watchers.set(subscription, queryIndexes.add(queryIndex));
-  }
-
-  #unregister(subscription: Subscription, watched: WatchedRead): void {
-    const [group, name] = this.#groupOf(watched);
-    const watchers = group.get(name);
-    watchers?.delete(subscription);
-    if (watchers?.size === 0) group.delete(name);
+  #unregister(watcher: Watcher): void {
+    const { open, due, expiries } = watcher.subscription;
+    // The subscription may have ended while the query ran.
+    if (open.delete(watcher)) this.#index.delete(watcher);
+    due.delete(watcher);
+    expiries.delete(watcher);
   }
 
   #remove(client: ClientId, subscription: Subscription): void {
@@ -185,18 +186,17 @@ export class WatchSubscriptions {
     if (ofClient?.get(key) !== subscription) return;
     ofClient.delete(key);
     if (ofClient.size === 0) this.#subscriptions.delete(client);
-    for (const watched of subscription.watched) this.#unregister(subscription, watched);
-    subscription.open.clear();
+    for (const watcher of subscription.open) this.#unregister(watcher);
     this.#due.delete(subscription);
     this.#budget.delete(client, subscription);
   }
 
-  readonly #mark = (watchers: Watchers | undefined): void => {
-    if (watchers === undefined || this.#marked.has(watchers)) return;
-    this.#marked.add(watchers);
-    for (const [subscription, queryIndexes] of watchers) {
-      for (const queryIndex of queryIndexes) subscription.due.add(queryIndex);
-      this.#due.add(subscription);
+  readonly #mark = (newest: Watcher): void => {
+    if (this.#marked.has(newest)) return;
+    this.#marked.add(newest);
+    for (let each: Watcher | undefined = newest; each !== undefined; each = each.older) {
+      each.subscription.due.add(each);
+      this.#due.add(each.subscription);
     }
   };
 
@@ -223,23 +223,21 @@ export class WatchSubscriptions {
     this.#due.delete(subscription);
     const changed: number[] = [];
     let spentUs = 0;
-    for (const queryIndex of [...due]) {
+    for (const watcher of [...due]) {
       // L2: the other queries stay due, and wait behind the reads of other clients.
       if (spentUs >= limits.turnUs) break;
-      due.delete(queryIndex);
-      const watched = open.get(queryIndex);
-      if (watched === undefined) continue;
+      if (!due.delete(watcher)) continue;
+      const query = fromBinaryString(watcher.query);
       const requester = { id: client, role: roleOf(client) ?? '' };
-      const { result, work, holdsMs = Infinity } = await machine.query(watched.query, requester);
+      const { result, work, holdsMs = Infinity } = await machine.query(query, requester);
       const us = work * WORK_COST_US.operation + result.length * WORK_COST_US.byteAnswered;
       charge(client, us);
       spentUs += us;
-      subscription.expiries.delete(queryIndex);
-      if (holdsMs < Infinity) subscription.expiries.set(queryIndex, nowMs() + holdsMs);
-      if (resultDigestPrefix(context.digest(result)) === watched.seen) continue;
-      open.delete(queryIndex);
-      subscription.expiries.delete(queryIndex);
-      changed.push(queryIndex);
+      subscription.expiries.delete(watcher);
+      if (holdsMs < Infinity) subscription.expiries.set(watcher, nowMs() + holdsMs);
+      if (BigInt(`0x${resultDigestPrefix(context.digest(result))}`) === watcher.seen) continue;
+      this.#unregister(watcher);
+      changed.push(watcher.queryIndex);
     }
     subscription.isEvaluating = false;
     if (changed.length > 0) this.#notify(read, changed);
@@ -254,8 +252,8 @@ export class WatchSubscriptions {
   }
 }
 
-function costOf({ query }: ReceivedRead, watched: readonly WatchedRead[]): number {
-  return query.length + watched.length * WATCHER_BYTES;
+function costOf(watched: readonly WatchedRead[]): number {
+  return watched.reduce((sum, { query }) => sum + query.length + WATCHER_BYTES, SUBSCRIPTION_BYTES);
 }
 
 /**
@@ -263,28 +261,12 @@ function costOf({ query }: ReceivedRead, watched: readonly WatchedRead[]): numbe
  * the result is unchanged. A result that can expire is always evaluated again, because this node's clock may have been
  * adjusted.
  */
-function isUnchanged(
-  { query, seen }: WatchedRead,
-  subscription: Subscription,
-  watchers: Watchers,
-): boolean {
+function isUnchanged({ subscription, query, seen, older }: Watcher): boolean {
   const { client } = subscription.read.statement;
-  // To bound the work, compare only the first query that each subscription has for these keys.
-  for (const [other, [queryIndex = 0]] of watchers) {
-    if (other === subscription || other.isEvaluating || other.read.statement.client !== client)
-      continue;
-    const same = other.open.get(queryIndex);
-    const isCertain = !other.due.has(queryIndex) && !other.expiries.has(queryIndex);
-    if (isCertain && same?.seen === seen && equalBytes(same.query, query)) return true;
+  for (let left = COMPARED_MAX, other = older; left > 0 && other; left--, other = other.older) {
+    const { read, isEvaluating, due, expiries } = other.subscription;
+    if (isEvaluating || other.seen !== seen || read.statement.client !== client) continue;
+    if (!due.has(other) && !expiries.has(other) && other.query === query) return true;
   }
   return false;
-}
-
-/** A prefix that all keys from `start` up to `end` share. Keys outside that range may have the prefix too. */
-function prefixOf(start: Uint8Array, end: Uint8Array | null): Uint8Array {
-  const { end: last } = prefixRange(start);
-  const isPrefix = end === null || last === null ? end === last : equalBytes(end, last);
-  if (isPrefix) return start;
-  const length = start.findIndex((byte, at) => byte !== end?.[at]);
-  return length < 0 ? start : start.subarray(0, length);
 }

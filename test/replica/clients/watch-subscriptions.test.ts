@@ -1,4 +1,7 @@
 /** C9: tests how a voter notifies clients that watch keys. */
+import { memoryUsage } from 'node:process';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { compareBytes, concatBytes, prefixRange, utf8 } from '../../../src/base/bytes.ts';
@@ -246,13 +249,42 @@ test(
       Object.fromEntries(Array.from({ length }, (_, at) => [`k${first + at}`, '']));
     let held = 0;
     // The voter has not applied entry 9, so it evaluates nothing.
-    for (; voter.told.length === 0 && held * 512 < watchedBytesMax; held += length)
+    for (; voter.told.length === 0 && held * 128 < watchedBytesMax; held += length)
       await voter.ask(seenFrom(held), 9, `n${held}`);
     expect(voter.told).toEqual([[]]);
-    expect(held).toBeGreaterThan(60_000);
+    expect(held).toBeGreaterThan(170_000);
     await voter.ask(seenFrom(held), 1, 'n', 'other');
     await voter.write(`k${held}`, '2');
     await expect.poll(() => voter.told).toEqual([[], [], [0]]);
+  },
+);
+
+test.for([
+  [512, 30, 160_000],
+  [260, 200, 100_000],
+  [1, 30, 25_000],
+] as const)(
+  'C9: subscriptions of %i keys of %i bytes stay within their memory, which holds %i keys',
+  { tags: 'long' },
+  async ([length, keyBytes, heldMin]) => {
+    setFlagsFromString('--expose-gc');
+    const usedBytes = (): number => {
+      // The second collection waits until the first has freed its buffers.
+      runInNewContext('gc(); gc()');
+      return memoryUsage().heapUsed + memoryUsage().arrayBuffers;
+    };
+    const voter = new Voter();
+    let held = 0;
+    for (; voter.told.length === 0; held += length) {
+      const keys = Array.from({ length }, (_, at) => [`${held + at}`.padStart(keyBytes), '']);
+      await voter.ask(Object.fromEntries(keys), 9, `n${held}`, `c${held % 61}`);
+    }
+    expect(held).toBeGreaterThan(heldMin);
+    const fullBytes = usedBytes();
+    voter.watched.clear();
+    const share = (fullBytes - usedBytes()) / limits.watchedBytesMax;
+    expect(share).toBeGreaterThan(0.5);
+    expect(share).toBeLessThan(1);
   },
 );
 
