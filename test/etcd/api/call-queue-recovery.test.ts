@@ -55,7 +55,7 @@ class PausableServer {
     const work = (): void => {
       const workMs = this.#random.between(Math.ceil(0.8 * this.#serviceMs), this.#serviceMs);
       this.after(Math.max(0, this.pausedUntilMs - this.nowMs) + workMs, () => {
-        this.#queue.leave();
+        this.#queue.leave(caller);
         end(true);
       });
     };
@@ -113,8 +113,9 @@ test('W24: a load that had no failure before a pause has none a few deadlines af
 });
 
 test.for([
-  [1.25, 85],
-  [2, 90],
+  [1.25, 97],
+  [1.5, 97],
+  [2, 97],
   [3, 98],
 ] as const)(
   'W24: at %d times the capacity, %i percent of it are answered in time',

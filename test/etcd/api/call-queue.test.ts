@@ -34,7 +34,7 @@ function server() {
     }
     counts.executed++;
     await new Promise((resolve) => setTimeout(resolve, WORK_MS));
-    queue.leave();
+    queue.leave(caller);
     if (caller.isOver) return null;
     counts.answered++;
     return performance.now() - sinceMs;
@@ -98,4 +98,13 @@ test('W24: under overload, patient callers and calls that have begun are not sta
   await overload(5_000, impatient);
   expect(await patient).toBeLessThan(1_500);
   expect(await begun).toBeLessThanOrEqual(2 * WORK_MS);
+});
+
+test('W24: without an overload, a caller that leaves during its work changes no order', async () => {
+  const { call, overload } = server();
+  await overload(1_000, () => ({ patienceMs: 500 }));
+  await vi.advanceTimersByTimeAsync(5_000);
+  const calls = [call(), call({ patienceMs: 1.5 * WORK_MS }), call(), call()];
+  await vi.advanceTimersByTimeAsync(100);
+  expect(await Promise.all(calls)).toEqual([10, null, 30, 40]);
 });

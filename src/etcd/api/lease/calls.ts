@@ -80,7 +80,7 @@ export class LeaseService {
       try {
         for await (const request of requests) {
           await this.#renewals.enter(caller);
-          const answer = this.#renew(request, caller).finally(() => this.#renewals.leave());
+          const answer = this.#renew(request, caller).finally(() => this.#renewals.leave(caller));
           // A failure ends the stream in its turn, after the earlier answers.
           answer.catch(() => undefined);
           last = last.then(async () => send(await answer));

@@ -55,6 +55,8 @@ class OverloadDetector {
   #estimatedAtMs = -Infinity;
   /** In the last period: the calls that were dropped, less those that began. */
   #excess = 0;
+  /** Whether the queue was empty since the last period began. */
+  hasDrained = true;
 
   /**
    * Another period follows if most calls were dropped. Workers that the order of arrival would serve in time cannot
@@ -78,7 +80,16 @@ class OverloadDetector {
     else if (sinceMs >= this.untilMs) this.#beginPeriod(nowMs);
   }
 
+  /**
+   * Called when a caller has left during its work. If the overload has lasted, that is its first sign. All work would be
+   * wasted from now until the first caller leaves the queue itself.
+   */
+  onWaste(sinceMs: number, nowMs: number): void {
+    if (!this.hasDrained && sinceMs >= this.untilMs) this.#beginPeriod(nowMs);
+  }
+
   #beginPeriod(nowMs: number): void {
+    this.hasDrained = false;
     this.untilMs = nowMs + Math.min(PERIOD_MS.max, Math.max(PERIOD_MS.min, this.patienceMs));
     this.#excess = 0;
   }
@@ -90,6 +101,8 @@ export class CallQueue {
   /** By connection, in the order of their turns. No lane is empty. */
   readonly #lanes = new Map<object | undefined, Lane>();
   #used = 0;
+  /** When each caller arrived whose work has begun after a wait. */
+  readonly #arrivalsMs = new WeakMap<WaitingEtcdCaller, number>();
   readonly #overload = new OverloadDetector();
   #stopSweeping: (() => void) | null = null;
 
@@ -109,6 +122,7 @@ export class CallQueue {
   ): Promise<void> | null {
     if (this.#lanes.size === 0 && this.#used < this.#capacity()) {
       this.#used += weigh();
+      this.#overload.hasDrained = true;
       if (!hasBegun) this.#overload.onBegin(this.#time.now());
       return null;
     }
@@ -129,7 +143,10 @@ export class CallQueue {
     });
   }
 
-  leave(weight = 1): void {
+  /** `caller` is the one for whom work was done, if any. */
+  leave(caller?: WaitingEtcdCaller, weight = 1): void {
+    const sinceMs = caller?.isOver === true ? this.#arrivalsMs.get(caller) : undefined;
+    if (sinceMs !== undefined) this.#overload.onWaste(sinceMs, this.#time.now());
     this.#used -= weight;
     while (this.#used < this.#capacity() && this.#lanes.size > 0) {
       const nowMs = this.#time.now();
@@ -137,6 +154,7 @@ export class CallQueue {
       if (this.#dropIfOver(waiter, nowMs)) continue;
       this.#used += waiter.weigh();
       if (!waiter.hasBegun) this.#overload.onBegin(nowMs);
+      this.#arrivalsMs.set(waiter.caller, waiter.sinceMs);
       waiter.resolve();
     }
   }

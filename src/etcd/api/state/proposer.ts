@@ -164,7 +164,7 @@ export class CommandProposer {
       if (isScan && wasNotApplied(error) && error.code === 'rejected') this.#countScan();
       throw error;
     } finally {
-      if (isQueued) this.#writes.leave(weight);
+      if (isQueued) this.#writes.leave(waiter, weight);
     }
   }
 

@@ -157,7 +157,7 @@ export class EtcdStateReader {
     } catch (error) {
       throw refusalOf(error);
     } finally {
-      queue?.leave();
+      queue?.leave(caller);
     }
   }
 
