@@ -29,6 +29,7 @@ import { SharedReplySender } from './clients/shared-replies.ts';
 import type { LocalNodeStatus } from './clients/status.ts';
 import { WORK_COST_US } from './work.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
+import { shareBytesOf } from '../consensus/pool/pool.ts';
 
 interface ComponentCallbacks<M> {
   readonly onDurable: (ticket: DiskWriteTicket) => void;
@@ -143,7 +144,7 @@ function createPeerSide<M extends AnyPeerMessage>(
     onIdle,
     onFailure: (error) => onFailure('store-failed', error),
   });
-  const shareBytes = parameters.capacityBytes / members.length;
+  const shareBytes = shareBytesOf(parameters.capacityBytes, members.length);
   const stuckVoters = new StuckVoterDetector({
     ...deps,
     status: () => deps.core.status(),

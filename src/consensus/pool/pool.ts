@@ -25,13 +25,19 @@ interface PoolUsage {
   requests: number;
 }
 
-/** The origin of a leader's spare request. It is no valid id, so the pool treats that request as a forwarded one. */
+/** The origin of a leader's spare requests. It is no valid id, so the pool treats them as forwarded ones. */
 const SPARE = '' as NodeId;
+
+/** S4: how many bytes each voter may keep and forward. A share holds the largest request, so that it can be ordered. */
+export function shareBytesOf(capacityBytes: number, voters: number): number {
+  return Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
+}
 
 export class RequestPool {
   readonly #self: NodeId;
-  /** How many bytes each voter may keep and forward: the capacity divided by the number of voters. */
   readonly #shareBytes: number;
+  /** S4: a leader takes spare requests until it keeps this much. */
+  readonly #spareUntilBytes: number;
   readonly #byDigest = new Map<Hash, PendingRequest>();
   readonly #byClient = new Map<ClientId, Map<Hash, PendingRequest>>();
   /** Requests that this node took from its own clients, in order of arrival. */
@@ -50,8 +56,8 @@ export class RequestPool {
 
   constructor(self: NodeId, capacityBytes: number, voters: number) {
     this.#self = self;
-    // A share must hold the largest request, which could otherwise never be ordered.
-    this.#shareBytes = Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
+    this.#shareBytes = shareBytesOf(capacityBytes, voters);
+    this.#spareUntilBytes = Math.min(voters * this.#shareBytes, limits.leaderPipelineBytes);
   }
 
   get size(): number {
@@ -142,23 +148,22 @@ export class RequestPool {
   }
 
   /**
-   * S4: whether a leader may take a request as its _spare_ one. The smallest share holds only one large request, so a
-   * single writer could otherwise not keep two entries in flight.
+   * S4: whether a leader may take a request beyond its share, as a _spare_ one, in space that the other voters leave
+   * unused. A small share alone would keep too little in flight for long links.
    */
   fitsSpare(client: ClientId, bytes: number): boolean {
-    const total = this.#bytes + bytes;
-    if (total <= limits.requestBytesMax || total > 2 * limits.requestBytesMax) return false;
-    return this.#deferred.size === 0 && !this.#usage.has(SPARE) && !this.#fitsOwn(client, bytes);
+    if (this.#deferred.size > 0 || this.#bytes + bytes > this.#spareUntilBytes) return false;
+    const requests = this.#byClient.get(client)?.size ?? 0;
+    return requests < limits.pendingPerClientMax && !this.#fitsOwn(client, bytes);
   }
 
-  /** Returns whether the request is the spare one now. */
+  /** Returns whether the request is a spare one now. */
   addSpare(request: ClientRequest, nowMs: number): boolean {
     const known = this.#byDigest.get(request.digest);
     if (known !== undefined) return known.origin === SPARE;
-    return (
-      this.fitsSpare(request.statement.client, request.bytes.length) &&
-      this.add(request, SPARE, nowMs)
-    );
+    if (!this.fitsSpare(request.statement.client, request.bytes.length)) return false;
+    this.#insert(request, SPARE, nowMs);
+    return true;
   }
 
   /** Keeps or defers a request, unless it was executed. Returns false if it can do neither (S4). */
@@ -193,14 +198,15 @@ export class RequestPool {
   #insert(request: ClientRequest, origin: NodeId, nowMs: number): void {
     const { client } = request.statement;
     // Another voter may have forwarded the request, before its client sent it to this node directly. From now on this
-    // node must answer it.
+    // node must answer it, but does not order it twice.
     const known = this.#byDigest.get(request.digest);
     if (known !== undefined) this.#remove(known);
-    const pending: PendingRequest = { request, origin, arrivedAtMs: nowMs, orderedIn: null };
+    const orderedIn = known?.orderedIn ?? null;
+    const pending: PendingRequest = { request, origin, arrivedAtMs: nowMs, orderedIn };
     this.#byDigest.set(request.digest, pending);
     const lane = this.#byClient.get(client) ?? new Map<Hash, PendingRequest>();
     this.#byClient.set(client, lane.set(request.digest, pending));
-    this.#unordered.add(pending);
+    if (orderedIn === null || orderedIn !== this.#term) this.#unordered.add(pending);
     if (origin === this.#self) {
       this.#own.set(request.digest, pending);
       this.#forwards.add(request);

@@ -276,3 +276,21 @@ test('S4, L2: the requests that a voter forwards in vain cost its leader at most
   const us = Math.max(rate * byteRead, (rate / least) * (frame + 2 * signatureRead));
   expect(us).toBeLessThan(limits.peerWasteUsPerSecond / 2);
 });
+
+test("S4: a forwarded request is ordered once in each term, although its client's own copy follows", () => {
+  const pool = poolOf();
+  const request = requestOf('c', 1);
+  pool.add(request, idOf(2), 0);
+  expect(pool.nextBatch(TERM)).toHaveLength(1);
+  pool.add(request, SELF, 0);
+  expect([1, 2].map((term) => pool.nextBatch(term as Term).length)).toEqual([0, 1]);
+});
+
+test('S4: spare requests stay within the capacity, and pass no request that waits for space', () => {
+  const sparesOf = (voters: number, clients: readonly string[]): number => {
+    const pool = new RequestPool(SELF, voters * limits.requestBytesMax, voters);
+    for (const client of clients) pool.add(requestOf(client, 1, 1_000_000), SELF, 0);
+    return [2, 3, 4, 5].filter((at) => pool.addSpare(requestOf('a', at, 1_000_000), 0)).length;
+  };
+  expect([sparesOf(4, ['a']), sparesOf(2, ['a']), sparesOf(4, ['a', 'b'])]).toEqual([3, 1, 0]);
+});

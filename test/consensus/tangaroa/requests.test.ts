@@ -114,14 +114,14 @@ test('S4: a request is held if it would be refused or wait behind a similar one,
   expect(holds('aa')).toBe(false);
 });
 
-test('S4: a leader takes one spare request beyond its share, and forgets it with its term', () => {
+test('S4: a leader takes spare requests up to 4 MiB, and forgets them with its term', () => {
   const cluster = new TangaroaTestCluster(4, {}, NEW_CLUSTER_PARAMETERS);
   cluster.run(200);
   const leader = cluster.nodes[0]!;
   cluster.passes = ({ message }) => message.kind === 'suspect';
-  const [first, spare, third] = [1n, 2n, 3n].map((at) => makeRequest('aa', at, 700_000));
-  for (const request of [first, spare, spare, third]) cluster.propose(1, request);
-  expect([leader.core.status().pending, leader.overloaded.length]).toEqual([2, 1]);
+  const requests = [1n, 2n, 3n, 4n, 5n].map((at) => makeRequest('aa', at, 1_000_000));
+  for (const at of [0, 1, 1, 2, 3, 4]) cluster.propose(1, requests[at]);
+  expect([leader.core.status().pending, leader.overloaded.length]).toEqual([4, 1]);
   cluster.run(1_500);
   expect(leader.core.status()).toMatchObject({ role: 'follower', pending: 1 });
 });

@@ -101,10 +101,10 @@ export function waitingRequestBounds({
     'batches.recent': 4,
     'batches.clients': clients,
     'pool.requests': capacityBytes / REQUEST_BYTES_MIN,
-    // S4: a leader may have a spare request, which has two sums.
-    'pool.bytes': capacityBytes + limits.requestBytesMax,
+    // S4: a leader may have spare requests, which count like those of another voter.
+    'pool.bytes': capacityBytes + limits.leaderPipelineBytes,
     'pool.clients': clients,
-    'pool.sums': voters * (clients + 1) + 2,
+    'pool.sums': (voters + 1) * (clients + 1),
     'pool.own': capacityBytes / REQUEST_BYTES_MIN,
     'pool.forwards': capacityBytes / REQUEST_BYTES_MIN,
     'pool.unordered': capacityBytes / REQUEST_BYTES_MIN,
