@@ -23,10 +23,14 @@ const FAILURE_MS_MIN = 100;
 
 /** The time that the download has spent waiting for one node. */
 class NodeTime {
-  /** How many requests have timed out since the node last served a part. */
+  /** How many requests have timed out since the node last served a part well within the shortest timeout. */
   timeouts = 0;
   #finishedMs = 0;
   readonly #open = new Set<{ readonly sinceMs: number }>();
+
+  get openRequests(): number {
+    return this.#open.size;
+  }
 
   spentMs(nowMs: number): number {
     return [...this.#open].reduce((sum, { sinceMs }) => sum + nowMs - sinceMs, this.#finishedMs);
@@ -38,6 +42,7 @@ class NodeTime {
     const answer = await response.finally(() => this.#open.delete(request));
     const ms = performance.now() - request.sinceMs;
     this.#finishedMs += typeof answer === 'string' ? PENALTY * Math.max(ms, FAILURE_MS_MIN) : ms;
+    if (typeof answer !== 'string' && 2 * ms < CHUNK_TIMEOUT.minMs) this.timeouts = 0;
     return answer;
   }
 }
@@ -61,12 +66,8 @@ export class SnapshotPartFetcher {
   async read(digest: Hash): Promise<Uint8Array | null> {
     let isGone = false;
     for (const node of this.#nodes()) {
-      const time = this.#timeOf(node);
-      const answer = await time.measure(this.#readFrom(node, digest));
-      if (typeof answer !== 'string') {
-        time.timeouts = 0;
-        return answer;
-      }
+      const answer = await this.#timeOf(node).measure(this.#readFrom(node, digest));
+      if (typeof answer !== 'string') return answer;
       isGone ||= answer === 'gone';
     }
     if (isGone) return null;
@@ -82,8 +83,11 @@ export class SnapshotPartFetcher {
     const nowMs = performance.now();
     const isMissing = (node: NodeId): boolean => missing.some((each) => each.node === node);
     // The added millisecond puts the leader last while no time is spent.
-    const weightOf = (node: NodeId): number =>
-      (this.#timeOf(node).spentMs(nowMs) + 1) * (node === leader ? PENALTY : 1);
+    const weightOf = (node: NodeId): number => {
+      const time = this.#timeOf(node);
+      // A new request waits behind the open ones, which may have cost no time yet.
+      return (time.spentMs(nowMs) + 1) * (time.openRequests + 1) * (node === leader ? PENALTY : 1);
+    };
     return nodes.toSorted(
       (a, b) => Number(isMissing(a)) - Number(isMissing(b)) || weightOf(a) - weightOf(b),
     );

@@ -58,6 +58,14 @@ test('a part that all nodes have deleted is reported as missing', async () => {
   expect(await source.read(digest(part))).toBeNull();
 });
 
+test('B2: requests that begin together go to different nodes', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { source, asked } = sourceOf({ n1: part, n2: part, n3: part });
+  await Promise.all([1, 2, 3].map(() => source.read(digest(part))));
+  expect(asked).toEqual(['n1', 'n2', 'n3']);
+});
+
 /** The virtual time for 400 parts, four at once. The other nodes take 20 ms for a part, and lack it until `builtMs`. */
 async function backupMs(faultyMs: number, builtMs: number): Promise<number> {
   const sinceMs = performance.now();
@@ -96,3 +104,22 @@ test.for([
     expect(await backupMs(faultyMs, builtMs)).toBeLessThanOrEqual(silentMs);
   },
 );
+
+test('F1, B2: a longer timeout lasts until the node answers quickly', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const answersMs = [12_000, 12_000, 20, 20];
+  const timeoutsMs: number[] = [];
+  const piece = async (_: string, __: Hash, ___: number, { timeoutMs }: { timeoutMs: number }) => {
+    const ms = answersMs.shift()!;
+    timeoutsMs.push(timeoutMs);
+    await vi.advanceTimersByTimeAsync(Math.min(ms, timeoutMs));
+    if (ms > timeoutMs) throw clientError('unreachable', 'no answer');
+    return { result: part, digest: digest(part) };
+  };
+  const client = { nodes: ['n1'], leader: null, missing: [], snapshots: { piece } };
+  const source = new SnapshotPartFetcher(client as never, new AbortController().signal);
+  await expect(source.read(digest(part))).rejects.toThrow('no answer');
+  while (answersMs.length > 0) await source.read(digest(part));
+  expect(timeoutsMs).toEqual([10_000, 20_000, 20_000, 10_000]);
+});
