@@ -21,6 +21,8 @@ import { designatedLeader, resendLastResponse, signResponse } from './term.ts';
  * tick may come at once, so two ticks guarantee one whole interval.
  */
 const TICKS_HELD = 2;
+/** M3: shorter than the time after which peers report a voter as stuck. */
+const IDLE_REPEAT_MS = 10_000;
 const NOBODY: VotersAwaitingCommit = new Set();
 
 /** N2, M2: handles entries or a heartbeat of this term's leader. */
@@ -42,11 +44,16 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
 
 /**
  * M3: sends the newest Response again if Responses may have been lost: either an entry is still uncommitted since the
- * previous heartbeat, or the leader's commit index is behind this node's.
+ * previous heartbeat, or the leader's commit index is behind this node's. An idle cluster shows no loss, so the node
+ * also repeats it periodically. Otherwise a peer that missed it would report this voter as stuck until the next write.
  */
 export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void {
   const isStuck = s.leader.headAtHeartbeat > s.chain.committed.index;
-  if (isStuck || isLeaderBehind) resendLastResponse(s, 'all');
+  const idleMs = s.now.monotonicMs - Math.max(s.committedAtMs, s.leader.answeredAtMs);
+  if (isStuck || isLeaderBehind || idleMs >= IDLE_REPEAT_MS) {
+    s.leader.answeredAtMs = s.now.monotonicMs;
+    resendLastResponse(s, 'all');
+  }
   s.leader.headAtHeartbeat = s.leader.statement?.statement.head.index ?? (0 as LogIndex);
 }
 

@@ -29,3 +29,17 @@ test('M1: a forged Response does not make its voter stuck', async () => {
   const checked = checkAfter(({ world }) => world.network.send('n4', 'n2' as NodeId, frame));
   await expect(checked).resolves.toBeUndefined();
 });
+
+test.for(['n1', 'n4'])(
+  'M3: %s does not count as stuck if its last Responses are lost',
+  async (voter) => {
+    const checked = checkAfter((cluster) => {
+      const untilMs = cluster.nowMs + 500;
+      cluster.delay = ({ from, to, kind, sentMs }) =>
+        from === voter && to === 'n2' && kind === 'append-entries-response' && sentMs < untilMs
+          ? 600_000
+          : HOP_MS;
+    });
+    await expect(checked).resolves.toBeUndefined();
+  },
+);
