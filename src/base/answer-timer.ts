@@ -46,3 +46,19 @@ export class AnswerTimer<Id> {
     return 2 * this.#latencyMs;
   }
 }
+
+/** A longer time between two steps of a transfer means that this process was suspended. */
+const STEP_GAP_MS_MAX = 1_000;
+
+/** Times answers outside the core, which has a clock of its own (S1). A suspension says nothing about the links. */
+export class TransferClock {
+  #lastMs: number | null = null;
+  #suspendedMs = 0;
+
+  /** Converts the system's monotonic time into one that skips suspensions. Must be called at each step. */
+  read(systemMs: number): number {
+    this.#suspendedMs += Math.max(0, systemMs - (this.#lastMs ?? systemMs) - STEP_GAP_MS_MAX);
+    this.#lastMs = systemMs;
+    return systemMs - this.#suspendedMs;
+  }
+}

@@ -55,8 +55,12 @@ export class PeerTurns<Peer> {
     );
   }
 
-  /** The peers that may be asked now, the one whose turn it is first. */
-  candidates(connected: readonly Peer[], nowMs: number): readonly Peer[] {
+  /** The peers that may be asked now, the one whose turn it is first. `isReceiving` is as in `Links.peers`. */
+  candidates(
+    connected: readonly Peer[],
+    nowMs: number,
+    isReceiving: (peer: Peer) => boolean = () => false,
+  ): readonly Peer[] {
     for (const [peer, requests] of this.#peers)
       if (!connected.includes(peer)) requests.pending = null;
     if (this.#turn !== null && nowMs - this.#turn.sinceMs >= this.#timeoutMs(connected))
@@ -67,7 +71,7 @@ export class PeerTurns<Peer> {
     // F1: a repeated request would only queue a copy behind an answer that is still on its way.
     const isFree = (peer: Peer): boolean => {
       const { pending, timer } = this.#of(peer);
-      return pending === null || nowMs - pending.atMs >= timer.transitMs;
+      return pending === null || (nowMs - pending.atMs >= timer.transitMs && !isReceiving(peer));
     };
     return connected.filter(isFree).sort((a, b) => rankOf(a) - rankOf(b));
   }

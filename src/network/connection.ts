@@ -53,6 +53,9 @@ const MASKED_HEADER_BYTES = 6;
 /** L8: if the other end reads none of the queued bytes for this long, the connection is ended. */
 const WRITE_STALL_MS = 28_000;
 
+/** F1: a frame is slow if it holds up its link for this long. A stream of quick frames never does. */
+const SLOW_FRAME_MS = 250;
+
 /** The part of Node's internal socket handle that is used here. */
 interface SocketHandle {
   readonly bytesWritten: number;
@@ -162,6 +165,11 @@ export class Connection {
   /** About how many bytes of an incomplete frame have arrived. */
   get partialBytes(): number {
     return this.#dataRead - this.#readAtFrame;
+  }
+
+  /** F1: whether a slow frame has begun to arrive. */
+  get isReceiving(): boolean {
+    return this.partialBytes > 0 && this.#nowMs() - this.lastHeardMs >= SLOW_FRAME_MS;
   }
 
   /**

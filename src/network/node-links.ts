@@ -307,6 +307,7 @@ export class NodeLinks implements Links {
         connected: connection !== null,
         lastHeardMs: connection?.lastHeardMs ?? peer.lastHeardMs,
         roundTripMs: connection?.roundTripMs,
+        isReceiving: connection?.isReceiving === true,
         knows,
       };
       return [id, connection === null ? { ...link, missing } : link] as const;

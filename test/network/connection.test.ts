@@ -196,3 +196,16 @@ describe('L2: the unfinished bytes', () => {
     expect(end.partialBytes).toBe(50);
   });
 });
+
+it('F1: only a frame that arrives slowly counts as being received', () => {
+  let nowMs = 0;
+  const socket = { bytesRead: 0 };
+  const { ws, end } = held(socket, {}, () => nowMs);
+  nowMs += 1_000;
+  expect(end.isReceiving).toBe(false);
+  ws.emit('message', Buffer.alloc(0), true);
+  socket.bytesRead += 1_000;
+  expect(end.isReceiving).toBe(false);
+  nowMs += 250;
+  expect(end.isReceiving).toBe(true);
+});

@@ -25,3 +25,29 @@ export function answerQueue({
     return arrivesMs - nowMs;
   };
 }
+
+/** One slow link for each peer. Like a real link, it shows that an answer is arriving, but not in its first 250 ms. */
+export class ObservedLinks {
+  readonly #answerMs: number;
+  readonly #queue: ReturnType<typeof answerQueue>;
+  readonly #answers: { readonly peer: string; readonly arrivesMs: number }[] = [];
+
+  constructor(answerMs: number) {
+    this.#answerMs = answerMs;
+    this.#queue = answerQueue({ answerMs, isShared: false });
+  }
+
+  readonly delayMs = (peer: string, nowMs: number): number => {
+    const ms = this.#queue(peer, nowMs);
+    this.#answers.push({ peer, arrivesMs: nowMs + ms });
+    return ms;
+  };
+
+  readonly isReceiving: IsReceiving = (from, nowMs) =>
+    this.#answers.some(
+      ({ peer, arrivesMs }) =>
+        peer === from && nowMs >= arrivesMs - this.#answerMs + 250 && nowMs <= arrivesMs,
+    );
+}
+
+export type IsReceiving = (peer: string, nowMs: number) => boolean;

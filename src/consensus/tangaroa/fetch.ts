@@ -137,7 +137,8 @@ export function fetchMissingEntries(s: TangaroaState): void {
     minMs: TIMEOUT_HEARTBEATS.min * heartbeatIntervalMs,
     maxMs: TIMEOUT_HEARTBEATS.max * heartbeatIntervalMs,
   });
-  const chosen = chooseFetch(s, targets, f.turns.candidates(connectedPeers(s), nowMs));
+  const isReceiving = (peer: NodeId): boolean => s.activity.get(peer)?.isReceiving === true;
+  const chosen = chooseFetch(s, targets, f.turns.candidates(connectedPeers(s), nowMs, isReceiving));
   if (chosen === null) return;
   const [peer, target] = chosen;
   f.counts.set(peer, (f.counts.get(peer) ?? 0) + 1);

@@ -2,6 +2,7 @@
  * D6: fetches from peers the entries that this node's disk has lost, and answers such requests from peers. The node
  * knows the hash of the highest lost entry, so it detects a false answer, and asks again.
  */
+import { TransferClock } from '../../base/answer-timer.ts';
 import { errorText } from '../../base/text.ts';
 import { limits } from '../../base/limits.ts';
 import { PeerTurns } from '../../base/peer-turns.ts';
@@ -38,6 +39,7 @@ const WARN_AFTER = 4;
 export class LostEntryFetcher {
   readonly #deps: LostEntryFetcherDeps;
   readonly #server: FetchServer;
+  readonly #clock = new TransferClock();
   #gaps: Gap[] = [];
   readonly #turns = new PeerTurns<NodeId>(ANSWER_TIMEOUT);
   /** How many entries each peer is asked for next. A valid answer must cover them all, at least with headers. */
@@ -82,7 +84,7 @@ export class LostEntryFetcher {
   step(): void {
     this.#server.serveWaiting();
     const { clock, links, signer } = this.#deps;
-    const { monotonicMs: now } = clock.now();
+    const now = this.#clock.read(clock.now().monotonicMs);
     const gap = this.#gaps.at(-1);
     if (gap === undefined || now < this.#nextAtMs) return;
     const peers = [...links.peers()].flatMap(([peer, { connected }]) => (connected ? [peer] : []));
@@ -91,7 +93,8 @@ export class LostEntryFetcher {
     const { to: head } = gap;
     if (++this.#attempts >= WARN_AFTER && Number.isInteger(Math.log2(this.#attempts)))
       this.#warnOfMissing(head, peers.length);
-    const [peer] = this.#turns.candidates(peers, now);
+    const isReceiving = (peer: NodeId): boolean => links.peers().get(peer)?.isReceiving === true;
+    const [peer] = this.#turns.candidates(peers, now, isReceiving);
     if (peer === undefined) {
       this.#nextAtMs = now + PAUSE_MS;
       return;
@@ -129,7 +132,7 @@ export class LostEntryFetcher {
 
   #onAnswer(peer: NodeId, body: FetchedEntriesBody): void {
     const { store, log, clock } = this.#deps;
-    const { monotonicMs: now } = clock.now();
+    const now = this.#clock.read(clock.now().monotonicMs);
     const from = body.entries[0]?.header.index ?? 0;
     // An answer must begin where it was asked to, or a faulty peer could split the gap into many small ones.
     const entries = this.#turns.owes(peer, from) ? this.#fillGaps(body) : [];

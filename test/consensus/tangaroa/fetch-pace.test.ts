@@ -1,13 +1,25 @@
 /** How long a fetch takes with a faulty peer, after an outage, and over slow links (F1, F2, F6). */
 import { expect, test } from 'vitest';
-import { answerQueue, SLOW_LINKS } from '../../support/slow-links.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  answerQueue,
+  ObservedLinks,
+  SLOW_LINKS,
+  type IsReceiving,
+} from '../../support/slow-links.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** How many entries a peer's answer has, and when it arrives; null for no answer. */
 type Answer = (peer: string, nowMs: number) => { count: number; lateMs: number } | null;
 
 /** Returns when n4 has accepted all entries; Infinity beyond `withinMs`. */
-function fetchMs(length: number, withinMs: number, answer: Answer, isCommitted = false): number {
+function fetchMs(
+  length: number,
+  withinMs: number,
+  answer: Answer,
+  isCommitted = false,
+  isReceiving: IsReceiving = () => false,
+): number {
   const p = new ScriptedPeers(4);
   const entries = p.chain(1, length + 1);
   const head = entries.at(-1)!;
@@ -15,6 +27,12 @@ function fetchMs(length: number, withinMs: number, answer: Answer, isCommitted =
   const commit = isCommitted ? p.certificate('commit', [head], [1, 2, 3]) : null;
   p.appends(entries.slice(0, 1));
   let [nowMs, doneMs] = [0, Infinity];
+  p.heard = () =>
+    new Map(
+      [1, 2, 3]
+        .map(idOf)
+        .map((peer) => [peer, { lastHeardMs: null, isReceiving: isReceiving(peer, nowMs) }]),
+    );
   p.serving(
     withinMs,
     (peer, from) => {
@@ -92,3 +110,14 @@ test.for(SLOW_LINKS)(
     expect(ms).toBeLessThan(boundMs);
   },
 );
+
+test('F1: no copy of a request queues behind an answer that is arriving', () => {
+  const { delayMs, isReceiving } = new ObservedLinks(10_000);
+  const answer: Answer = (peer, nowMs) => ({ count: 1, lateMs: delayMs(peer, nowMs) });
+  expect(fetchMs(2, 21_000, answer, true, isReceiving)).toBeLessThan(21_000);
+});
+
+test('F6: a frame that never ends delays a fetch no more than silence', () => {
+  const answer: Answer = (peer) => (peer === 'n1' ? null : { count: 5, lateMs: 20 });
+  expect(fetchMs(20, 1_000, answer, true, (peer) => peer === 'n1')).toBeLessThan(500);
+});

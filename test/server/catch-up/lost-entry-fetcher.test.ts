@@ -24,7 +24,7 @@ import {
   openWhole,
   forkOn,
 } from '../../storage/fixtures.ts';
-import { answerQueue, SLOW_LINKS } from '../../support/slow-links.ts';
+import { answerQueue, ObservedLinks, SLOW_LINKS } from '../../support/slow-links.ts';
 
 const entries = chain(30);
 const LOST = { from: 5 as LogIndex, to: positionOf(itemAt(entries, 19)) };
@@ -49,6 +49,10 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 async function find(
   peers: readonly Peer[],
   delayMs: (peer: NodeId, nowMs: number) => number = () => 0,
+  {
+    isReceiving = (_peer: string, _nowMs: number): boolean => false,
+    suspended = { atMs: 0, forMs: 0 },
+  } = {},
 ): Promise<{
   readonly ms: number;
   readonly asked: readonly NodeId[];
@@ -65,7 +69,14 @@ async function find(
     log: () => undefined,
     links: {
       peers: () =>
-        new Map(peers.map((_, i) => [itemAt(others, i), { connected: true, lastHeardMs: null }])),
+        new Map(
+          others
+            .slice(0, peers.length)
+            .map((peer) => [
+              peer,
+              { connected: true, lastHeardMs: null, isReceiving: isReceiving(peer, ms) },
+            ]),
+        ),
       sendToPeer: (peer, frame) => {
         asked.push(peer);
         const message = decodePeerMessage(frame, cluster.context);
@@ -90,6 +101,7 @@ async function find(
   void missing.find(LOST).then(() => (isFound = true));
   for (; ms < 3_000_000 && !isFound; ms += 100) {
     missing.step();
+    if (ms === suspended.atMs) ms += suspended.forMs;
     for (const answer of underWay) {
       if (answer.atMs > ms) continue;
       underWay.delete(answer);
@@ -149,6 +161,19 @@ test('F1: after an outage, a repair soon asks for many entries at once', async (
 test.for(SLOW_LINKS)('F1: the largest entries are repaired over slow links: %o', async (links) => {
   const { ms } = await find([honest(1), honest(1), honest(1)], answerQueue(links));
   expect(ms).toBeLessThan(4 * wanted.length * links.answerMs);
+});
+
+test('F1: no copy of a request queues behind an answer that is arriving', async () => {
+  const { delayMs, isReceiving } = new ObservedLinks(10_000);
+  expect((await find([honest(8)], delayMs, { isReceiving })).ms).toBeLessThan(21_000);
+});
+
+test('F1: a suspended process does not take its links for slow', async () => {
+  const suspended = { atMs: 0, forMs: 100_000 };
+  // The process still reads one answer, and its next request is lost.
+  const delaysMs = [100, Infinity];
+  const { ms } = await find([honest(8)], () => delaysMs.shift() ?? 0, { suspended });
+  expect(ms - suspended.forMs).toBeLessThan(3_000);
 });
 
 /** The answer of a node whose log lacks an entry, or null for none. */
