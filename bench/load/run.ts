@@ -1,6 +1,6 @@
 /** Prepares a cluster, warms it up and measures a window, inside the load generator. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterProcess, LoadDriver, Workload } from '../contract.ts';
+import type { ClusterProcess, DriverClient, LoadDriver, Workload } from '../contract.ts';
 import { runClosedLoop } from './closed.ts';
 import { readDataFile } from './data-file.ts';
 import type { WindowMeasurement } from './measurement.ts';
@@ -51,9 +51,10 @@ export async function warmUp(
 ): Promise<boolean> {
   if (workload.operation === 'import') return true;
   if (workload.loop.type === 'rest') return await sleep(seconds * 1000, true);
+  const clients = await clientsFor(driver, workload);
   const window = new MeasurementWindow(processes);
   const settling = waitUntilSettled(() => window.nextCostSample(), warmUpRule(seconds, msLeft));
-  await Promise.all([settling.then(() => window.end()), runLoop(driver, workload, window)]);
+  await Promise.all([settling.then(() => window.end()), runLoop(clients, workload, window)]);
   return await settling;
 }
 
@@ -80,13 +81,14 @@ export async function measureWorkload(
   task: RowTask & { idle: readonly number[] },
 ): Promise<WindowMeasurement> {
   const { workload, processes, idle } = task;
+  const clients = await clientsFor(driver, workload);
   const window = new MeasurementWindow(processes, idle);
   const before = await driver.counts();
   const clientsBefore = driver.clientCounts?.();
   const [open = null] =
     workload.operation === 'import'
       ? [await runImport(driver, workload, window)]
-      : await Promise.all([runLoop(driver, workload, window), timeWindow(task, window)]);
+      : await Promise.all([runLoop(clients, workload, window), timeWindow(task, window)]);
   await sleep(LAST_OPERATION_MS);
   const external = processes.length === 0 ? (driver.nodes ?? []) : [];
   const counts = {
@@ -99,17 +101,24 @@ export async function measureWorkload(
   return { ...window.result(counts, workload.loop.type !== 'closed'), open };
 }
 
-async function runLoop(
+/** Many clients take seconds to open, so this must precede the window. */
+async function clientsFor(
   driver: LoadDriver,
+  { loop, clients }: Workload,
+): Promise<readonly DriverClient[]> {
+  const impatient =
+    loop.type === 'open'
+      ? await driver.openLoopClients?.(clients, OPEN_LOOP_TIMEOUT_MS)
+      : undefined;
+  return (impatient ?? driver.clients).slice(0, clients);
+}
+
+async function runLoop(
+  clients: readonly DriverClient[],
   workload: Workload,
   window: MeasurementWindow,
 ): Promise<WindowMeasurement['open']> {
   const { loop } = workload;
-  const impatient =
-    loop.type === 'open'
-      ? await driver.openLoopClients?.(workload.clients, OPEN_LOOP_TIMEOUT_MS)
-      : undefined;
-  const clients = (impatient ?? driver.clients).slice(0, workload.clients);
   const key = JSON.stringify(workload);
   const source = sources.get(key) ?? makeOperationSource(workload);
   sources.set(key, source);

@@ -93,6 +93,19 @@ test('a window gets its share of the counters, and lists a node that does not an
   expect(processes[1]).toMatchObject({ name: 'b', counters: null });
 });
 
+test('the window of an open loop begins only when its clients are open', async () => {
+  const put = vi.fn<() => Promise<void>>(() => Promise.resolve());
+  const driver = {
+    clients: [],
+    counts: async () => ({}),
+    openLoopClients: () => sleep(200, [clientOf(put)]),
+  };
+  const loop = { type: 'open', perSecond: 1_000 } as const;
+  const workload = { ...closedLoopWorkload('put', 1, 8), loop };
+  await measureWorkload(driver, { workload, seconds: 0.02, processes: [], idle: [] });
+  expect(put).toHaveBeenCalled();
+});
+
 test('the latency of failed operations counts, too', async () => {
   const client = clientOf(() => Promise.reject(new Error('no answer in time')));
   const window = new MeasurementWindow();
