@@ -70,7 +70,7 @@ export class CommandQueue<
   readonly #overtaken = new Set<C>();
   #busyPerRequestMax: number = limits.commandsPerRequestMax;
   #bytes = 0;
-  /** C14: whether the window has split the last request. Its second half must follow, or the window would not grow. */
+  /** C14: whether the last request was full, and left commands behind. They must follow, or the window would not grow. */
   #hasRemainder = false;
   /** The error that the calls of an overload share. */
   #full: { readonly size: number; readonly error: TangaroaError } | null = null;
@@ -173,8 +173,10 @@ export class CommandQueue<
     if (source.commands === this.#commands) this.#setAsideOvertaken(bundle);
     const bytesBefore = this.#bytes;
     for (const command of bundle) this.delete(command);
-    this.#hasRemainder =
-      this.size > 0 && this.#window.fillsBatch(bundle.length, bytesBefore - this.#bytes);
+    const isFull =
+      bundle.filter(({ type }) => READING_TYPES.has(type)).length === readsMax ||
+      this.#window.fillsBatch(bundle.length, bytesBefore - this.#bytes);
+    this.#hasRemainder = isFull && this.size > 0;
     // The set is copied, because V8's sets keep removed items until the next full garbage collection, which cost a
     // quarter of a write's time.
     if (this.#commands.size < 1_024) this.#commands = new Set(this.#commands);
