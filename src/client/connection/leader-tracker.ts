@@ -65,6 +65,16 @@ export class LeaderTracker {
     return -highestValueOfQuorum(voters, (id) => -(this.#minRoundTripsMs.get(id) ?? Infinity));
   }
 
+  /**
+   * C5: how long a poll may take while others write; 0 until a quorum has answered. Voters then await a commit, and are
+   * at least as far from each other as their distances from this client differ.
+   */
+  get pollMs(): number {
+    const quorumMs = this.quorumRoundTripMs;
+    if (quorumMs === Infinity) return 0;
+    return quorumMs + 2 * (quorumMs - Math.min(...this.#minRoundTripsMs.values()));
+  }
+
   /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
   get supportsSessions(): boolean {
     return this.#isReported('yes');
@@ -82,6 +92,10 @@ export class LeaderTracker {
   #isReported(answer: SessionSupport): boolean {
     const agreeing = [...this.#supportByNode].filter(([, each]) => each === answer);
     return this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id));
+  }
+
+  onRoundTrip(node: NodeId, tookMs: number): void {
+    this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
   }
 
   hasReported(node: NodeId): boolean {
@@ -173,11 +187,7 @@ export class LeaderTracker {
     try {
       const askedMs = this.#deps.clock.monotonicMs();
       const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
-      const tookMs = this.#deps.clock.monotonicMs() - askedMs;
-      this.#minRoundTripsMs.set(
-        node,
-        Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity),
-      );
+      this.onRoundTrip(node, this.#deps.clock.monotonicMs() - askedMs);
       const report = parseStatusReport(status.report);
       this.#supportByNode.set(node, this.#sessionSupport(node, report));
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);

@@ -68,7 +68,7 @@ export interface PendingQuorumPoll extends EncodedQuorumPoll<unknown>, WaitingCa
   /** It gets null if the query has to go through the log. */
   readonly caller: Pick<WaitingCaller<unknown>, 'resolve' | 'timeoutMs' | 'deadlineMs'>;
   hasError: boolean;
-  halfTimeMs: number;
+  fallbackMs: number;
 }
 
 export interface QuorumPollRoundOptions {
@@ -127,7 +127,7 @@ export class QuorumPollRound implements RoundFacts {
   #readIndexTimeoutMs(): number {
     const { polls, previousMs } = this.options;
     const longMs = Math.min(SILENCE_MS, POLL_TIMEOUT_MS + 2 * previousMs);
-    const canWait = polls.every(({ halfTimeMs }) => halfTimeMs >= this.#sentMs + longMs);
+    const canWait = polls.every(({ fallbackMs }) => fallbackMs >= this.#sentMs + longMs);
     return canWait ? longMs : POLL_TIMEOUT_MS;
   }
 
@@ -161,7 +161,7 @@ export class QuorumPollRound implements RoundFacts {
     if (this.#responded.add(voter).size !== this.options.answers.faults + 1) return;
     const tookMs = nowMs - this.#sentMs;
     const { quorumMs } = this.options;
-    this.overdueMs = this.#sentMs + 2 * Math.max(tookMs, quorumMs < Infinity ? quorumMs : 0);
+    this.overdueMs = this.#sentMs + 2 * Math.max(tookMs, quorumMs < POLL_TIMEOUT_MS ? quorumMs : 0);
     this.endMs = nowMs + POLL_TIMEOUT_MS + 2 * tookMs;
   }
 

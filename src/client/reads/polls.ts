@@ -30,7 +30,13 @@ import { CommandQueue } from '../writes/queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { PairedAnswer } from './open-queries.ts';
 import { PollAnswerCollector, ReadIndexAnswerCollector } from './poll-answer-collector.ts';
-import { clientFactsOf, routeRead, type ClientFacts, type ReadFacts } from './read-policy.ts';
+import {
+  clientFactsOf,
+  fallbackMsOf,
+  routeRead,
+  type ClientFacts,
+  type ReadFacts,
+} from './read-policy.ts';
 
 /** Up to `eager` rounds begin at once. Further ones are at least `paceMs` apart, so that polls share them. */
 const IN_FLIGHT = { eager: 4, max: 16, paceMs: 25 } as const;
@@ -67,7 +73,7 @@ export interface QuorumPollerDeps extends Omit<
 > {
   readonly onCounted: ClientDeps['onCounted'];
   readonly onOrderedRead: ClientDeps['onOrderedRead'];
-  readonly leader: Pick<LeaderTracker, 'current' | 'quorumRoundTripMs' | 'onTimeout'>;
+  readonly leader: Pick<LeaderTracker, 'current' | 'quorumRoundTripMs' | 'pollMs' | 'onTimeout'>;
   readonly pipeline: Pick<RequestPipeline, 'isSettled' | 'send' | 'onPollWithoutQuorum'>;
   /** Requests frequent calls of `tick` while polls wait. */
   readonly tickFaster: () => void;
@@ -90,6 +96,8 @@ export class QuorumPoller {
   #previousMs = 0;
   #failedRounds = 0;
   #backoffUntilMs = -Infinity;
+  /** Reads with short timeouts back off separately, because their failures say nothing about other reads. */
+  #shortBackoffUntilMs = -Infinity;
   #isFlushDue = false;
   #isClosed = false;
 
@@ -137,9 +145,17 @@ export class QuorumPoller {
   inquire<T>(
     { type, bytes, since, settlesWrites, judge }: EncodedQuorumPoll<T>,
     options: ReceiptOptions | undefined,
+    shortTimeoutMs: number | null = null,
   ): Promise<T | null> | null {
     const wantsReceipt = options?.receipt === true;
-    const read = { since, settlesWrites, wantsReceipt, hasError: false, halfTimeMs: Infinity };
+    const read = {
+      since,
+      settlesWrites,
+      wantsReceipt,
+      shortTimeoutMs,
+      hasError: false,
+      fallbackMs: Infinity,
+    };
     if (this.#isClosed || this.#route(read, this.#facts()) === 'log') return null;
     return new Promise<unknown>((resolve, reject) => {
       this.#waiting.checkCapacity(
@@ -160,15 +176,15 @@ export class QuorumPoller {
     return new Promise<unknown>((resolve) => {
       const deadlineMs = this.#deps.clock.monotonicMs() + LONG_POLL_TIMEOUT_MS;
       const caller = { resolve, timeoutMs: LONG_POLL_TIMEOUT_MS, deadlineMs };
-      this.#begin(
-        [{ ...poll, caller, wantsReceipt: false, hasError: false, halfTimeMs: Infinity }],
-        deadlineMs,
-      );
+      const read = { wantsReceipt: false, shortTimeoutMs: null, hasError: false };
+      this.#begin([{ ...poll, ...read, caller, fallbackMs: Infinity }], deadlineMs);
     }) as Promise<T | null>;
   }
 
   #facts(): ClientFacts {
-    return clientFactsOf(this.#deps, this.#deps.pipeline.isSettled, this.#backoffUntilMs);
+    const { clock, leader, pipeline } = this.#deps;
+    const pollMs = clock.monotonicMs() < this.#shortBackoffUntilMs ? Infinity : leader.pollMs;
+    return clientFactsOf(this.#deps, pipeline.isSettled, this.#backoffUntilMs, pollMs);
   }
 
   #route(read: ReadFacts, facts: ClientFacts, round?: QuorumPollRound): 'poll' | 'wait' | 'log' {
@@ -180,8 +196,11 @@ export class QuorumPoller {
 
   #leave(poll: PendingQuorumPoll, why: CancelReason): TangaroaError {
     const wasWaiting = this.#waiting.delete(poll);
-    for (const pollRound of this.#rounds)
-      if (pollRound.open.delete(poll) && pollRound.open.size === 0) this.#abandon(pollRound);
+    for (const pollRound of this.#rounds) {
+      if (!pollRound.open.delete(poll)) continue;
+      if (why.type === 'timeout' && poll.shortTimeoutMs !== null) this.#backOff(poll, pollRound);
+      if (pollRound.open.size === 0) this.#abandon(pollRound);
+    }
     const wasQueued = wasWaiting && why.type === 'timeout' && this.#window.onExpiry(poll.caller);
     return this.#deps.links.explainNoAnswer(why, { wasQueued });
   }
@@ -219,7 +238,8 @@ export class QuorumPoller {
     while (this.#mayBegin(facts.nowMs)) {
       const polls = this.#waiting.take(this.#batchSize, Infinity);
       if (polls.length === 0) return;
-      for (const poll of polls) poll.halfTimeMs = (facts.nowMs + poll.caller.deadlineMs) / 2;
+      for (const poll of polls)
+        poll.fallbackMs = fallbackMsOf(poll, facts.nowMs, poll.caller.deadlineMs);
       this.#begin(polls, null);
     }
   }
@@ -307,8 +327,8 @@ export class QuorumPoller {
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed: reply.signed, results });
     pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
-    if (answers.isQuorum && !pollRound.lacksQuorum) this.#failedRounds = 0;
     if (pollRound.open.size === 0) return answers.isQuorum ? this.#end(pollRound) : undefined;
+    if (answers.isQuorum && !pollRound.lacksQuorum) this.#failedRounds = 0;
     const overflowed = pollRound.settle();
     for (const poll of overflowed) this.#waiting.add(poll);
     if (overflowed.length > 0) this.#batchSize = polls.length - overflowed.length;
@@ -337,8 +357,8 @@ export class QuorumPoller {
       if (route !== 'log') continue;
       open.delete(poll);
       poll.caller.resolve(null);
+      this.#backOff(poll, pollRound);
     }
-    if (open.size < openBefore && pollRound.lacksQuorum) this.#backOff(pollRound, facts.nowMs);
     if (isRetryDue) {
       this.#end(pollRound);
       options.answers.startNextRound();
@@ -347,13 +367,18 @@ export class QuorumPoller {
     else if (openBefore > 0 && open.size === 0) this.#abandon(pollRound);
   }
 
-  /** Rounds that fail during one backoff count as one failure. */
-  #backOff({ isReadIndex, hasResponses }: QuorumPollRound, nowMs: number): void {
-    if (nowMs < this.#backoffUntilMs) return;
-    this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
-    // Otherwise the request with these reads would wait for the same silent nodes.
-    if (!isReadIndex) this.#deps.pipeline.onPollWithoutQuorum();
-    else if (!hasResponses) this.#deps.leader.onTimeout();
+  /** Called when a read leaves its round without a result. Failures during one backoff count as one. */
+  #backOff(read: ReadFacts, { lacksQuorum, isReadIndex, hasResponses }: QuorumPollRound): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const isShort = read.shortTimeoutMs !== null;
+    if (!lacksQuorum || nowMs < (isShort ? this.#shortBackoffUntilMs : this.#backoffUntilMs))
+      return;
+    // Each further attempt may fail a read with a short timeout, so its backoff begins at the maximum.
+    if (isShort) this.#shortBackoffUntilMs = nowMs + BACKOFF.maxMs;
+    else this.#backoffUntilMs = nowMs + backoffMs(BACKOFF, this.#failedRounds++);
+    this.#deps.pipeline.onPollWithoutQuorum(!isShort && !isReadIndex && !this.#window.hasRoom);
+    // Otherwise the request with these reads would wait for the same silent node.
+    if (isReadIndex && !hasResponses) this.#deps.leader.onTimeout();
   }
 
   #end(pollRound: QuorumPollRound): void {

@@ -3,6 +3,9 @@ import { quorumSize } from '../../consensus/model/quorum.ts';
 import type { OrderedReadReason } from '../ports.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 
+/** A call with at most this `timeoutMs` has no time for both a slow poll and the log. */
+export const SHORT_TIMEOUT_MS = 500;
+
 export type ReadRoute = 'poll' | 'wait' | OrderedReadReason;
 
 export interface ReadFacts {
@@ -13,8 +16,10 @@ export interface ReadFacts {
   readonly settlesWrites: boolean;
   /** Whether the voters agree on an error, which other reads of the round may have caused. */
   readonly hasError: boolean;
-  /** When the read has used half of the time that it had at its first round. The log gets the rest. */
-  readonly halfTimeMs: number;
+  /** The call's `timeoutMs` if it is short, otherwise null. */
+  readonly shortTimeoutMs: number | null;
+  /** From then on, the read awaits no overdue voter and no further round. The log gets the rest of its time. */
+  readonly fallbackMs: number;
 }
 
 export interface ClientFacts {
@@ -23,6 +28,8 @@ export interface ClientFacts {
   readonly isSettled: boolean;
   /** Until then, a further round would probably lack a quorum, like the last one. */
   readonly backoffUntilMs: number;
+  /** How long a poll may take in a healthy cluster; Infinity if a recent one was too slow for a short timeout. */
+  readonly pollMs: number;
   /** The number of voters whose link is up, and of those whose first dial is under way. */
   readonly connected: number;
   readonly connecting: number;
@@ -45,7 +52,7 @@ export function routeRead(read: ReadFacts, client: ClientFacts, round?: RoundFac
   if (read.wantsReceipt) return 'receipt';
   if (read.hasError) return 'error-result';
   if (round !== undefined) {
-    const isShortOfTime = nowMs >= read.halfTimeMs;
+    const isShortOfTime = nowMs >= read.fallbackMs;
     if (nowMs >= round.endMs || (isShortOfTime && nowMs >= round.overdueMs)) return 'timeout';
     if (nowMs < round.retryAtMs) return 'wait';
     if (round.isLast || isShortOfTime) return 'no-agreement';
@@ -56,14 +63,21 @@ export function routeRead(read: ReadFacts, client: ClientFacts, round?: RoundFac
   if (connected + client.connecting < (needsQuorum ? client.quorum : faults + 1))
     return 'too-few-voters';
   if (needsQuorum && nowMs < client.backoffUntilMs) return 'backoff';
+  if ((read.shortTimeoutMs ?? Infinity) < client.pollMs) return 'short-timeout';
   // The log needs f+1 voters, too. Voters that connect later join the round.
   return connected > faults ? 'poll' : 'wait';
+}
+
+/** When a read that is first sent at `nowMs` gives up a slow poll. Distant voters delay the log as much as the poll. */
+export function fallbackMsOf(read: ReadFacts, nowMs: number, deadlineMs: number): number {
+  return nowMs + (deadlineMs - nowMs) / (read.shortTimeoutMs === null ? 2 : 8);
 }
 
 export function clientFactsOf(
   { clock, identity, links }: Pick<ClientComponentDeps, 'clock' | 'identity' | 'links'>,
   isSettled: boolean,
   backoffUntilMs: number,
+  pollMs: number,
 ): ClientFacts {
   const { voters } = identity.configuration;
   let [connected, connecting] = [0, 0];
@@ -76,6 +90,7 @@ export function clientFactsOf(
     nowMs: clock.monotonicMs(),
     isSettled,
     backoffUntilMs,
+    pollMs,
     connected,
     connecting,
     faults: identity.trust.faults(voters.length),

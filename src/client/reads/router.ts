@@ -14,6 +14,7 @@ import type { ClientEngine } from '../engine.ts';
 import { notSentError } from '../errors.ts';
 import { AGREED_ERROR, type EncodedQuorumPoll } from './poll-round.ts';
 import { agreedResult } from './quorum-reads.ts';
+import { SHORT_TIMEOUT_MS } from './read-policy.ts';
 
 export class ReadRouter {
   readonly #engine: ClientEngine;
@@ -61,9 +62,11 @@ export class ReadRouter {
   ): Promise<AnswerByCommandType[K]> {
     const { pipeline, polls, clock, identity } = this.#engine;
     const beganMs = clock.monotonicMs();
+    const timeoutMs = options?.timeoutMs ?? Infinity;
     const poll = polls.inquire(
       { type, bytes: query, since: null, settlesWrites: true, judge: this.#judge },
       options,
+      timeoutMs <= SHORT_TIMEOUT_MS ? timeoutMs : null,
     );
     // Without an `await`, a read that goes straight to the log keeps its place among the program's writes.
     const reply = poll === null ? null : await poll;

@@ -89,6 +89,10 @@ export class InFlightRequests {
     return this.#roundTrip.smoothedMs < 2 * this.#roundTrip.leastMs;
   }
 
+  forgetLeastLatency(): void {
+    this.#roundTrip.forgetLeast();
+  }
+
   get oldest(): InFlightRequest | null {
     const [oldest = null] = this.requests;
     return oldest;
@@ -169,6 +173,8 @@ export class InFlightRequests {
     this.#leader.onAnswer(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
+    // C5: status queries are rare, so a voter that was busy during one would count as distant.
+    for (const voter of request.tally.keys()) this.#leader.onRoundTrip(voter, tookMs);
     this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
     if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
   }

@@ -69,6 +69,8 @@ const REQUESTS_MAX = 8;
  * `REQUESTS_MAX` more requests per process, which leaves capacity for requests without receipts.
  */
 const RECEIPT_REQUESTS_MAX: number = limits.processRequestsMax - REQUESTS_MAX;
+/** C7: the pause of early replies for a burst of reads. It is short, because one stall can cause it. */
+const BURST_PAUSE_MS = 2_000;
 
 export class RequestPipeline {
   readonly #deps: ClientComponentDeps;
@@ -265,9 +267,12 @@ export class RequestPipeline {
     this.#inFlight.linkDown(link);
   }
 
-  /** C7: early replies need a quorum, too, so the next request would wait for its timeout. */
-  onPollWithoutQuorum(): void {
-    this.#replyModes.pause();
+  /** `isBurst` says whether a full window of reads now comes to the log. */
+  onPollWithoutQuorum(isBurst: boolean): void {
+    // The voters may have become distant. If that counted as queueing, each request would wait for the previous one.
+    this.#inFlight.forgetLeastLatency();
+    // C7: if they are silent, the whole burst would queue behind requests that lack a quorum of early replies.
+    if (isBurst) this.#replyModes.pause(BURST_PAUSE_MS);
   }
 
   tick(nowMs: number): void {

@@ -50,7 +50,7 @@ export class ReplyModeSelector {
    * reply after the commit. In `receipt`, they also sign for receipts.
    */
   #mode: 'early' | 'shared' | 'receipt' = 'early';
-  #sentMs = 0;
+  #resendAtMs = RESEND_MS;
   /** C10: the voters that reply under load besides the leader. */
   #helpers: readonly ClientLink[] = [];
   /**
@@ -94,9 +94,9 @@ export class ReplyModeSelector {
    * Turns early replies off for a while: all voters then reply after the commit, and any f+1 replies suffice. Called
    * when voters that should reply are down or faulty, so that each request would wait for a timeout.
    */
-  pause(): void {
+  pause(forMs: number = RESEND_MS): void {
     this.#failures = 0;
-    if (this.#mode === 'early') this.#sendAll('shared');
+    if (this.#mode === 'early') this.#sendAll('shared', forMs);
   }
 
   /**
@@ -120,7 +120,7 @@ export class ReplyModeSelector {
   }
 
   tick(nowMs: number): void {
-    const isDue = nowMs >= this.#sentMs + RESEND_MS;
+    const isDue = nowMs >= this.#resendAtMs;
     if (isDue) this.#sendAll(this.#mode === 'shared' ? 'early' : this.#mode);
     else if (this.#mode === 'early' && this.#isHelpMissing) this.#sendAll('early');
   }
@@ -131,9 +131,9 @@ export class ReplyModeSelector {
     this.#send(link);
   }
 
-  #sendAll(mode: 'early' | 'shared' | 'receipt'): void {
+  #sendAll(mode: 'early' | 'shared' | 'receipt', forMs: number = RESEND_MS): void {
     this.#mode = mode;
-    this.#sentMs = this.#deps.clock.monotonicMs();
+    this.#resendAtMs = this.#deps.clock.monotonicMs() + forMs;
     this.#helpers = this.#chooseHelpers();
     for (const link of this.#deps.links.all) this.#send(link);
   }

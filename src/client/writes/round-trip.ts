@@ -16,7 +16,8 @@ export class RoundTripEstimator {
   leastMs = 0;
   smoothedMs = 0;
   #deviationMs = 0;
-  #leader: NodeId | null = null;
+  /** The leader of the last sample; undefined if the next sample replaces `leastMs` in any case. */
+  #leader: NodeId | null | undefined;
   /**
    * The minimum timeout while backing off: twice the last timeout that expired. It is reset to 0 when a request is
    * answered without a resend.
@@ -40,6 +41,10 @@ export class RoundTripEstimator {
     const error = roundTripMs - this.smoothedMs;
     this.smoothedMs += error / 8;
     this.#deviationMs += (Math.abs(error) - this.#deviationMs) / 4;
+  }
+
+  forgetLeast(): void {
+    this.#leader = undefined;
   }
 
   /**

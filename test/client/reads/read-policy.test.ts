@@ -39,6 +39,24 @@ test('C6: a new client orders its first get if it learns on connecting that it m
   expect([...reasons]).toEqual(['unsettled-write']);
 });
 
+test('C5: a late poll with a short timeout sends only such gets to the log, for a while', async () => {
+  const cluster = new FakeCluster();
+  const { client, reasons } = observedClient(cluster);
+  async function reasonsOfGet(timeoutMs: number): Promise<readonly OrderedReadReason[]> {
+    reasons.clear();
+    await cluster.until(client.get('a', { timeoutMs }));
+    return [...reasons];
+  }
+  await cluster.until(client.put('a', '1'));
+  cluster.mute(3, 4);
+  expect(await reasonsOfGet(500)).toEqual(['timeout']);
+  cluster.hearAll();
+  expect(await reasonsOfGet(501)).toEqual([]);
+  expect(await reasonsOfGet(500)).toEqual(['short-timeout']);
+  await cluster.clock.advance(30_000);
+  expect(await reasonsOfGet(500)).toEqual([]);
+});
+
 type Cause = (cluster: FakeCluster, client: TangaroaClient) => Promise<unknown>;
 
 test.each<[readonly OrderedReadReason[], Cause]>([

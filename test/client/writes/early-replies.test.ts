@@ -72,6 +72,25 @@ test('C7: a client that too few voters answer waits once, and then gets replies 
   expect(wishesOf(cluster.node(1), asked)).toEqual([expect.stringMatching(/^early/u)]);
 });
 
+test.each([
+  [1, 200, []],
+  [1, 2_000, []],
+  [100, 2_000, ['shared', expect.stringMatching(/^early/u)]],
+])(
+  'C7: early replies outlast a failed poll of %i gets with a timeout of %i ms',
+  async (length, timeoutMs, wishes) => {
+    const { cluster, client } = await preparing();
+    const asked = cluster.node(1).reads.length;
+    cluster.mute(3, 4);
+    const gets = Promise.all(Array.from({ length }, () => client.get('n', { timeoutMs })));
+    await cluster.clock.advance(15);
+    cluster.hearAll();
+    await cluster.until(gets);
+    await cluster.clock.advance(2_500);
+    expect(wishesOf(cluster.node(1), asked)).toEqual(wishes);
+  },
+);
+
 test('C7: one late request does not end early replies while later ones are answered', async () => {
   const { cluster, client } = await preparing();
   cluster.mute(3, 4);

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { AdmissionWindow } from '../../../src/client/admission.ts';
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
-import { get, LoadedCluster, put } from './open-loop.ts';
+import { get, LoadedCluster, mix, put } from './open-loop.ts';
 import {
   drawOrdinaryLoad,
   runWideOpen,
@@ -103,10 +103,16 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
 });
 
 describe('C5: gets with short timeouts succeed', () => {
-  async function failuresOfGets(cluster: LoadedCluster, timeoutMs: number) {
-    await cluster.offer(get, 10, 1_000, timeoutMs);
+  async function failuresOfGets(cluster: LoadedCluster, timeoutMs: number, call = get) {
+    await cluster.offer(call, 10, 1_000, timeoutMs);
     await cluster.timed.run(2 * timeoutMs);
     return cluster.ended.flatMap(({ error }) => error?.message ?? []);
+  }
+
+  function moveTwoFollowers({ timed }: LoadedCluster, roundTripMs: number): void {
+    const { world, leader } = timed;
+    const distant = new Set<string>(world.nodeIds.filter((id) => id !== leader).slice(1));
+    timed.delay = ({ from, to }) => (distant.has(from) === distant.has(to) ? 1 : roundTripMs / 2);
   }
 
   test('while the leader of plain Raft hangs', async () => {
@@ -124,17 +130,52 @@ describe('C5: gets with short timeouts succeed', () => {
     expect(await failuresOfGets(cluster, 400)).toEqual([]);
   });
 
-  test('if a quorum needs a distant voter', async () => {
+  test.each([
+    [150, 200],
+    [150, 250],
+    [300, 400],
+  ])('after two voters have moved %i ms away, within %i ms', async (roundTripMs, timeoutMs) => {
     const cluster = await LoadedCluster.start({ valueBytes: 1 });
-    const { world, leader, clientIds } = cluster.timed;
-    const distant = new Set<string>(world.nodeIds.filter((id) => id !== leader).slice(1));
+    moveTwoFollowers(cluster, roundTripMs);
+    expect(await failuresOfGets(cluster, timeoutMs)).toEqual([]);
+  });
+
+  test.each([
+    ['alone', 150, 220, get],
+    ['between puts', 300, 500, mix(put(1), get)],
+  ])('if a quorum needs a distant voter, %s', async (_, roundTripMs, timeoutMs, call) => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1 });
+    const { world, clientIds } = cluster.timed;
     await cluster.client.close();
-    cluster.timed.delay = ({ from, to }) => (distant.has(from) === distant.has(to) ? 1 : 75);
+    moveTwoFollowers(cluster, roundTripMs);
     cluster.clients = [openClientInSimulator(clientIds[0] as ClientId, world)];
     await cluster.until(cluster.client.put('ready', 'yes'));
     await cluster.timed.run(1_000);
-    expect(await failuresOfGets(cluster, 220)).toEqual([]);
+    expect(await failuresOfGets(cluster, timeoutMs, call)).toEqual([]);
   });
+
+  test('with one log entry at most, if voters were slow only while the client connected', async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 1 });
+    const { world, clientIds } = cluster.timed;
+    await cluster.client.close();
+    moveTwoFollowers(cluster, 150);
+    cluster.clients = [openClientInSimulator(clientIds[0] as ClientId, world)];
+    await cluster.until(cluster.client.put('ready', 'yes'));
+    await cluster.timed.run(1_000);
+    moveTwoFollowers(cluster, 2);
+    const before = cluster.entries;
+    expect(await failuresOfGets(cluster, 220)).toEqual([]);
+    expect(cluster.entries - before).toBeLessThanOrEqual(1);
+  });
+});
+
+test('C14: a burst of gets in the log does not take one round trip for each request', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { world, leader, clientIds } = cluster.timed;
+  const silent = new Set<string>(world.nodeIds.filter((id) => id !== leader).slice(1));
+  cluster.timed.delay = ({ from, to }) => (silent.has(from) && to === clientIds[0] ? 60_000 : 15);
+  expect(await cluster.failuresOf(get, 600, 2_000)).toEqual([]);
+  expect(Math.max(...cluster.ended.map((call) => call.endedMs - call.beganMs))).toBeLessThan(1_000);
 });
 
 describe('C14: calls succeed after a change of the network', { tags: 'long' }, () => {
