@@ -132,3 +132,21 @@ test.for([
     expect(answered / 20).toBeGreaterThanOrEqual(percent);
   },
 );
+
+test('W24: a program that gives up during its work keeps no other from recovering', async () => {
+  const server = new PausableServer(8, 100);
+  let failures = 0;
+  const work = (isAnswered = true): void => {
+    failures += Number(!isAnswered);
+    server.call(undefined, 1_000, work);
+  };
+  for (let worker = 0; worker < 50; worker++) server.after(11 * worker, work);
+  for (let atMs = 5_000; atMs < 20_000; atMs += 500)
+    server.after(atMs, () => server.call({}, 85, () => undefined));
+  server.pausedUntilMs = 2_000;
+  await server.run(10_000);
+  expect(failures).toBeGreaterThan(0);
+  failures = 0;
+  await server.run(10_000);
+  expect(failures).toBe(0);
+});

@@ -104,7 +104,7 @@ test('W24: without an overload, a caller that leaves during its work changes no 
   const { call, overload } = server();
   await overload(1_000, () => ({ patienceMs: 500 }));
   await vi.advanceTimersByTimeAsync(5_000);
-  const calls = [call(), call({ patienceMs: 1.5 * WORK_MS }), call(), call()];
+  const calls = [call(), call(), call({ patienceMs: 2.5 * WORK_MS }), call(), call()];
   await vi.advanceTimersByTimeAsync(100);
-  expect(await Promise.all(calls)).toEqual([10, null, 30, 40]);
+  expect(await Promise.all(calls)).toEqual([10, 20, null, 40, 50]);
 });

@@ -40,6 +40,11 @@ interface Waiter {
   readonly reject: (error: EtcdError) => void;
 }
 
+interface Wait {
+  readonly sinceMs: number;
+  readonly endedMs: number;
+}
+
 /** The waiters of one connection, oldest first. */
 interface Lane {
   begun: Waiter[];
@@ -82,10 +87,12 @@ class OverloadDetector {
 
   /**
    * Called when a caller has left during its work. If the overload has lasted, that is its first sign. All work would be
-   * wasted from now until the first caller leaves the queue itself.
+   * wasted from now until the first caller leaves the queue itself. A caller that spent most of its time outside the queue
+   * is only impatient.
    */
-  onWaste(sinceMs: number, nowMs: number): void {
-    if (!this.hasDrained && sinceMs >= this.untilMs) this.#beginPeriod(nowMs);
+  onWaste({ sinceMs, endedMs }: Wait, nowMs: number): void {
+    if (this.hasDrained || sinceMs < this.untilMs) return;
+    if (endedMs - sinceMs > nowMs - endedMs) this.#beginPeriod(nowMs);
   }
 
   #beginPeriod(nowMs: number): void {
@@ -101,8 +108,8 @@ export class CallQueue {
   /** By connection, in the order of their turns. No lane is empty. */
   readonly #lanes = new Map<object | undefined, Lane>();
   #used = 0;
-  /** When each caller arrived whose work has begun after a wait. */
-  readonly #arrivalsMs = new WeakMap<WaitingEtcdCaller, number>();
+  /** The last wait of each caller whose work has begun. */
+  readonly #waits = new WeakMap<WaitingEtcdCaller, Wait>();
   readonly #overload = new OverloadDetector();
   #stopSweeping: (() => void) | null = null;
 
@@ -145,8 +152,8 @@ export class CallQueue {
 
   /** `caller` is the one for whom work was done, if any. */
   leave(caller?: WaitingEtcdCaller, weight = 1): void {
-    const sinceMs = caller?.isOver === true ? this.#arrivalsMs.get(caller) : undefined;
-    if (sinceMs !== undefined) this.#overload.onWaste(sinceMs, this.#time.now());
+    const wait = caller?.isOver === true ? this.#waits.get(caller) : undefined;
+    if (wait !== undefined) this.#overload.onWaste(wait, this.#time.now());
     this.#used -= weight;
     while (this.#used < this.#capacity() && this.#lanes.size > 0) {
       const nowMs = this.#time.now();
@@ -154,7 +161,7 @@ export class CallQueue {
       if (this.#dropIfOver(waiter, nowMs)) continue;
       this.#used += waiter.weigh();
       if (!waiter.hasBegun) this.#overload.onBegin(nowMs);
-      this.#arrivalsMs.set(waiter.caller, waiter.sinceMs);
+      this.#waits.set(waiter.caller, { sinceMs: waiter.sinceMs, endedMs: nowMs });
       waiter.resolve();
     }
   }
