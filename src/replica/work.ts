@@ -21,6 +21,8 @@ export const WORK_COST_US = {
    * entries wait for this work.
    */
   operation: 12,
+  /** Comparing a watched query with an older one for the same keys. */
+  watcherCompared: 0.05,
   /** Signing an answer. */
   answer: 30,
   /** A byte sent over a connection: read from the state, encoded, hashed, sent. */

@@ -168,7 +168,9 @@ export class WatchSubscriptions {
     };
     subscription.open.add(watcher);
     this.#index.add(watcher);
-    if (!isUnchanged(watcher)) subscription.due.add(watcher);
+    const { isUnchanged, comparisons } = compareWithOlder(watcher);
+    if (!isUnchanged) subscription.due.add(watcher);
+    this.#deps.charge(subscription.read.from.client, comparisons * WORK_COST_US.watcherCompared);
   }
 
   #unregister(watcher: Watcher): void {
@@ -257,16 +259,22 @@ function costOf(watched: readonly WatchedRead[]): number {
 }
 
 /**
- * Whether a new subscription can skip evaluating a query, because an older subscription of the same client shows that
+ * A new subscription can skip evaluating a query if an older subscription of the same client shows that
  * the result is unchanged. A result that can expire is always evaluated again, because this node's clock may have been
  * adjusted.
  */
-function isUnchanged({ subscription, query, seen, older }: Watcher): boolean {
+function compareWithOlder({ subscription, query, seen, older }: Watcher): {
+  readonly isUnchanged: boolean;
+  readonly comparisons: number;
+} {
   const { client } = subscription.read.statement;
-  for (let left = COMPARED_MAX, other = older; left > 0 && other; left--, other = other.older) {
+  let comparisons = 0;
+  for (let other = older; other !== undefined && comparisons < COMPARED_MAX; other = other.older) {
+    comparisons++;
     const { read, isEvaluating, due, expiries } = other.subscription;
     if (isEvaluating || other.seen !== seen || read.statement.client !== client) continue;
-    if (!due.has(other) && !expiries.has(other) && other.query === query) return true;
+    if (!due.has(other) && !expiries.has(other) && other.query === query)
+      return { isUnchanged: true, comparisons };
   }
-  return false;
+  return { isUnchanged: false, comparisons };
 }

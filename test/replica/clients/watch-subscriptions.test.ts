@@ -33,6 +33,7 @@ class Voter {
   readonly queries: string[] = [];
   readonly values = new Map([['a', '1']]);
   nowMs = 0;
+  chargedUs = 0;
   hasRoom = true;
   /** The operations that a query costs. */
   work = 1;
@@ -57,7 +58,7 @@ class Voter {
       context: { digest: portableDigest },
       roleOf: () => 'reader',
       nowMs: () => this.nowMs,
-      charge: () => undefined,
+      charge: (_: unknown, us: number) => void (this.chargedUs += us),
       responder: {
         readReply: (_: unknown, __: unknown, result: Uint8Array) => {
           const changed = decodeWatchNotification(result);
@@ -380,4 +381,16 @@ test.each([
   await voter.ask({ a: 'outdated', b: 'outdated' }, 0);
   expect([voter.queries, voter.turns]).toEqual([['a', 'b'], turns]);
   expect(voter.told.flat()).toEqual([0, 1]);
+});
+
+test('C9, L2: a client is charged for a bounded number of comparisons with older watchers', async () => {
+  const voter = new Voter();
+  const charges: number[] = [];
+  for (let count = 0; count < 3_000; count++) {
+    voter.chargedUs = 0;
+    await voter.ask({ a: '' }, 9, `n${count}`, `c${count % 2}`);
+    charges.push(voter.chargedUs);
+  }
+  expect(charges[2_000]).toBeGreaterThan(charges[1_000]!);
+  expect(charges[2_999]).toBe(charges[2_500]);
 });
