@@ -12,7 +12,7 @@ import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
 import { connectTo } from './connect.ts';
-import { resolveHostWithoutGuess } from './lookup.ts';
+import { isHostGuessed, resolveHost, resolveHostWithoutGuess } from './lookup.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
 import { describeDialError, directRequest } from './web-socket.ts';
 
@@ -59,8 +59,6 @@ export function servePublicFiles(
  * Downloads the files for a joining node or client, and checks them against the fingerprint. Returns the files, or why
  * the node's answer is useless.
  *
- * If TLS fails, as at an HTTP proxy, it asks without. The fingerprint authenticates the files either way.
- *
  * @throws errors of the network, or of a proxy
  */
 export async function fetchPublicFiles(
@@ -68,8 +66,27 @@ export async function fetchPublicFiles(
   fingerprint: string,
   signal: AbortSignal,
 ): Promise<PublicClusterFiles | string> {
-  // L6: the download is not repeated, so it must not go to a guessed address.
-  await resolveHostWithoutGuess(address.host, signal);
+  await resolveHost(address.host, signal);
+  if (!isHostGuessed(address.host)) return download(address, fingerprint, signal);
+  // L6: a guessed address may serve the files, but only one from the system's resolver can fail the download.
+  const ended = new AbortController();
+  const shared = AbortSignal.any([signal, ended.signal]);
+  const confirmed = resolveHostWithoutGuess(address.host, shared).then(() =>
+    download(address, fingerprint, shared),
+  );
+  const guessed = download(address, fingerprint, shared).then(
+    (files) => (typeof files === 'string' ? confirmed : files),
+    () => confirmed,
+  );
+  return Promise.race([guessed, confirmed]).finally(() => ended.abort());
+}
+
+/** If TLS fails, as at an HTTP proxy, this asks without. The fingerprint authenticates the files either way. */
+async function download(
+  address: Address,
+  fingerprint: string,
+  signal: AbortSignal,
+): Promise<PublicClusterFiles | string> {
   const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
   const secure = await request(socket, address, fingerprint, signal).catch((error: Error) => error);
   if (!(secure instanceof Error)) return readFiles(secure, fingerprint);

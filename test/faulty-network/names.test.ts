@@ -11,8 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
-import { resolveHost } from '../../src/network/lookup.ts';
-import { clusterFingerprint } from '../../src/network/public-files.ts';
+import { isHostGuessed, resolveHost } from '../../src/network/lookup.ts';
+import { clusterFingerprint, fetchPublicFiles } from '../../src/network/public-files.ts';
 import { inPrivateNetwork, type PrivateNetwork } from './private-network.ts';
 import { ProxiedCluster, type ProxiedClusterOptions } from './proxied-cluster.ts';
 import { FaultyProxy } from './proxy.ts';
@@ -155,6 +155,11 @@ test(
     await cluster.run(['join', 'ana', '--client=ana']);
     const from = `--from=node1.test:${cluster.proxy('node1').port}/${fingerprint}`;
     expect(await cluster.run(['join', 'ana', from])).toMatchObject({ code: 0 });
+    // The download ends before the system's lookup does.
+    network.zone.set('alias.test', '127.0.0.1');
+    const alias = { host: 'alias.test', port: cluster.proxy('node1').port };
+    const files = await fetchPublicFiles(alias, fingerprint, AbortSignal.timeout(60_000));
+    expect([typeof files, isHostGuessed(alias.host)]).toEqual(['object', true]);
   }),
 );
 
@@ -179,6 +184,9 @@ for (const [behavior, listed] of [
       expect(status.out).toMatch(/node4.*(?:follower|leader)/u);
       const doctor = await cluster.run(['doctor', 'c/node3', cluster.listenFlag('node3')]);
       expect(doctor.out).toMatch(/node4\.test:\d+ answers/u);
+      await cluster.run(['join', 'ana', '--client=ana']);
+      const from = `--from=node4.test:${port}/${clusterFingerprint(cluster.genesis, [])}`;
+      expect(await cluster.run(['join', 'ana', from])).toMatchObject({ code: 0 });
     }),
   );
 
