@@ -1,11 +1,20 @@
-/** A4, for tests: runs each command twice on the same state, and compares the effects. */
+/**
+ * A4, for tests: runs each command twice on the same state, and compares the effects. Only the first run has the traps
+ * for clocks and random numbers. They replace `Date`, which confuses some packages, so that run's answer never counts.
+ */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
 import { RequestBudget } from './budget.ts';
-import { encodeCustomMachineResult } from './custom-encoding.ts';
+import { decodeCustomMachineResult, encodeCustomMachineResult } from './custom-encoding.ts';
 import { encodeError, readErrorCode } from './error-result.ts';
-import { ReadBytesExceeded, type RawContext, type RawMachine, type RawStore } from './raw.ts';
+import {
+  ReadBytesExceeded,
+  type RawContext,
+  type RawMachine,
+  type RawQueryContext,
+  type RawStore,
+} from './raw.ts';
 
 interface Trial {
   readonly result: Uint8Array;
@@ -60,19 +69,27 @@ function isSame(a: Trial, b: Trial): boolean {
   return equalBytes(a.result, b.result) && equalBytes(a.writes, b.writes);
 }
 
+function hasHitTrap(result: Uint8Array): boolean {
+  const decoded = decodeCustomMachineResult(result);
+  return (
+    decoded.ok && decoded.value.type === 'rejected' && decoded.value.code === 'not-deterministic'
+  );
+}
+
 /**
  * The first two runs are both charged, because stored logs depend on that. So the second has less of each budget, and
  * may differ for that reason alone. If it is `busy`, the client repeats the command. Otherwise each run is repeated with
- * the budget that it had, and the first one counts.
+ * the budget that it had, and a run with the first one's budget counts.
  */
 async function applyChecked(
-  machine: RawMachine,
+  plain: RawMachine,
+  trapped: RawMachine,
   command: Uint8Array,
   context: RawContext,
 ): Promise<Uint8Array> {
   const { budget } = context;
   assert(budget instanceof RequestBudget, 'the executor calls the check directly');
-  const repeat = async (resetBudget: () => void): Promise<Trial> => {
+  const repeat = async (machine: RawMachine, resetBudget: () => void): Promise<Trial> => {
     context.undo();
     resetBudget();
     try {
@@ -84,15 +101,18 @@ async function applyChecked(
     }
   };
   const beforeFirst = budget.savepoint();
-  const first = await attempt(machine, command, context);
+  const first = await attempt(trapped, command, context);
+  const deciding = hasHitTrap(first.result) ? trapped : plain;
   const beforeSecond = budget.savepoint();
-  const second = await repeat(beforeSecond);
+  const second = await repeat(deciding, beforeSecond);
   if (isSame(first, second) || readErrorCode(second.result) === 'busy') return second.result;
   const afterSecond = budget.savepoint();
   const isDeterministic =
-    isSame(second, await repeat(beforeSecond)) && isSame(first, await repeat(beforeFirst));
+    isSame(second, await repeat(deciding, beforeSecond)) &&
+    isSame(first, await repeat(trapped, beforeFirst));
+  const last = deciding === trapped ? first : await repeat(deciding, beforeFirst);
   afterSecond();
-  if (isDeterministic) return first.result;
+  if (isDeterministic) return last.result;
   context.undo();
   return encodeCustomMachineResult({
     type: 'rejected',
@@ -101,14 +121,32 @@ async function applyChecked(
   });
 }
 
-export function withDeterminismCheck(machine: RawMachine): RawMachine {
+async function queryChecked(
+  plain: RawMachine,
+  trapped: RawMachine,
+  query: Uint8Array,
+  context: RawQueryContext,
+): Promise<Uint8Array> {
+  assert(context.budget instanceof RequestBudget, 'the executor calls the check directly');
+  const resetBudget = context.budget.savepoint();
+  const first = await trapped.query(query, context);
+  if (trapped === plain || hasHitTrap(first)) return first;
+  resetBudget();
+  return plain.query(query, context);
+}
+
+/** `trapped` is the same state machine with the traps, if it has any. */
+export function withDeterminismCheck(
+  machine: RawMachine,
+  trapped: RawMachine = machine,
+): RawMachine {
   return {
     raw: true,
     name: machine.name,
     isSequential: machine.isSequential === true,
     ...(machine.sizeOf && { sizeOf: machine.sizeOf }),
     ...(machine.expiryOf && { expiryOf: machine.expiryOf }),
-    query: (query, context) => machine.query(query, context),
-    apply: (command, context) => applyChecked(machine, command, context),
+    query: (query, context) => queryChecked(machine, trapped, query, context),
+    apply: (command, context) => applyChecked(machine, trapped, command, context),
   };
 }

@@ -207,3 +207,24 @@ describe('a program and the node that it runs', () => {
     expect(() => cluster.advance(-1)).toThrow('a non-negative number of milliseconds');
   });
 });
+
+test('A4: the run that counts sees the original Date, which a package may have saved', async () => {
+  const saved = Date;
+  const look = (input: Uint8Array): string =>
+    text(input) === 'clock'
+      ? `${+new Date()}`
+      : `${Date === saved} ${new Date(0).constructor === saved}`;
+  const machine: Machine = {
+    name: 'dates-1',
+    apply: (command, { state }) => state.put('seen', look(command)),
+    query: async (query, state) => `${text(await state.get('seen'))} ${look(query)}`,
+  };
+  await using cluster = await startTestCluster({ nodes: 1, machine });
+  const client = cluster.client();
+  await client.propose('x', PATIENT);
+  const local = { consistency: 'local', node: 'node1', ...PATIENT } as const;
+  for (const options of [PATIENT, local]) {
+    expect(text((await client.read('x', options)).result)).toBe('true true true true');
+    await expect(client.read('clock', options)).rejects.toThrow('new Date()');
+  }
+});

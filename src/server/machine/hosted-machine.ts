@@ -33,19 +33,17 @@ export function createNodeStateMachine(
     const text = `${machine?.name}: a promise that the state machine did not await was rejected: ${message}`;
     log('warn', 'unawaited-error', text, { stack });
   };
-  const own = (given: Machine): RawMachine =>
-    toRawMachine(
-      checkDeterminism ? trapNondeterminism(given) : given,
-      report,
-      createQueryTimeLimit(systemClock, log),
+  const own = (given: Machine | RawMachine): RawMachine =>
+    catchUnawaitedErrors(
+      'raw' in given ? given : toRawMachine(given, report, createQueryTimeLimit(systemClock, log)),
+      onError,
     );
   const ofService = (): RawMachine =>
     service === 'etcd'
       ? etcdMachine(edition as EtcdFormatVersion)
       : keyValueMachine(edition as KeyValueFormatVersion);
-  const chosen =
-    machine === undefined
-      ? ofService()
-      : catchUnawaitedErrors('raw' in machine ? machine : own(machine), onError);
-  return checkDeterminism ? withDeterminismCheck(chosen) : chosen;
+  const chosen = machine === undefined ? ofService() : own(machine);
+  if (!checkDeterminism) return chosen;
+  const hasTraps = machine !== undefined && !('raw' in machine);
+  return withDeterminismCheck(chosen, hasTraps ? own(trapNondeterminism(machine)) : chosen);
 }
