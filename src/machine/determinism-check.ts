@@ -130,7 +130,7 @@ async function queryChecked(
   assert(context.budget instanceof RequestBudget, 'the executor calls the check directly');
   const resetBudget = context.budget.savepoint();
   const first = await trapped.query(query, context);
-  if (trapped === plain || hasHitTrap(first)) return first;
+  if (hasHitTrap(first)) return first;
   resetBudget();
   return plain.query(query, context);
 }
@@ -146,7 +146,10 @@ export function withDeterminismCheck(
     isSequential: machine.isSequential === true,
     ...(machine.sizeOf && { sizeOf: machine.sizeOf }),
     ...(machine.expiryOf && { expiryOf: machine.expiryOf }),
-    query: (query, context) => queryChecked(machine, trapped, query, context),
+    query: (query, context) =>
+      trapped === machine
+        ? machine.query(query, context)
+        : queryChecked(machine, trapped, query, context),
     apply: (command, context) => applyChecked(machine, trapped, command, context),
   };
 }
