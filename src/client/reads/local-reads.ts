@@ -145,9 +145,13 @@ export class NodeQuerySender {
 
   #answered(read: PendingRead, link: ClientLink, reply: PairedAnswer): void {
     const { applied, resultDigest: digest } = reply.signed.statement;
-    for (const attempt of [read.asked, ...read.abandoned]) {
+    let isFirst = true;
+    for (const attempt of [...read.abandoned, read.asked]) {
       if (attempt?.link !== link || attempt.batch === null) continue;
-      this.#windowOf(link).onAnswer(attempt.batch, [reply.result]);
+      // C14: the answer may be to the node's first copy, so the time since a later one is no latency (Karn's rule).
+      if (isFirst) this.#windowOf(link).onAnswer(attempt.batch, [reply.result]);
+      else this.#windowOf(link).cancel(attempt.batch);
+      isFirst = false;
       read.abandoned.delete(attempt);
     }
     const isPending = this.#pending.has(read);
