@@ -102,6 +102,7 @@ export class AdmissionWindow {
   /** The expected latency of the next batch. */
   #latencyMs = 0;
   #lastTookMs = 0;
+  #lastAnswered = { sentMs: -Infinity, bytes: 0 };
   /** The expected size of a call's result, and the sizes in the last answer. */
   #resultBytes = 0;
   #lastResultSizes: readonly number[] = [];
@@ -265,6 +266,7 @@ export class AdmissionWindow {
     this.#notePause(batch, nowMs);
     this.#lastTookMs = Math.max(1, nowMs - batch.sentMs);
     this.#resize(batch, bytes, this.#lastTookMs);
+    this.#lastAnswered = { sentMs: batch.sentMs, bytes };
   }
 
   #resize(batch: OutstandingBatch, bytes: number, tookMs: number): void {
@@ -281,8 +283,13 @@ export class AdmissionWindow {
     this.#lateSinceMs = this.#lateWindowBytes = Infinity;
     this.#latencyMs = Math.min(tookMs, batch.usualMsMax);
     // The bytes beyond those of the base took at most the time beyond it, which bounds the bandwidth from below.
-    const growth = Math.min(GROWTH_MAX, queueingMs / (tookMs - base.ms + 1));
-    const provenBytes = growth * (bytes - base.bytes - SMALL_WINDOW_BYTES);
+    const prove = (transferred: number, ms: number): number =>
+      Math.min(GROWTH_MAX, queueingMs / (ms - base.ms + 1)) *
+      (transferred - base.bytes - SMALL_WINDOW_BYTES);
+    // The same holds for two batches together, as for a packet pair. So the first window shows the bandwidth already.
+    const last = this.#lastAnswered;
+    const pairMs = tookMs + Math.max(0, batch.sentMs - last.sentMs);
+    const provenBytes = Math.max(prove(bytes, tookMs), prove(bytes + last.bytes, pairMs));
     const windowBytes = Math.max(this.#windowBytes, ratio * answeredBytes, provenBytes);
     this.#windowBytes = Math.min(WINDOW_BYTES_MAX, windowBytes);
   }

@@ -50,6 +50,14 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
     expect(succeeded).toBeGreaterThan(0.8 * numRuns);
   });
 
+  test.each([
+    ['a cold start in which stalls delay every window', 165_225_292],
+    ['a cold start with 2,000 gets', 900_076],
+    ['local reads that return to a node during a stall', 900_116],
+  ])('%s', { tags: 'long' }, async (_, seed) => {
+    expect(await judge(drawOrdinaryLoad(seed))).toBe(true);
+  });
+
   test('the check reports a window that is too small', async () => {
     vi.spyOn(AdmissionWindow.prototype, 'hasRoom', 'get').mockImplementation(function (
       this: AdmissionWindow,
