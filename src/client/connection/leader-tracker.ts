@@ -5,6 +5,7 @@
  * traffic. While replies name the term of this leader, the client does not poll, because the status queries of many
  * clients would add load to a busy cluster.
  */
+import { minOf } from '../../base/collections.ts';
 import { compareEpochTerm, type NodeId, type Term } from '../../consensus/model/ids.ts';
 import { highestValueOfQuorum } from '../../consensus/model/quorum.ts';
 import { confirmedLeaderAndTerm, type LeaderAndTerm } from '../cluster-view.ts';
@@ -72,7 +73,7 @@ export class LeaderTracker {
   get pollMs(): number {
     const quorumMs = this.quorumRoundTripMs;
     if (quorumMs === Infinity) return 0;
-    return quorumMs + 2 * (quorumMs - Math.min(...this.#minRoundTripsMs.values()));
+    return quorumMs + 2 * (quorumMs - minOf(this.#minRoundTripsMs.values()));
   }
 
   /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
