@@ -28,8 +28,7 @@ import { ReplyModeRegistry } from './clients/reply-mode-registry.ts';
 import { SharedReplySender } from './clients/shared-replies.ts';
 import type { LocalNodeStatus } from './clients/status.ts';
 import { WORK_COST_US } from './work.ts';
-import type { ClientRequest } from '../consensus/model/request.ts';
-import { shareBytesOf } from '../consensus/pool/pool.ts';
+import { shareBytesOf, type ClientRequest } from '../consensus/model/request.ts';
 
 interface ComponentCallbacks<M> {
   readonly onDurable: (ticket: DiskWriteTicket) => void;

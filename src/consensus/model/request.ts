@@ -1,4 +1,5 @@
 /** Client requests (C1, C2). */
+import { limits } from '../../base/limits.ts';
 import type { Hash, Signature } from './ids.ts';
 import type { RequestStatement } from './statement.ts';
 
@@ -29,4 +30,9 @@ export function sessionMapKey({
   session,
 }: Pick<RequestStatement, 'client' | 'session'>): string {
   return session === undefined ? client : `${client} ${session}`;
+}
+
+/** S4: how many bytes each voter may keep and forward. A share holds the largest request, so that it can be ordered. */
+export function shareBytesOf(capacityBytes: number, voters: number): number {
+  return Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
 }

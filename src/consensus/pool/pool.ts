@@ -5,7 +5,7 @@
 import { limits } from '../../base/limits.ts';
 import type { FinishedRequest } from '../core.ts';
 import type { ClientId, Hash, LogIndex, NodeId, Term } from '../model/ids.ts';
-import { lastSequenceNumber, type ClientRequest } from '../model/request.ts';
+import { lastSequenceNumber, shareBytesOf, type ClientRequest } from '../model/request.ts';
 import {
   FORWARD_BATCH_LIMITS,
   ForwardQueue,
@@ -27,11 +27,6 @@ interface PoolUsage {
 
 /** The origin of a leader's spare requests. It is no valid id, so the pool treats them as forwarded ones. */
 const SPARE = '' as NodeId;
-
-/** S4: how many bytes each voter may keep and forward. A share holds the largest request, so that it can be ordered. */
-export function shareBytesOf(capacityBytes: number, voters: number): number {
-  return Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
-}
 
 export class RequestPool {
   readonly #self: NodeId;
