@@ -217,7 +217,8 @@ test('A4: the run that counts sees the original Date, which a package may have s
   const machine: Machine = {
     name: 'dates-1',
     apply: (command, { state }) => state.put('seen', look(command)),
-    query: async (query, state) => `${text(await state.get('seen'))} ${look(query)}`,
+    query: async (query, state) =>
+      `${text(await Promise.resolve(state.get('seen')))} ${look(query)}`,
   };
   await using cluster = await startTestCluster({ nodes: 1, machine });
   const client = cluster.client();

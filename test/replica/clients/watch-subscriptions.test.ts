@@ -277,7 +277,10 @@ test.for([
     const voter = new Voter();
     let held = 0;
     for (; voter.told.length === 0; held += length) {
-      const keys = Array.from({ length }, (_, at) => [`${held + at}`.padStart(keyBytes), '']);
+      const keys = Array.from(
+        { length },
+        (_, at) => [`${held + at}`.padStart(keyBytes), ''] as const,
+      );
       await voter.ask(Object.fromEntries(keys), 9, `n${held}`, `c${held % 61}`);
     }
     expect(held).toBeGreaterThan(heldMin);
