@@ -86,10 +86,10 @@ class Workload {
     const [client, key] = [this.#client, `${this.#prefix}/large`];
     const expected = summaryOf(await this.#put(key, limits.valueBytesMax));
     const batched = () => client.get(key, PATIENT);
-    // A read with a receipt is ordered in the log.
+    // A read with a receipt is ordered in the log. These reads keep two slow cores busy for ten seconds.
     // R2: a voter that lags by seconds no longer has the result. Only then is the read repeated.
     const ordered = (repeats = 3): Promise<{ readonly value: Value | null }> =>
-      client.get(key, { timeoutMs: 30_000, receipt: true }).catch((error: TangaroaError) => {
+      client.get(key, { timeoutMs: 90_000, receipt: true }).catch((error: TangaroaError) => {
         if (error.code !== 'no-receipt' || repeats === 0) throw error;
         return ordered(repeats - 1);
       });
