@@ -37,3 +37,9 @@ test('N2: a twin that leads makes the minority switch chains', async () => {
   const { faults } = await runSeed(27, NODE_RUNTIME, withSchedule('commit/commit'));
   expect(faults['switches of chains']).toBeGreaterThan(0);
 });
+
+test('V1: a node need not remember what a twin said before the node installed a snapshot', async () => {
+  const schedule = withSchedule('accept/prepare,commit/vote/midway');
+  const { tallies } = await runSeed(201, NODE_RUNTIME, schedule);
+  expect(tallies['states fetched']).toBeGreaterThan(0);
+});

@@ -155,6 +155,8 @@ export interface InvariantChecker<M = never, S = never> {
   readonly tallies?: Readonly<Record<string, number>>;
   /** A node has read its disk and is about to run. */
   started?(node: NodeId, recovered: RecoveredState): void;
+  /** G6, K6: a running node has replaced its replica. The new one knows only what is on the disk. */
+  replaced?(node: NodeId): void;
   /** A node's process has ended. Data that was not durable may be lost. */
   ended?(node: NodeId): void;
   /** A node has started to write these records. */

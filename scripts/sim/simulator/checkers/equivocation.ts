@@ -52,6 +52,10 @@ export class EquivocationChecker implements InvariantChecker<PeerMessage> {
     this.#records.delete(node);
   }
 
+  replaced(node: NodeId): void {
+    this.#records.delete(node);
+  }
+
   ended(node: NodeId): void {
     this.#records.delete(node);
   }

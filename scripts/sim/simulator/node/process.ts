@@ -179,6 +179,7 @@ export class SimProcess {
     const makeReplica = (recovered: RecoveredState, onSettled: () => void): AnyReplica => {
       const options = { self, configuration: configurationOfEntry(recovered.genesis) };
       if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
+      else if (watch.isWatched) checkers.notify('replaced', self);
       this.#running?.ended();
       this.#running = protocol.run({ ...shared, address, options, recovered, onSettled });
       return this.#running.replica;
