@@ -122,4 +122,10 @@ export const REGRESSIONS: readonly Regression[] = [
     fixed: { calm: true },
     cause: 'a voter that the quorum needed waited after each small answer between large entries',
   },
+  {
+    seed: 5010,
+    fixed: { etcd: true },
+    cause:
+      'a silent peer was asked first for each new snapshot, and the bound on catching up ignored the number of parts',
+  },
 ];

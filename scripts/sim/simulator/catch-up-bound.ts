@@ -4,8 +4,10 @@
  */
 import { limits } from '../../../src/base/limits.ts';
 import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
+import { SNAPSHOT_PARTS_IN_FLIGHT } from '../../../src/replica/snapshots/ports.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import type { SimCluster } from './cluster.ts';
+import type { SimNode } from './node/node.ts';
 
 /** The longest timeout that an outage leaves behind: of a request for a snapshot part, and of a fetch. */
 const PART_TIMEOUT_MS = 3_000;
@@ -22,20 +24,40 @@ const ROUND_TRIPS = 10;
 export function catchUpCheck(world: SimCluster): () => void {
   const { history, checkers, scheduler } = world;
   const goal = checkers.agreement.highest;
-  const boundMs = catchUpBoundMs(world, goal);
+  const baseMs = catchUpBoundMs(world, goal);
+  const downloadMsOf = downloadAllowance(world);
   const behind = new Set(history.configuration.members.map(({ id }) => id));
   let sinceMs = Infinity;
   return () => {
     if (world.hasTooManyTraitors) return;
     if (checkers.agreement.highest > goal) sinceMs = Math.min(sinceMs, scheduler.nowMs);
-    for (const { id, status, isReady, isInstalled } of world.honestNodes) {
+    for (const node of world.honestNodes) {
+      const { id, status, isReady, isInstalled } = node;
       const isMember = history.configuration.members.some((member) => member.id === id);
       if (!isMember || !isInstalled || (isReady && status.applied >= goal)) behind.delete(id);
-      if (!behind.has(id) || scheduler.nowMs - sinceMs <= boundMs) continue;
+      if (!behind.has(id)) continue;
+      const boundMs = baseMs + downloadMsOf(node);
+      if (scheduler.nowMs - sinceMs <= boundMs) continue;
       const text = `${id} has not caught up ${boundMs} ms after the healed cluster committed again: it has applied ${status.applied} of ${goal} entries`;
       throw new InvariantViolation('liveness', text);
     }
   };
+}
+
+/** A large value makes thousands of the simulator's tiny parts. A node gets time for those that it has really stored. */
+function downloadAllowance({ plan }: SimCluster): (node: SimNode) => number {
+  const counts = new Map<SimNode, { readonly held: number; readonly stored: number }>();
+  return (node) => {
+    const held = node.directory.parts.fileCount;
+    const last = counts.get(node) ?? { held, stored: 0 };
+    const stored = last.stored + Math.max(0, held - last.held);
+    counts.set(node, { held, stored });
+    return Math.floor(stored / SNAPSHOT_PARTS_IN_FLIGHT) * roundTripMsOf(plan);
+  };
+}
+
+function roundTripMsOf({ healedDelayMsMax, syncMsMax }: SimCluster['plan']): number {
+  return 2 * (healedDelayMsMax + syncMsMax);
 }
 
 /** In each stage and each missed epoch, every faulty peer may hold the node for one timeout. */
@@ -45,7 +67,7 @@ function catchUpBoundMs({ history, honestNodes, plan }: SimCluster, entries: num
     0,
     ...honestNodes.map(({ up, status }) => (up ? epoch - status.epoch : 0)),
   );
-  const roundTripMs = 2 * (plan.healedDelayMsMax + plan.syncMsMax);
+  const roundTripMs = roundTripMsOf(plan);
   const timeoutMs = FETCH_TIMEOUT_HEARTBEATS * parameters.heartbeatIntervalMs;
   const stageMs = faultsTolerated(voters.length) * timeoutMs + ROUND_TRIPS * roundTripMs;
   const answers = Math.ceil(entries / limits.fetchEntriesTarget);

@@ -30,6 +30,10 @@ export class SimSnapshotDisk {
     return new Map(this.#files);
   }
 
+  get fileCount(): number {
+    return this.#files.size;
+  }
+
   /** Restores an earlier content, or an empty one. No process may be using the disk. */
   load(files: ReadonlyMap<Hash, Uint8Array>): void {
     this.#files = new Map(files);
