@@ -28,9 +28,15 @@ test('npm run check first names each missing tool, fails, and counts skipped lon
     'curl',
     ...ofLinux('cc'),
     'bash',
+    'jq',
+    'etcd',
+    'etcdctl',
+    'deno',
   ];
   for (const [at, tool] of tools.entries())
-    expect(lines[at]).toMatch(new RegExp(`^FAILED ${tool} .*apt-get install \\w`, 'u'));
+    expect(lines[at]).toMatch(
+      new RegExp(`^FAILED ${tool} .*(apt-get install|npm install --global) \\w`, 'u'),
+    );
   expect(lines.at(-1)).toMatch(new RegExp(`^1 passed, ${tools.length} failed, \\d+ skipped$`, 'u'));
   expect(status).toBe(1);
 });
