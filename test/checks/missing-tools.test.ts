@@ -33,10 +33,10 @@ test('npm run check first names each missing tool, fails, and counts skipped lon
     'etcdctl',
     'deno',
   ];
-  for (const [at, tool] of tools.entries())
-    expect(lines[at]).toMatch(
-      new RegExp(`^FAILED ${tool} .*(apt-get install|npm install --global) \\w`, 'u'),
-    );
+  for (const [at, tool] of tools.entries()) {
+    const install = tool === 'deno' ? 'npm install --global' : 'apt-get install';
+    expect(lines[at]).toMatch(new RegExp(`^FAILED ${tool} .*${install} \\w`, 'u'));
+  }
   expect(lines.at(-1)).toMatch(new RegExp(`^1 passed, ${tools.length} failed, \\d+ skipped$`, 'u'));
   expect(status).toBe(1);
 });
