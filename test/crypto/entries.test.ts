@@ -167,7 +167,7 @@ describe('N2, F4: Entries', () => {
     });
   });
 
-  it('may belong to an earlier epoch up to the genesis of this one, but not above', () => {
+  it('M1, M5: are dropped without blame unless they begin within this epoch', () => {
     const later = makeTestCluster(4, { epoch: 1, genesis: { index: 9, term: 5 } });
     const first = termEntryOn(later, later.genesis, 6);
     const known = requestOf(later);
@@ -178,15 +178,15 @@ describe('N2, F4: Entries', () => {
           body: { entries: list, headers: [], leader: null, commit: null },
         }),
       ).type;
-    expect(send([later.genesis, first])).toBe('verified');
+    expect(send([first])).toBe('verified');
+    expect(send([later.genesis, first])).toBe('other-epoch');
+    for (const index of [0, 1, 9])
+      expect(send([entryOn(first, first.content, { index })])).toBe('other-epoch');
     expect(send([entryOn(first, batchOf(known))])).toBe('verified');
-    expect(send([later.genesis, first, entryOn(first, batchOf(known), { epoch: 0 })])).toBe(
-      'invalid',
-    );
-    expect(send([entryOn(first, batchOf(known), { epoch: 0 })])).toBe('invalid');
-    expect(send([later.genesis, first, entryOn(first, batchOf(known), { epoch: 2 })])).toBe(
-      'other-epoch',
-    );
+    expect(send([first, entryOn(first, batchOf(known), { epoch: 0 })])).toBe('invalid');
+    // An abandoned branch of the previous epoch may be longer than the committed one.
+    expect(send([entryOn(first, batchOf(known), { epoch: 0 })])).toBe('other-epoch');
+    expect(send([first, entryOn(first, batchOf(known), { epoch: 2 })])).toBe('other-epoch');
     // M5: a late answer to a fetch from before this epoch.
     expect(send([entryOn(first, batchOf(known), { epoch: 0, index: 6 })])).toBe('other-epoch');
   });
