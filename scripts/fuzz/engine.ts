@@ -4,6 +4,7 @@
  */
 import { equalBytes } from '../../src/base/bytes.ts';
 import { Random } from '../../src/base/random.ts';
+import { failOnBugs } from '../lib/protocol/bugs.ts';
 import { BYTE_MUTATIONS, STEP_MUTATIONS } from './mutate.ts';
 import {
   checkAllocation,
@@ -48,7 +49,7 @@ export async function runInput(
   input: Uint8Array,
 ): Promise<{ readonly verdict: FuzzVerdict } | { readonly finding: FuzzFinding }> {
   try {
-    const verdict = await judge(target, input);
+    const verdict = await failOnBugs(() => judge(target, input));
     checkPrototypesQuickly();
     return { verdict };
   } catch (error) {

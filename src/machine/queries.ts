@@ -1,14 +1,15 @@
 /** Runs queries of a state machine on its applied state. */
+import { reportBug, type BugLogger } from '../base/bug.ts';
 import { limits } from '../base/limits.ts';
 import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
 import type { MachineDatabase } from './database.ts';
-import { encodeError } from './error-result.ts';
+import { encodeError, type ResultCode } from './error-result.ts';
 import { EntryExecutionState, queryExecutionOptions } from './execution.ts';
 import { QueryExpiryClock } from './expiry.ts';
 import { encodeBuiltInQueryResult } from './built-in-query.ts';
 import { QueryTimeout, type QueryTimeLimit } from './query-limit.ts';
-import { ReadBytesExceeded, type RequestingClient, type RawMachine } from './raw.ts';
+import { DamagedState, ReadBytesExceeded, type RequestingClient, type RawMachine } from './raw.ts';
 import { QuerySnapshot } from './snapshot.ts';
 
 export interface QueryRunnerDeps {
@@ -16,6 +17,7 @@ export interface QueryRunnerDeps {
   readonly machine: RawMachine;
   readonly wallMs: () => number;
   readonly queryLimit: QueryTimeLimit | undefined;
+  readonly log: BugLogger | undefined;
 }
 
 /** An encoded result, and how the expiry of records affected it (X3). */
@@ -96,8 +98,7 @@ export class QueryRunner {
           if ('then' in answer) snapshot.take();
           result = 'then' in answer ? await answer : answer;
         } catch (error) {
-          if (!(error instanceof ReadBytesExceeded)) throw error;
-          result = encodeError(error.code);
+          result = encodeError(this.#contain(error, snapshot, client));
         }
         budget.endReads();
         const refusal = budget.refuses(result.length);
@@ -114,5 +115,17 @@ export class QueryRunner {
       hasTimedOut = true;
       return [...answers, { result: encodeError('query-timeout'), time: NOTHING_EXPIRED }];
     }
+  }
+
+  /**
+   * A2: a query changes nothing, so its exception need not stop the node.
+   *
+   * @throws the error if the disk has failed or the state is damaged, so that the node stops and repairs it (D1)
+   */
+  #contain(error: unknown, snapshot: QuerySnapshot, client: RequestingClient): ResultCode {
+    if (error instanceof ReadBytesExceeded) return error.code;
+    if (snapshot.hasFailed || error instanceof DamagedState) throw error;
+    reportBug(this.#deps.log, `a query of client ${client.id}`, error);
+    return 'command-failed';
   }
 }

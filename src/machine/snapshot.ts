@@ -12,6 +12,7 @@ export class QuerySnapshot implements DatabaseReader {
   readonly #database: DatabaseWithSnapshots;
   #snapshot: DatabaseSnapshot | null = null;
   readonly #iterators: DatabaseIterator[] = [];
+  #hasFailed = false;
 
   constructor(database: DatabaseWithSnapshots) {
     this.#database = database;
@@ -22,24 +23,50 @@ export class QuerySnapshot implements DatabaseReader {
    * query began, so the snapshot matches its earlier reads.
    */
   take(): void {
-    this.#snapshot ??= this.#database.snapshot();
+    try {
+      this.#snapshot ??= this.#database.snapshot();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   get isTaken(): boolean {
     return this.#snapshot !== null;
   }
 
+  /** Whether the database has thrown an error. Only its origin distinguishes such an error from a bug. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  #fail(error: unknown): never {
+    this.#hasFailed = true;
+    throw error;
+  }
+
   getSync(key: Uint8Array): Uint8Array | undefined {
-    // Without a snapshot the read takes half the time, and most queries never need one.
-    if (this.#snapshot === null) return this.#database.getSync(key);
-    return this.#database.getSync(key, { snapshot: this.#snapshot });
+    try {
+      // Without a snapshot the read takes half the time, and most queries never need one.
+      if (this.#snapshot === null) return this.#database.getSync(key);
+      return this.#database.getSync(key, { snapshot: this.#snapshot });
+    } catch (error) {
+      return this.#fail(error);
+    }
   }
 
   iterator(range: DatabaseKeyRange): DatabaseIterator {
     const snapshot = this.#snapshot;
-    const iterator = this.#database.iterator(snapshot === null ? range : { ...range, snapshot });
-    this.#iterators.push(iterator);
-    return iterator;
+    const fail = (error: unknown): never => this.#fail(error);
+    try {
+      const iterator = this.#database.iterator(snapshot === null ? range : { ...range, snapshot });
+      this.#iterators.push(iterator);
+      return {
+        nextv: (size) => iterator.nextv(size).catch(fail),
+        close: () => iterator.close().catch(fail),
+      };
+    } catch (error) {
+      return fail(error);
+    }
   }
 
   /**

@@ -3,10 +3,13 @@ import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import process from 'node:process';
 import fc from 'fast-check';
-import { afterEach } from 'vitest';
+import { afterAll, afterEach } from 'vitest';
+import { failOnUntakenBugs } from '../support/bugs.ts';
 import { cancelDeadlines } from '../support/wait.ts';
 import './byte-equality.ts';
 
+afterAll(failOnUntakenBugs);
+afterEach(failOnUntakenBugs);
 afterEach(cancelDeadlines);
 
 // In `npm test` the seed is fixed, so that a new failure comes from a change of the code. `npm run check` draws one.

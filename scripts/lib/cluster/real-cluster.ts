@@ -21,6 +21,7 @@ import { nativeDigest } from '../../../src/platform/native-crypto.ts';
 import { nodeClientDeps } from '../../../src/network/client-transport.ts';
 import { readKeyFile } from '../../../src/storage/key-files.ts';
 import { parseGenesis, type Genesis } from '../../../src/wire/genesis.ts';
+import { failOnLoggedBugs } from '../protocol/bugs.ts';
 import { CLI_MAIN_PATH } from '../repository.ts';
 
 export const DEFAULT_NODE_NAMES: readonly string[] = nodeNames(4);
@@ -137,10 +138,13 @@ export class RealCluster implements AsyncDisposable {
 
   /** The lines in all nodes' logs that blame another party for breaking the protocol. Honest parties cause none. */
   accusations(): readonly string[] {
-    return readdirSync(this.cwd)
+    return this.#logLines().filter((line) => ACCUSATION.test(line));
+  }
+
+  #logLines(): readonly string[] {
+    return (existsSync(this.cwd) ? readdirSync(this.cwd) : [])
       .filter((name) => name.endsWith('.log'))
-      .flatMap((name) => readFileSync(path.join(this.cwd, name), 'utf8').split('\n'))
-      .filter((line) => ACCUSATION.test(line));
+      .flatMap((name) => readFileSync(path.join(this.cwd, name), 'utf8').split('\n'));
   }
 
   /** `flags` are passed to `start`. */
@@ -255,6 +259,8 @@ export class RealCluster implements AsyncDisposable {
     this.#isOver = true;
     await this.#observer?.close();
     await this.end('SIGKILL');
+    const lines = this.#logLines();
     rmSync(this.cwd, { recursive: true, force: true, maxRetries: 10 });
+    failOnLoggedBugs(lines);
   }
 }

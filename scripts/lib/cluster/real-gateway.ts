@@ -2,6 +2,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { RealCluster } from './real-cluster.ts';
+import { failOnLoggedBugs } from '../protocol/bugs.ts';
 import { CLI_MAIN_PATH } from '../repository.ts';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -84,6 +85,7 @@ export class RealGateway implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill('SIGTERM');
     await this.exited;
+    failOnLoggedBugs(this.log.split('\n'));
   }
 }
 

@@ -3,6 +3,7 @@
  * run the lagging-voter scenario. At the end, all honest nodes restart.
  */
 import { Random } from '../../../src/base/random.ts';
+import { failOnBugs } from '../../lib/protocol/bugs.ts';
 import { shellQuote } from '../../../src/base/text.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
@@ -161,7 +162,7 @@ export async function runSeed(
     return runSchedules(seed, plan, runtime, { ...fixed, terms: fixed.terms });
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
-  try {
+  const run = async (): Promise<SimRunResult> => {
     const { calm, load, censorship } = world.plan;
     const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
     if (calm)
@@ -172,7 +173,10 @@ export async function runSeed(
         answered: await runUnderLoad(world, load),
       });
     if (censorship) return resultOf(world, seed, new Map(), await runCensorship(world, censorship));
-    return await runWorld(world, seed, runtime.openPrograms(world));
+    return runWorld(world, seed, runtime.openPrograms(world));
+  };
+  try {
+    return await failOnBugs(run);
   } catch (error) {
     throw new SimFailure(seed, fixed, error, world);
   }
@@ -191,10 +195,10 @@ async function runSchedules(
     const world = createTermsCluster(plan, seed, runtime);
     try {
       const run = new ScheduleRun(world, schedule);
-      const state = await run.playTerms();
+      const state = await failOnBugs(() => run.playTerms());
       const isNew = !states.has(state);
       states.add(state);
-      if (isNew) await run.recover(new Random(seed ^ world.network.schedule));
+      if (isNew) await failOnBugs(() => run.recover(new Random(seed ^ world.network.schedule)));
       const faults = new Map([
         ['schedules', 1],
         ['schedules with a new state', Number(isNew)],

@@ -65,6 +65,7 @@ export async function openNodeFiles(
         machine: raw,
         wallMs: () => clock.now().wallMs,
         queryLimit,
+        log,
         onWrite,
       }),
     )
