@@ -54,7 +54,7 @@ const digest = nativeDigest;
 
 function verifierOf({ genesis }: NodeStorage, ed25519: Ed25519 | null): MessageVerifier {
   const { configuration, entry, clusterId } = genesis;
-  const keyring = new Keyring({ configuration, genesis: entry });
+  const keyring = new Keyring({ configuration, epochStart: entry });
   return new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
 }
 

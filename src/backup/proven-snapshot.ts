@@ -91,8 +91,8 @@ export function verifyStoredEpochs(
   { genesis, context, ed25519 }: BackupVerifyContext,
 ): EpochHistory {
   const verified = verifyEpochs({ ...context, entry: genesis }, proofs, { ...context, ed25519 });
-  if (typeof verified === 'string') throw invalidProofError(path, verified);
-  return new EpochHistory(genesis, verified);
+  if (!verified.ok) throw invalidProofError(path, verified.reason);
+  return new EpochHistory(genesis, verified.value);
 }
 
 export function verifiersByEpoch(
@@ -104,8 +104,8 @@ export function verifiersByEpoch(
     epoch <= epochs.configuration.epoch ? epochs.configurationOf(epoch) : null;
   const make = (epoch: Epoch): SignatureChecker => {
     // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
-    const genesis = epochs.beginningOf(epoch);
-    const keyring = new Keyring({ configuration: configurationOfEntry(genesis), genesis });
+    const epochStart = epochs.beginningOf(epoch);
+    const keyring = new Keyring({ configuration: configurationOfEntry(epochStart), epochStart });
     const checker = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
     known.set(epoch, checker);
     return checker;

@@ -71,14 +71,14 @@ export async function chooseRecoveryChain(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
   ) as [StoppedNodeLog];
   const { configuration, current } = epochs;
-  const keyring = new Keyring({ configuration, genesis: current });
+  const keyring = new Keyring({ configuration, epochStart: current });
   const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
   // Only logs of the newest epoch are ranked, because a log of an earlier epoch has no entries beyond that epoch's end.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
   const ranked: RankedChain[] = [];
   for (const chain of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
-    let { rank } = keyring.genesis;
+    let { rank } = keyring.epochStart;
     for (const one of certificates)
       if (
         compareCertificateRanks(certificateRankOf(one), rank) > 0 &&

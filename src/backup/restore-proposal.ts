@@ -164,7 +164,7 @@ export function verifyRestoreSignatures(
   const checkerAfter = (beginning: Entry): SignatureChecker => {
     const keyring = new Keyring({
       configuration: configurationOfEntry(beginning),
-      genesis: beginning,
+      epochStart: beginning,
     });
     return new SignatureChecker(
       { keyring, clusterId: genesis.clusterId, digest },

@@ -35,7 +35,7 @@ export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): Ep
     proofs.push(proof.value);
   }
   const epochs = verifyEpochs(genesis, proofs, deps);
-  return typeof epochs === 'string' ? { ok: false, reason: epochs } : { ok: true, epochs };
+  return epochs.ok ? { ok: true, epochs: epochs.value } : epochs;
 }
 
 /** Verifies the proofs that a program passes as `epochs`. @throws TangaroaError `invalid-argument` */
@@ -45,8 +45,8 @@ export function requireValidEpochs(
   deps: TrustDeps,
 ): VerifiedEpochs {
   const epochs = verifyEpochs(genesis, proofs, deps);
-  if (typeof epochs !== 'string') return epochs;
-  throw notSentError('invalid-argument', `epochs do not match this genesis: ${epochs}`);
+  if (epochs.ok) return epochs.value;
+  throw notSentError('invalid-argument', `epochs do not match this genesis: ${epochs.reason}`);
 }
 
 /** Returns the base64 proofs in the text of an `epochs.json`, or an error text. */

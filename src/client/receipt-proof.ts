@@ -106,8 +106,8 @@ export function verifyReceipt(
   if (genesis.document.protocol !== 'tangaroa')
     return invalidProofResult('nodes of a Raft cluster sign nothing');
   const verified = verifyEpochs(genesis, epochs, deps);
-  if (typeof verified === 'string') return invalidProofResult(verified);
-  const known = new EpochHistory(genesis.entry, verified);
+  if (!verified.ok) return invalidProofResult(verified.reason);
+  const known = new EpochHistory(genesis.entry, verified.value);
   const fault = faultOf(receipt, clusterId, known, deps);
   if (fault !== null) return invalidProofResult(fault);
   const content = contentOf(receipt);
@@ -139,9 +139,9 @@ function faultOf(
   if (end !== undefined && (header.index >= end.index || header.timestamp > end.timestamp))
     return `entry ${header.index} lies after the end of epoch ${epoch}, whose voters have signed it`;
   const configuration = epochs.configurationOf(epoch);
-  const genesis = epochs.beginningOf(epoch);
+  const epochStart = epochs.beginningOf(epoch);
   const signatures = new SignatureChecker(
-    { keyring: new Keyring({ configuration, genesis }), clusterId, digest },
+    { keyring: new Keyring({ configuration, epochStart }), clusterId, digest },
     { ed25519 },
   );
   const statements = receiptStatements(receipt, digest);

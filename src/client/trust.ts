@@ -64,7 +64,7 @@ function trustOf(protocol: ProtocolName): MakeTrust {
   return ({ genesis, client, secretKey }, { digest, ed25519 }) => {
     const { clusterId, configuration, entry } = genesis;
     const signing: SignatureCheckerDeps = { ed25519: verifies ? ed25519 : null };
-    const keyring = new Keyring({ configuration, genesis: entry });
+    const keyring = new Keyring({ configuration, epochStart: entry });
     const verifier = new MessageVerifier({ keyring, clusterId, digest }, signing);
     return {
       sign: makeClientSigner({ self: client.id, secretKey, clusterId }, signing),

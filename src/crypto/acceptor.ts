@@ -91,8 +91,8 @@ export class HandshakeAcceptor {
       return { type: 'challenge', frames: [this.#welcome(this.#hello)] };
     }
     if (frame.kind === 'epoch' && this.#hasSignedFirst) {
-      const fault = this.#reader.read(frame);
-      return fault === null ? { type: 'challenge', frames: [] } : rejected('epoch', fault);
+      const result = this.#reader.read(frame);
+      return result.ok ? { type: 'challenge', frames: [] } : rejected('epoch', result.reason);
     }
     return rejected('malformed', `unexpected ${frame.kind} frame in the handshake`);
   }
@@ -138,8 +138,8 @@ export class HandshakeAcceptor {
     const key = keys.find((each) => verify(signature, message, each));
     if (key === undefined)
       return rejected('signature', `the handshake is not signed with the key of ${id}`);
-    const missing = this.#reader.checkReached(epoch);
-    if (missing !== null) return rejected('epoch', missing);
+    const reached = this.#reader.checkReached(epoch);
+    if (!reached.ok) return rejected('epoch', reached.reason);
     const proofs = toEpochProofFrames(epochs.proofsAfter(epoch));
     const removed = epochs.whyRemoved(role, id);
     if (removed !== null) return rejected('unknown-id', removed, proofs);

@@ -38,7 +38,7 @@ export function isOnHashChain(links: readonly HashedHeader[], { index, hash }: P
  * epochs and terms occur.
  */
 export function isChainOfEpoch(headers: readonly EntryHeader[], keyring: Keyring): boolean {
-  const start = keyring.genesis.position;
+  const start = keyring.epochStart.position;
   let term = 0;
   let hasEnded = false;
   for (const header of headers) {

@@ -1,6 +1,7 @@
 /** G5: all configurations that a node or client knows, from the genesis on, with their proofs. */
 import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
+import { OK, type Result } from '../base/result.ts';
 import {
   findPromotedStandby,
   type ClientRecord,
@@ -32,8 +33,8 @@ import {
 export interface HandshakeEpochDeps {
   readonly epochs: EpochHistory;
   readonly verify: Ed25519['verify'];
-  /** Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. */
-  readonly follow: (proof: EpochProof) => string | null;
+  /** Verifies a proof and moves on to its epoch. */
+  readonly follow: (proof: EpochProof) => Result;
 }
 
 const VERIFIED_FOR: unique symbol = Symbol('the cluster whose genesis proves these epochs');
@@ -56,32 +57,35 @@ export function verifyEpochs(
   { clusterId, entry }: { readonly clusterId: ClusterId; readonly entry: Entry },
   proofs: readonly EpochProof[],
   { digest, ed25519 }: { readonly digest: HashFunction; readonly ed25519: Ed25519 },
-): VerifiedEpochs | string {
-  if (isVerifiedEpochs(proofs) && proofs[VERIFIED_FOR] === clusterId) return proofs;
+): Result<VerifiedEpochs> {
+  if (isVerifiedEpochs(proofs) && proofs[VERIFIED_FOR] === clusterId)
+    return { ok: true, value: proofs };
   let last = entry;
   for (const [at, proof] of proofs.entries()) {
-    const fault = successorFault(last, proof, { clusterId, digest }, { ed25519 });
-    if (fault !== null) return `the proof of epoch ${at + 1} is invalid: ${fault}`;
+    const result = verifySuccessor(last, proof, { clusterId, digest }, { ed25519 });
+    if (!result.ok)
+      return { ok: false, reason: `the proof of epoch ${at + 1} is invalid: ${result.reason}` };
     last = proof.entry;
   }
   const marked = Object.defineProperty([...proofs], VERIFIED_FOR, { value: clusterId });
-  return Object.freeze(marked) as VerifiedEpochs;
+  return { ok: true, value: Object.freeze(marked) as VerifiedEpochs };
 }
 
-/** Explains why `proof` does not prove the end of the epoch that began with the entry `beginning`; null if it does. */
-function successorFault(
-  beginning: Entry,
+/** Verifies that `proof` proves the end of the epoch that began with the entry `epochStart`. */
+function verifySuccessor(
+  epochStart: Entry,
   proof: EpochProof,
   options: Omit<SignatureCheckerOptions, 'keyring'>,
   deps: SignatureCheckerDeps,
-): string | null {
-  const keyring = new Keyring({
-    configuration: configurationOfEntry(beginning),
-    genesis: beginning,
-  });
+): Result {
+  const keyring = new Keyring({ configuration: configurationOfEntry(epochStart), epochStart });
   const fault = checkEpochProof(proof, new SignatureChecker({ ...options, keyring }, deps));
-  if (fault?.type !== 'other-epoch') return fault?.reason ?? null;
-  return `expected the proof of epoch ${keyring.epoch + 1}, but got that of epoch ${fault.epoch + 1}`;
+  if (fault === null) return OK;
+  const reason =
+    fault.type === 'other-epoch'
+      ? `expected the proof of epoch ${keyring.epoch + 1}, but got that of epoch ${fault.epoch + 1}`
+      : fault.reason;
+  return { ok: false, reason };
 }
 
 export class EpochHistory {
@@ -121,19 +125,16 @@ export class EpochHistory {
     this.#listings.add(proof.entry);
   }
 
-  /**
-   * Verifies a proof and moves on to its epoch. Returns null on success, or why the proof is invalid. Ignores a proof
-   * of an epoch that is known already.
-   */
+  /** Verifies a proof and moves on to its epoch. Ignores a proof of an epoch that is known already. */
   follow(
     proof: EpochProof,
     options: Omit<SignatureCheckerOptions, 'keyring'>,
     deps: SignatureCheckerDeps,
-  ): string | null {
-    if (proof.entry.header.epoch < this.configuration.epoch) return null;
-    const fault = successorFault(this.current, proof, options, deps);
-    if (fault === null) this.add(proof);
-    return fault;
+  ): Result {
+    if (proof.entry.header.epoch < this.configuration.epoch) return OK;
+    const result = verifySuccessor(this.current, proof, options, deps);
+    if (result.ok) this.add(proof);
+    return result;
   }
 
   proofOf(epoch: Epoch): EpochProof | null {

@@ -5,6 +5,7 @@
  */
 import { assert } from '../base/assert.ts';
 import { toHex, utf8 } from '../base/bytes.ts';
+import { OK, type Result } from '../base/result.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, PublicKey, Signature } from '../consensus/model/ids.ts';
 import {
@@ -127,21 +128,26 @@ export class EpochProofReader {
     this.#known = epochs.configuration.epoch;
   }
 
-  /** Applies the proof in a frame. Returns null on success, or why the frame is invalid. */
-  read({ proof }: EpochProofFrame): string | null {
+  /** Applies the proof in a frame. */
+  read({ proof }: EpochProofFrame): Result {
     const { epoch } = proof.entry.header;
     if (epoch !== this.#known)
-      return `expected the proof of epoch ${this.#known + 1}, but got that of epoch ${epoch + 1}`;
+      return {
+        ok: false,
+        reason: `expected the proof of epoch ${this.#known + 1}, but got that of epoch ${epoch + 1}`,
+      };
     this.#known = (epoch + 1) as Epoch;
     return this.#follow(proof);
   }
 
   /**
    * Checks that the proofs have reached the epoch that the other side has named, because the network could hide an
-   * epoch by dropping its proof. Returns null on success, or what is missing.
+   * epoch by dropping its proof.
    */
-  checkReached(epoch: Epoch): string | null {
-    return this.#known >= epoch ? null : `the proof of epoch ${this.#known + 1} did not arrive`;
+  checkReached(epoch: Epoch): Result {
+    return this.#known >= epoch
+      ? OK
+      : { ok: false, reason: `the proof of epoch ${this.#known + 1} did not arrive` };
   }
 }
 

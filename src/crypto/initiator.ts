@@ -93,8 +93,8 @@ export class HandshakeInitiator {
       };
     if (frame.kind === 'challenge' && this.#challenge === null) return this.#onChallenge(frame);
     if (frame.kind === 'epoch' && this.takesEpochs) {
-      const fault = this.#reader.read(frame);
-      return fault === null ? { type: 'answer', frames: [] } : failed('epoch', fault);
+      const result = this.#reader.read(frame);
+      return result.ok ? { type: 'answer', frames: [] } : failed('epoch', result.reason);
     }
     if (frame.kind === 'welcome' && this.#challenge !== null)
       return this.#onWelcome(frame, this.#challenge);
@@ -130,8 +130,8 @@ export class HandshakeInitiator {
     const key = keys.find((each) => this.#deps.verify(signature, message, each));
     if (key === undefined)
       return failed('signature', `the peer claims to be ${id}, but does not have that node's key`);
-    const missing = this.#reader.checkReached(epoch);
-    if (missing !== null) return failed('epoch', missing);
+    const reached = this.#reader.checkReached(epoch);
+    if (!reached.ok) return failed('epoch', reached.reason);
     const session = linkSessionOf(
       this.hello.nonce,
       challenge.nonce,

@@ -1,4 +1,4 @@
-/** The keys of one configuration, and the genesis of its epoch. */
+/** The keys of one configuration, and the entry with which its epoch starts. */
 import type { ElectionBase } from '../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration, Member } from '../consensus/model/configuration.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
@@ -6,8 +6,8 @@ import type { ClientId, Epoch, Hash, NodeId, Term } from '../consensus/model/ids
 
 export interface KeyringOptions {
   readonly configuration: Configuration;
-  /** The entry with the configuration, which is the genesis of its epoch. */
-  readonly genesis: { readonly header: EntryHeader; readonly hash: Hash };
+  /** The entry with the configuration, which starts its epoch. */
+  readonly epochStart: { readonly header: EntryHeader; readonly hash: Hash };
 }
 
 export class Keyring {
@@ -17,19 +17,19 @@ export class Keyring {
   /** The first term of the epoch: the configuration entry's term + 1 (G1). */
   readonly firstTerm: Term;
   /** The base of a node that has no certificate of this epoch; it ranks (epoch, firstTerm - 1, index). */
-  readonly genesis: ElectionBase;
+  readonly epochStart: ElectionBase;
   readonly #members: ReadonlyMap<string, Member>;
   readonly #clients: ReadonlyMap<string, ClientRecord>;
 
-  constructor({ configuration, genesis }: KeyringOptions) {
-    const { index, term } = genesis.header;
+  constructor({ configuration, epochStart }: KeyringOptions) {
+    const { index, term } = epochStart.header;
     this.configuration = configuration;
     this.epoch = configuration.epoch;
     this.voters = configuration.voters;
     this.firstTerm = (term + 1) as Term;
-    this.genesis = {
+    this.epochStart = {
       rank: { epoch: configuration.epoch, term, index },
-      position: { index, hash: genesis.hash },
+      position: { index, hash: epochStart.hash },
       certificate: null,
     };
     this.#members = new Map(configuration.members.map((member) => [member.id, member]));

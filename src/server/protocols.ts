@@ -76,7 +76,7 @@ export function tangaroaReplicaFactory(
       const { votes, holdsNextVotingKey, ...secrets } = signingKeys(self, configuration, keys);
       const options = { self, configuration, votes, holdsNextVotingKey, detectsRollback };
       const nodes = mapClientsToOwnerNodes(configuration);
-      const keyring = new Keyring({ configuration, genesis: recovered.genesis });
+      const keyring = new Keyring({ configuration, epochStart: recovered.genesis });
       const verifier = new MessageVerifier(
         {
           keyring,
@@ -131,7 +131,7 @@ export function raftReplicaFactory(
     makeReplica: (recovered, deps) => {
       const configuration = configurationOfEntry(recovered.genesis);
       const options = { self, configuration };
-      const keyring = new Keyring({ configuration, genesis: recovered.genesis });
+      const keyring = new Keyring({ configuration, epochStart: recovered.genesis });
       const protocol = alter({
         core: createRaft(
           options,

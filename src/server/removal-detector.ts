@@ -90,7 +90,7 @@ export class RemovalDetector {
     if (message.kind === 'succession' && message.body.entry.header.epoch !== configuration.epoch)
       return;
     this.#awaited.delete(from);
-    const keyring = new Keyring({ configuration, genesis: current });
+    const keyring = new Keyring({ configuration, epochStart: current });
     const verifier = new MessageVerifier({ keyring, ...context }, { ed25519 });
     if (verifier.peerMessage(message).type !== 'verified') return;
     if (message.kind === 'succession') links.enter(message.body);

@@ -82,7 +82,7 @@ test('within a term, the chain with the highest certificate wins over a longer o
 test('entries without the signatures of clients or of a quorum are left out', async () => {
   const forged = conflictingEntry(8, testSecretKey(77));
   const last = itemAt(CHAIN, -1);
-  const bundle = bundleOf(cluster, 9, cluster.keyring.genesis, cluster.nodes.slice(0, 1));
+  const bundle = bundleOf(cluster, 9, cluster.keyring.epochStart, cluster.nodes.slice(0, 1));
   const usurped = entryOn(last, { kind: 'term', bundle }, { term: 9 });
   for (const end of [forged, usurped]) {
     const choice = await choose(

@@ -128,7 +128,7 @@ test('B3: anybody with the genesis document can follow to epoch 1, and use the s
   const { clusterId } = genesis;
   // Reading the file checks its proofs.
   for (const proof of await readEpochsFile(directory, genesis))
-    expect(epochs.follow(proof, { clusterId, digest }, { ed25519 })).toBeNull();
+    expect(epochs.follow(proof, { clusterId, digest }, { ed25519 }).ok).toBe(true);
   expect(configurationOfEntry(epochs.current).epoch).toBe(1);
   await using found = await open('n2');
   const checkpoints = new CheckpointTracker({ epochs, clusterId, digest, ed25519 });

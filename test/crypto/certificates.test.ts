@@ -352,6 +352,6 @@ describe('a base', () => {
   it('has the rank (e, firstTerm - 1, index of the configuration entry) at the genesis of a later epoch', () => {
     const { keyring } = makeTestCluster(4, { epoch: 3, genesis: { index: 9, term: 5 } });
     expect(keyring.firstTerm).toBe(6);
-    expect(keyring.genesis.rank).toEqual({ epoch: 3, term: 5, index: 9 });
+    expect(keyring.epochStart.rank).toEqual({ epoch: 3, term: 5, index: 9 });
   });
 });

@@ -25,8 +25,14 @@ function epochsWith(proof: EpochProof): EpochHistory {
 
 describe('G5: the known epochs', () => {
   const { clusterId, context } = cluster;
-  const follow = (epochs: EpochHistory, proof: EpochProof): string | null =>
-    epochs.follow(proof, { clusterId, digest: context.digest }, { ed25519: fakeEd25519 });
+  const follow = (epochs: EpochHistory, proof: EpochProof): string | null => {
+    const result = epochs.follow(
+      proof,
+      { clusterId, digest: context.digest },
+      { ed25519: fakeEd25519 },
+    );
+    return result.ok ? null : result.reason;
+  };
   const first = immediateEpochProof(
     cluster,
     signedChange(cluster, nextConfiguration(cluster, { first: n01 })),

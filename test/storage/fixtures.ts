@@ -136,7 +136,7 @@ export function termRecord(term: number): { readonly type: 'term'; readonly reco
     epoch: 0 as Epoch,
     term: term as Term,
     proof: { type: 'genesis' },
-    lock: cluster.keyring.genesis,
+    lock: cluster.keyring.epochStart,
   };
   return { type: 'term', record };
 }

@@ -67,7 +67,7 @@ function makeTargets(): readonly FuzzTarget[] {
   const { genesis, context, keys } = fuzzClusterOf('tangaroa');
   const { configuration, entry } = genesis;
   const { clusterId, digest } = context;
-  const keyring = new Keyring({ configuration, genesis: entry });
+  const keyring = new Keyring({ configuration, epochStart: entry });
   const verifier = new MessageVerifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
   const judgePeer = (message: PeerMessage): string => {
     const verdict = verifier.peerMessage(message);

@@ -29,7 +29,7 @@ export abstract class SigningCoreHarness extends TangaroaCoreHarness {
   verifier(id: NodeId): MessageVerifier {
     const genesis = this.node(id).disk.proofs.at(-1)?.entry ?? this.genesis;
     const known = this.#verifiers.get(id);
-    if (known?.signatures.keyring.genesis.position.hash === genesis.hash) return known;
+    if (known?.signatures.keyring.epochStart.position.hash === genesis.hash) return known;
     const verifier = this.keys.makeVerifier(genesis);
     this.#verifiers.set(id, verifier);
     return verifier;

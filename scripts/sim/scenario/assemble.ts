@@ -30,7 +30,7 @@ type Phase = Certificate['phase'];
 /** The base with this name: the genesis, or the position that a certificate proves. */
 export function findBase(world: ScenarioCluster, name: string): ElectionBase {
   return name === 'genesis'
-    ? world.keys.keyring.genesis
+    ? world.keys.keyring.epochStart
     : electionBaseOf(world.book.certificate(name));
 }
 

@@ -227,7 +227,10 @@ export class SimTangaroa implements SimProtocol {
     known: Pick<SignatureCheckerOptions, 'linkKeys' | 'pastConfiguration'>,
   ): ProofVerifier {
     const { clusterId, digest } = this.#sim.context;
-    const keyring = new Keyring({ configuration: configurationOfEntry(genesis), genesis });
+    const keyring = new Keyring({
+      configuration: configurationOfEntry(genesis),
+      epochStart: genesis,
+    });
     return new ProofVerifier({ keyring, clusterId, digest, ...known }, { ed25519: fakeEd25519 });
   }
 

@@ -72,11 +72,11 @@ export class EvidenceChecker {
     const { configuration, entry, clusterId } = genesis;
     this.#genesis = genesis;
     this.#digest = digest;
-    const keyring = new Keyring({ configuration, genesis: entry });
+    const keyring = new Keyring({ configuration, epochStart: entry });
     const known = new EpochHistory(entry);
     const pastConfiguration = (epoch: Epoch): Configuration | null => {
       for (const proof of epochs().slice(known.configuration.epoch, epoch))
-        if (known.follow(proof, { clusterId, digest }, { ed25519 }) !== null) break;
+        if (!known.follow(proof, { clusterId, digest }, { ed25519 }).ok) break;
       return epoch <= known.configuration.epoch ? known.configurationOf(epoch) : null;
     };
     this.#signatures = new SignatureChecker(
@@ -150,6 +150,6 @@ export function verifyEvidence(
 ): EvidenceVerdict {
   checkArguments('verifyEvidence', arguments);
   const known = verifyEpochs(genesis, epochs, deps);
-  if (typeof known === 'string') return invalidProofResult(known);
-  return new EvidenceChecker(genesis, deps, () => known).line(line);
+  if (!known.ok) return invalidProofResult(known.reason);
+  return new EvidenceChecker(genesis, deps, () => known.value).line(line);
 }

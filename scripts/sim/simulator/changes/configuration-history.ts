@@ -66,9 +66,9 @@ export class ConfigurationHistory {
    * present the proof before any honest node enters the epoch.
    */
   follow(epochs: EpochHistory, proof: EpochProof): string | null {
-    const fault = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
+    const result = epochs.follow(proof, this.#options, { ed25519: fakeEd25519 });
     this.#noteClients(epochs.configuration);
-    return fault;
+    return result.ok ? null : result.reason;
   }
 
   #noteClients({ clients }: Configuration): void {

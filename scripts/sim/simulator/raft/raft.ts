@@ -148,7 +148,7 @@ export class SimRaft implements SimProtocol {
   makeVerifier(): MessageVerifier {
     const { configuration, entry } = this.#sim.genesis;
     const { clusterId, digest } = this.#sim.context;
-    const keyring = new Keyring({ configuration, genesis: entry });
+    const keyring = new Keyring({ configuration, epochStart: entry });
     return new MessageVerifier({ keyring, clusterId, digest }, { ed25519: null });
   }
 
