@@ -9,18 +9,18 @@ import type { Epoch, NodeId, PublicKey } from '../../src/consensus/model/ids.ts'
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { NodeSigner } from '../../src/crypto/sign.ts';
 import { isSnapshotFrame } from '../../src/wire/snapshot.ts';
-import { nodeIdOfAddress, type SimNetwork, type ProcessAddress } from '../sim/simulator/network.ts';
-import type { SimAdversary, SimContext } from '../sim/simulator/protocol.ts';
 import { getAttackByName } from './catalogue.ts';
 import { TraitorCoordinator } from './coordination.ts';
 import type { TraitorWrapper } from './base-traitor.ts';
 import { handNetworkToScripts } from './script-network.ts';
 import { Traitor } from './traitor.ts';
 import { TwinNodeRouter } from './twins.ts';
+import { nodeIdOfAddress, type NetworkHooks, type ProcessAddress } from './environment.ts';
+import type { AdversarySetup } from './setup.ts';
 
-export class TangaroaAdversary implements SimAdversary {
+export class TangaroaAdversary {
   readonly ids: ReadonlySet<NodeId>;
-  readonly #sim: SimContext;
+  readonly #sim: AdversarySetup;
   readonly #coordinator: TraitorCoordinator;
   readonly #traitors: ReadonlyMap<NodeId, Traitor>;
   readonly #twins: TwinNodeRouter;
@@ -28,7 +28,7 @@ export class TangaroaAdversary implements SimAdversary {
   readonly #overhearsReplies: boolean;
 
   /** `signerBy` returns a signer for one of a node's current or former keys. A null key selects the current one. */
-  constructor(sim: SimContext, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
+  constructor(sim: AdversarySetup, signerBy: (node: NodeId, key: PublicKey | null) => NodeSigner) {
     const { plan, genesis, context, scheduler, traitorRandom: random, trace } = sim;
     const { traitors: newcomers = [], attacks: onEpochs = [] } = plan.changes ?? {};
     const { attacks: onSnapshots = [] } = plan.snapshots ?? {};
@@ -80,7 +80,7 @@ export class TangaroaAdversary implements SimAdversary {
   }
 
   /** Lets the traitors overhear all frames, and divides a twinned node's traffic between its two processes. */
-  join(network: SimNetwork): void {
+  join(network: NetworkHooks): void {
     if (this.ids.size === 0) return;
     network.tap = (from, to, frame) => {
       if (!isSnapshotFrame(frame)) this.#coordinator.overhear(from, to, frame);

@@ -8,7 +8,7 @@ import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type { SnapshotFrame } from '../../src/wire/snapshot.ts';
-import type { ProcessAddress } from '../sim/simulator/network.ts';
+import type { ProcessAddress } from './environment.ts';
 
 /** What a node receives: the message of a peer, or the request of a client. */
 export type IncomingMessage<M = PeerMessage> =

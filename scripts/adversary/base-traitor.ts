@@ -13,8 +13,6 @@ import {
   encodeSnapshotFrame,
   type SnapshotFrame,
 } from '../../src/wire/snapshot.ts';
-import type { ProcessAddress } from '../sim/simulator/network.ts';
-import type { VirtualTimeScheduler } from '../sim/simulator/scheduler.ts';
 import {
   isTriggerActive,
   type TriggeredAttack,
@@ -24,6 +22,7 @@ import {
   type IncomingMessage,
   type AttackTrigger,
 } from './attack.ts';
+import type { AttackScheduler, ProcessAddress } from './environment.ts';
 
 /** Turns a node into a traitor: it changes the inputs of the node's core, and the frames on its links. */
 export interface TraitorWrapper<M> {
@@ -44,8 +43,7 @@ interface TraitorHostDeps<M> {
   readonly read: (frame: Uint8Array) => M | null;
 }
 
-/** Virtual time in the simulator, and real time in a real process. */
-export type AttackScheduler = Pick<VirtualTimeScheduler, 'nowMs' | 'after'>;
+export type { AttackScheduler };
 
 interface AttackInstance<M, T> {
   readonly kind: AttackDescriptor<M, T>;

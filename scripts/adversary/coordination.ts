@@ -19,8 +19,8 @@ import type { WireContext } from '../../src/wire/context.ts';
 import { decodeNodeToClientMessage } from '../../src/wire/client.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { decodePeerMessage } from '../../src/wire/peer.ts';
-import { nodeIdOfAddress, type ProcessAddress } from '../sim/simulator/network.ts';
 import { ObservedTraffic } from './observed-traffic.ts';
+import { nodeIdOfAddress, type ProcessAddress } from './environment.ts';
 
 export interface TraitorCoordinatorOptions {
   readonly genesis: Genesis;

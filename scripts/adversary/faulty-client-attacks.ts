@@ -7,9 +7,8 @@ import { encodeCommand } from '../../src/key-value/command.ts';
 import { encodeQuery } from '../lib/protocol/queries.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import { makeRequest } from '../../src/wire/request.ts';
-import { logUniform, randomSize } from '../sim/simulator/calm/parameters.ts';
-import type { SimPlan } from '../sim/simulator/plan.ts';
 import type { FaultyClient, FaultyClientAttack } from './faulty-client.ts';
+import { logUniform, randomSize } from '../lib/protocol/random-sizes.ts';
 
 const WINDOW = BigInt(limits.sessionWindow);
 const NUMBER_MAX = (1n << 64n) - 1n;
@@ -278,7 +277,10 @@ const CALM_SEED_CLIENT_ATTACKS: readonly FaultyClientAttack[] = [
 export function faultyClientAttacksOf({
   calm,
   censorship,
-}: SimPlan): readonly FaultyClientAttack[] {
+}: {
+  readonly calm?: { readonly valueBytesMax: number };
+  readonly censorship?: unknown;
+}): readonly FaultyClientAttack[] {
   if (censorship !== undefined) return [];
   if (calm === undefined) return FAULTY_CLIENT_ATTACKS;
   const play = (faulty: FaultyClient): void => readLargeValue(faulty, calm.valueBytesMax);

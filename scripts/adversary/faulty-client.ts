@@ -5,15 +5,15 @@
  */
 import type { Random } from '../../src/base/random.ts';
 import type { ClientId, Hash, NodeId, Signature } from '../../src/consensus/model/ids.ts';
-import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
+import type { ClientReply, NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type { ReadStatement, RequestStatement } from '../../src/consensus/model/statement.ts';
 import { encodeClientMessage } from '../../src/wire/client.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../src/wire/request.ts';
-import type { LinearizabilityChecker } from '../sim/simulator/checkers/linearizability.ts';
-import type { ClientEpochTracker } from '../sim/simulator/clients/epoch-tracker.ts';
-import type { VirtualTimeScheduler } from '../sim/simulator/scheduler.ts';
+import type { EpochProof } from '../../src/consensus/model/certificate.ts';
+import type { MessageVerifier } from '../../src/crypto/verify.ts';
+import type { AttackScheduler } from './environment.ts';
 
 export interface FaultyClientAttack {
   readonly name: string;
@@ -21,16 +21,25 @@ export interface FaultyClientAttack {
 }
 
 export interface FaultyClientDeps {
-  readonly scheduler: VirtualTimeScheduler;
+  readonly scheduler: AttackScheduler;
   readonly random: Random;
-  readonly cluster: ClientEpochTracker;
+  /** The newest epoch that the client knows. */
+  readonly cluster: {
+    readonly nodes: readonly NodeId[];
+    readonly verifier: MessageVerifier;
+    follow(proofs: readonly EpochProof[]): boolean;
+  };
   /** The honest client in whose name this client makes requests. */
   readonly victim: ClientId;
   readonly isHonest: (node: NodeId) => boolean;
   readonly sign: (statement: RequestStatement | ReadStatement) => Signature;
   readonly context: WireContext;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
-  readonly requests: LinearizabilityChecker;
+  /** The checker of the client's requests and their results. */
+  readonly requests: {
+    asked(digest: string, name: string): void;
+    replied(node: NodeId, reply: ClientReply): void;
+  };
   readonly trace: (what: string) => void;
   /** The attacks from which the client draws its own, and its longest pause between two. */
   readonly attacks: readonly FaultyClientAttack[];

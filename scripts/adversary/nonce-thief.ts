@@ -7,10 +7,11 @@
  */
 import { equalBytes } from '../../src/base/bytes.ts';
 import type { Random } from '../../src/base/random.ts';
-import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
+import type { ClientId, NodeId, Signature } from '../../src/consensus/model/ids.ts';
+import type { ReadStatement } from '../../src/consensus/model/statement.ts';
 import type { ReadReply, ReadRequest } from '../../src/consensus/model/message.ts';
 import { decodeClientMessage, encodeClientMessage } from '../../src/wire/client.ts';
-import type { SimClientEnvironment } from '../sim/simulator/clients/environment.ts';
+import type { AttackEnvironment } from './environment.ts';
 
 /** How long the network holds back a read whose nonce was stolen, so that the thief's answers arrive first. */
 const HEAD_START_MS = 200;
@@ -24,7 +25,12 @@ interface Theft {
 }
 
 export interface NonceThiefDeps {
-  readonly world: SimClientEnvironment;
+  readonly world: AttackEnvironment & {
+    readonly network: { readonly faults: { readonly nonceReusePerMille: number } };
+    readonly protocol: {
+      makeClientSigner(client: ClientId): (statement: ReadStatement) => Signature;
+    };
+  };
   readonly random: Random;
   /** The clients whose keys the thief has, besides those of its victims. */
   readonly ownKeys: readonly ClientId[];

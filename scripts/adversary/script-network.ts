@@ -1,11 +1,13 @@
 /** What attack scripts can do only in the simulator: run as twins, and delay or drop any message between nodes. */
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import type { ProcessAddress, SimNetwork } from '../sim/simulator/network.ts';
-import type { SimPlan } from '../sim/simulator/plan.ts';
-import type { SimContext } from '../sim/simulator/protocol.ts';
+import type { NetworkHooks, ProcessAddress } from './environment.ts';
+import type { AdversaryPlan, AdversarySetup } from './setup.ts';
 
 /** Gives each traitor a twin if one of its scripts asks for that. */
-export function withScriptTwins(plan: SimPlan, { scripts }: Pick<SimContext, 'scripts'>): SimPlan {
+export function withScriptTwins<P extends AdversaryPlan>(
+  plan: P,
+  { scripts }: Pick<AdversarySetup, 'scripts'>,
+): P {
   const traitors = plan.traitors.map((traitor) =>
     traitor.attacks.some(({ name }) => scripts?.get(name)?.twins)
       ? { ...traitor, twin: true }
@@ -27,8 +29,8 @@ interface NetworkTraitors<M> {
  * during the fault phase, because no protocol makes progress against a network that never heals.
  */
 export function handNetworkToScripts<M>(
-  network: SimNetwork,
-  { plan, scheduler, scripts }: SimContext,
+  network: NetworkHooks,
+  { plan, scheduler, scripts }: AdversarySetup,
   { traitors, read }: NetworkTraitors<M>,
 ): void {
   // All traitors run the same scripts, so the first one decides for all.

@@ -4,11 +4,10 @@
  */
 import type { Random } from '../../src/base/random.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { nodeIdOfAddress, type ProcessAddress } from '../sim/simulator/network.ts';
-import type { VirtualTimeScheduler } from '../sim/simulator/scheduler.ts';
+import { nodeIdOfAddress, type AttackScheduler, type ProcessAddress } from './environment.ts';
 
 export interface TwinNodeRouterDeps {
-  readonly scheduler: VirtualTimeScheduler;
+  readonly scheduler: AttackScheduler;
   readonly random: Random;
   /** Decodes a frame; null if it is invalid. */
   readonly read: (frame: Uint8Array) => { readonly kind: string } | null;

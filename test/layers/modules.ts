@@ -136,14 +136,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   },
   // The traitors and their attacks, for the simulator and the attack lab.
   'scripts/adversary': {
-    imports: [
-      ...HOST,
-      'etcd/machine',
-      'replica',
-      'library/attack-script',
-      'scripts/lib/protocol',
-      'scripts/sim/simulator',
-    ],
+    imports: [...HOST, 'etcd/machine', 'replica', 'library/attack-script', 'scripts/lib/protocol'],
     packages: [],
   },
   // The etcd servers and clients of a simulated cluster. They need Node.js, so the playground omits them.

@@ -1,9 +1,9 @@
 /** Attacks with real messages: repeated later, sent to other nodes, or suppressed. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { AppendEntries, PeerMessage } from '../../../src/consensus/model/message.ts';
-import { nodeIdOfAddress } from '../../sim/simulator/network.ts';
 import type { Traitor, TangaroaAttackDescriptor } from '../traitor.ts';
 import { throttle } from '../pace.ts';
+import { nodeIdOfAddress } from '../environment.ts';
 
 interface RecordedMessage {
   readonly from: NodeId;

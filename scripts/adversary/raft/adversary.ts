@@ -4,25 +4,21 @@ import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import type { TraitorWrapper } from '../base-traitor.ts';
 import { handNetworkToScripts } from '../script-network.ts';
 import { TwinNodeRouter } from '../twins.ts';
-import {
-  nodeIdOfAddress,
-  type SimNetwork,
-  type ProcessAddress,
-} from '../../sim/simulator/network.ts';
-import type { SimAdversary, SimContext } from '../../sim/simulator/protocol.ts';
 import { getRaftAttackByName } from './catalogue.ts';
 import { ObservedRaftTraffic } from './observed-traffic.ts';
 import { RaftTraitor, tryDecodeRaftMessage } from './traitor.ts';
+import { nodeIdOfAddress, type NetworkHooks, type ProcessAddress } from '../environment.ts';
+import type { AdversarySetup } from '../setup.ts';
 
-export class RaftAdversary implements SimAdversary {
+export class RaftAdversary {
   readonly ids: ReadonlySet<NodeId>;
-  readonly #sim: SimContext;
+  readonly #sim: AdversarySetup;
   readonly #overheard: ObservedRaftTraffic;
   readonly #traitors: ReadonlyMap<NodeId, RaftTraitor>;
   /** Only scripts have twins in plain Raft. */
   readonly #twins: TwinNodeRouter | null;
 
-  constructor(sim: SimContext) {
+  constructor(sim: AdversarySetup) {
     const { plan, nodeIds, genesis, context, scheduler, traitorRandom: random, trace } = sim;
     this.#sim = sim;
     this.#overheard = new ObservedRaftTraffic(genesis.entry);
@@ -59,7 +55,7 @@ export class RaftAdversary implements SimAdversary {
   readonly #read = (frame: Uint8Array): RaftMessage | null =>
     tryDecodeRaftMessage(frame, this.#sim.context);
 
-  join(network: SimNetwork): void {
+  join(network: NetworkHooks): void {
     if (this.ids.size === 0) return;
     network.tap = (from, to, frame) => this.#overhear(from, to, frame);
     network.splits = (from, to, frame) => this.#twins?.splits(from, to, frame) ?? false;

@@ -13,6 +13,9 @@ import {
   type FrameTamperer,
   type TamperingRates,
 } from './tampering.ts';
+import { nodeIdOfAddress, type ProcessAddress } from '../../adversary/environment.ts';
+
+export { nodeIdOfAddress, type ProcessAddress };
 
 export interface NetworkFaults extends TamperingRates {
   readonly lossPerMille: number;
@@ -52,12 +55,6 @@ export interface LatencyModel {
 }
 
 export type FrameReceiver = (from: NodeId, frame: Uint8Array) => void;
-/** Where a process listens: `n4`, or `n4~2` for its twin. */
-export type ProcessAddress = string;
-
-export function nodeIdOfAddress(address: ProcessAddress): NodeId {
-  return address.split('~')[0] as NodeId;
-}
 
 export interface SimNetworkDeps {
   readonly scheduler: VirtualTimeScheduler;

@@ -8,18 +8,11 @@ import {
 } from '../../../../src/consensus/model/configuration.ts';
 import { checkConfiguration } from '../../../../src/wire/configuration-check.ts';
 import type { ConfigurationChanger } from '../changes/next-change.ts';
+import { logUniform, randomSize } from '../../../lib/protocol/random-sizes.ts';
+
+export { logUniform, randomSize };
 
 const HOUR_MS = 3_600_000;
-
-/** Each order of magnitude is equally likely. */
-export function logUniform(random: Random, low: number, high: number): number {
-  return Math.round(low * (high / low) ** (random.below(1_000) / 1_000));
-}
-
-/** A size of up to `bytesMax`. A third of the sizes are the largest, and most others are small. */
-export function randomSize(random: Random, bytesMax: number): number {
-  return random.chance(1, 3) ? bytesMax : logUniform(random, 1, bytesMax);
-}
 
 /** Half of the values are within a factor of four of `usual`, so that most runs see many timeouts pass. */
 function drawBetween(random: Random, low: number, high: number, usual: number): number {
