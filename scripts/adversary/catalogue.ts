@@ -24,6 +24,7 @@ import { FALSE_REPLY_ATTACKS } from './attacks/false-replies.ts';
 import { WATCH_NOTIFICATION_ATTACKS } from './attacks/watch-notifications.ts';
 import { FETCH_ATTACKS } from './attacks/fetch.ts';
 import { VOTE_BUNDLE_ATTACKS } from './attacks/certificates-bundles.ts';
+import { ATTACK_VARIANTS } from './attacks/variants.ts';
 import { VOTER_ATTACKS } from './attacks/voter.ts';
 import { currentAttackName } from './former-names.ts';
 import type { TangaroaAttackDescriptor } from './traitor.ts';
@@ -71,7 +72,7 @@ export const WATCH_ATTACKS: readonly TangaroaAttackDescriptor[] = [...WATCH_NOTI
 
 const ALL = [
   ...[...TANGAROA_ATTACKS, ...EPOCH_ATTACKS, ...SNAPSHOT_ATTACKS],
-  ...[...ETCD_READ_ATTACKS, ...WATCH_ATTACKS],
+  ...[...ETCD_READ_ATTACKS, ...WATCH_ATTACKS, ...ATTACK_VARIANTS],
 ];
 const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
 assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');

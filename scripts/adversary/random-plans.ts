@@ -25,6 +25,8 @@ export interface AttackCatalogue {
   readonly onAnswers: readonly { readonly name: string; readonly tries: string }[];
   /** Attacks on watches, used only in runs in which clients watch keys. */
   readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
+  /** Attacks that no seed draws. They run only by name. */
+  readonly variants: readonly { readonly name: string; readonly tries: string }[];
 }
 
 export function listAllAttacks({
@@ -33,8 +35,9 @@ export function listAllAttacks({
   onSnapshots,
   onAnswers,
   onWatches,
+  variants,
 }: AttackCatalogue): AttackCatalogue['attacks'] {
-  return [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches];
+  return [...attacks, ...onEpochs, ...onSnapshots, ...onAnswers, ...onWatches, ...variants];
 }
 
 export function randomTraitorPlans(

@@ -1,5 +1,5 @@
 /**
- * `npm run sim -- [options]`: replays one seed, or runs many on every core. If a seed fails, it prints the command that
+ * `npm run sim -- [options]`: replays one seed, or runs many, spread over all cores. If a seed fails, it prints the command that
  * replays it, and ends with status 1. `USAGE` explains the options.
  */
 import { parseArgs } from 'node:util';
@@ -24,7 +24,7 @@ const FIRST_SEED = 1;
 const USAGE = `npm run sim -- [options]
   --protocol P     tangaroa, or raft: plain Raft under the same faults (default: tangaroa)
   --seed N         replay one seed and print what it did
-  --seeds N        run N seeds on every core (default: 100)
+  --seeds N        run N seeds, spread over all cores (default: 100)
   --minutes M      run seeds for M minutes
   --from N         the first seed (default: 1)
   --nodes N        every seed with N nodes (default: each draws its own)
@@ -126,7 +126,9 @@ function readFixed(values: Values): SimPlanOverrides {
   const attacks = values.attacks?.split(',').map(currentAttackName) ?? null;
   for (const name of attacks ?? [])
     if (!isScriptPath(name) && !known.some((kind) => kind.name === name))
-      fail(`unknown attack ${name}; --list names them`);
+      fail(
+        `unknown attack ${name}; --list names them. Attacks by outsiders or on disks run only in the lab: npm run attack -- --list`,
+      );
   const without = (values.without?.split(',') ?? []).map((name) =>
     name in SIM_FEATURES ? name : currentAttackName(name),
   );
@@ -213,7 +215,7 @@ function list(protocol: ProtocolName): string {
 }
 
 function rowOf([name = '', text = '']: readonly string[]): string {
-  return `  ${name.padEnd(22)}${text}\n`;
+  return `  ${name.padEnd(24)}${text}\n`;
 }
 
 async function main(): Promise<void> {

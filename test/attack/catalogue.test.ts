@@ -37,11 +37,13 @@ describe.each(LAB_ATTACKS)('$name', (attack) => {
       expect(cited.length + places.length + bounds.length).toBeGreaterThan(0);
   });
 
-  test('names existing attacks of the simulator', () => {
+  test('is known to the simulator, with all its parts, if members make it', () => {
     if (attack.by !== 'leader' && attack.by !== 'follower') return;
     const { tangaroa, raft = [] } = attack;
     const named = (deeds: readonly unknown[]) => deeds.filter((deed) => typeof deed === 'string');
     expect(tangaroa.length).toBeGreaterThan(0);
+    expect(getAttackByName(attack.name).name).toBe(attack.name);
+    if (raft.length > 0) expect(getRaftAttackByName(attack.name).name).toBe(attack.name);
     named(tangaroa).forEach(getAttackByName);
     named(raft).forEach(getRaftAttackByName);
   });
@@ -74,9 +76,7 @@ test('dear-requests is an alias of expensive-requests', () => {
 test('an attack of the simulator has the same name in the lab, and former names work in both', () => {
   for (const attack of LAB_ATTACKS)
     for (const [first] of 'tangaroa' in attack ? [attack.tangaroa, attack.raft ?? []] : [])
-      // The lab has this attack by a follower and by a leader.
-      if (typeof first === 'string' && attack.name !== 'poisoned-leader')
-        expect(first).toBe(attack.name);
+      if (typeof first === 'string') expect(first).toBe(attack.name);
   expect([attackNamed('ghost').name, getAttackByName('ghost').name]).toEqual([
     'dead-leader',
     'dead-leader',

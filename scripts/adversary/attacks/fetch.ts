@@ -123,7 +123,7 @@ const COPIES = 3;
 const HINT_EVERY_MS = 250;
 
 /** Gives misleading answers to fetches, and sends Responses for positions that do not exist. */
-const poison: TangaroaAttackDescriptor = {
+export const poisonedFetchAttack: TangaroaAttackDescriptor = {
   name: 'poisoned-fetch',
   tries:
     'answers fetches with garbage, other forks, one entry at a time, or proofs of something else (N2, F4, E5)',
@@ -184,4 +184,4 @@ const fetchFlood: TangaroaAttackDescriptor = {
   },
 };
 
-export const FETCH_ATTACKS: readonly TangaroaAttackDescriptor[] = [poison, fetchFlood];
+export const FETCH_ATTACKS: readonly TangaroaAttackDescriptor[] = [poisonedFetchAttack, fetchFlood];

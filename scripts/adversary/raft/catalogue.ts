@@ -8,6 +8,7 @@ import { RAFT_CLIENT_ATTACKS } from './attacks/clients.ts';
 import { RAFT_FLOOD_ATTACKS } from './attacks/floods.ts';
 import { RAFT_TAKEOVER_ATTACKS } from './attacks/leaders.ts';
 import { RAFT_LEADER_ATTACKS } from './attacks/abusive-leaders.ts';
+import { RAFT_ATTACK_VARIANTS } from './attacks/variants.ts';
 import { RAFT_VOTER_ATTACKS } from './attacks/voters.ts';
 import type { RaftAttackDescriptor } from './traitor.ts';
 
@@ -19,13 +20,14 @@ export const RAFT_ATTACKS: readonly RaftAttackDescriptor[] = [
   ...RAFT_FLOOD_ATTACKS,
 ];
 
-const BY_NAME = new Map(RAFT_ATTACKS.map((kind) => [kind.name, kind]));
-assert(BY_NAME.size === RAFT_ATTACKS.length, 'an attack has a name of its own, or it never runs');
+const ALL = [...RAFT_ATTACKS, ...RAFT_ATTACK_VARIANTS];
+const BY_NAME = new Map(ALL.map((kind) => [kind.name, kind]));
+assert(BY_NAME.size === ALL.length, 'an attack has a name of its own, or it never runs');
 
 export function getRaftAttackByName(name: string): RaftAttackDescriptor {
   const kind = BY_NAME.get(currentAttackName(name));
   if (kind !== undefined) return kind;
-  throw new Error(`no attack ${name}: there are ${RAFT_ATTACKS.map((one) => one.name).join(', ')}`);
+  throw new Error(`no attack ${name}: there are ${ALL.map((one) => one.name).join(', ')}`);
 }
 
 /** Attacks that are stronger in combination. */

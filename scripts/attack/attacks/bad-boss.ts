@@ -2,23 +2,15 @@
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import { falseCommitAttack } from '../../adversary/attacks/leader-claims.ts';
-import {
-  makeEquivocationAttack,
-  type EquivocationStyle,
-} from '../../adversary/attacks/leader-equivocation.ts';
-import { invalidEntryAttack } from '../../adversary/attacks/leader-invalid-entries.ts';
+import { makeEquivocationAttack } from '../../adversary/attacks/leader-equivocation.ts';
 import {
   censorAttack,
-  excludeVotersAttack,
   delayRequestsAttack,
   orderNothingAttack,
 } from '../../adversary/attacks/leader-neglect.ts';
 import { resignAtOnceAttack } from '../../adversary/attacks/leader-resign.ts';
-import {
-  wrongReadsAttack,
-  wrongResultsAttack,
-  falseAcknowledgementAttack,
-} from '../../adversary/attacks/false-replies.ts';
+import { wrongReadsAttack, wrongResultsAttack } from '../../adversary/attacks/false-replies.ts';
+import { TWO_CHAINS } from '../../adversary/attacks/variants.ts';
 import * as falseLeaders from '../../adversary/raft/attacks/false-leaders.ts';
 import * as abusiveLeaders from '../../adversary/raft/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
@@ -29,15 +21,6 @@ import { loadRecordKey } from '../load/workload.ts';
  * The share of the request timeout for which the leader waits. The rest is for its entry to reach the others in time.
  */
 const STALL_PER_MILLE = 900;
-
-/** Two chains in one term, beginning with its first entry. */
-const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
-  chains: 1,
-  flavour: 'others',
-  common: 0,
-  redrawMs: 0,
-  prepares: 'all',
-};
 
 function victimOf({ genesis }: { readonly genesis: Pick<Genesis, 'configuration'> }): ClientId {
   const record = genesis.configuration.clients.find(({ name }) => name === VICTIM_CLIENT);
@@ -64,7 +47,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
       'that voter accepts the false log, but switches to the log of the others when their quorum certificate arrives (N2). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: [makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'alone' })],
+    tangaroa: ['equivocate-one'],
     raft: [falseLeaders.raftDeceiveOneFollowerAttack],
   },
   {
@@ -94,7 +77,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       "every voter checks the client's signature on each request (C1, N2), and asks for a new leader if an entry contains a forged one (S1)",
     by: 'leader',
-    tangaroa: [invalidEntryAttack('forged request')],
+    tangaroa: ['forge-requests'],
     raft: [abusiveLeaders.raftForgeRequestsAttack(victimOf, loadRecordKey(VICTIM_CLIENT, 0))],
   },
   {
@@ -103,7 +86,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       "a request's signature covers its commands (C1, N2). Voters ask for a new leader if an entry contains an altered request (S1)",
     by: 'leader',
-    tangaroa: [invalidEntryAttack('altered request')],
+    tangaroa: ['alter-requests'],
     raft: [abusiveLeaders.raftAlterRequestsAttack],
   },
   {
@@ -122,7 +105,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'a client needs the same result from f+1 voters, and sends to all nodes if they do not agree in time (C3, C4). Voters depose a leader that does not serve clients (S1)',
     by: 'leader',
-    tangaroa: [falseAcknowledgementAttack],
+    tangaroa: ['false-acknowledgement'],
     raft: [abusiveLeaders.raftFalseAcknowledgementAttack],
   },
   {
@@ -131,7 +114,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'voters accept no entry that is further ahead of their own clocks than the allowed drift (N2), and depose a leader that orders nothing (S1)',
     by: 'leader',
-    tangaroa: [invalidEntryAttack('timestamp from the future')],
+    tangaroa: ['future-timestamps'],
   },
   {
     name: 'past-timestamps',
@@ -139,7 +122,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'timestamps in the log never decrease (N2), and voters ask for a new leader if an entry breaks this rule (S1)',
     by: 'leader',
-    tangaroa: [invalidEntryAttack('timestamp of the past')],
+    tangaroa: ['past-timestamps'],
   },
   {
     name: 'withhold',
@@ -147,7 +130,7 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     holds:
       'a voter that is left out gets the acknowledgements of the others, and fetches the entries from them (N2, N4, F2)',
     by: 'leader',
-    tangaroa: [excludeVotersAttack],
+    tangaroa: ['withhold'],
     raft: [abusiveLeaders.raftIgnoreFollowerAttack],
   },
   {

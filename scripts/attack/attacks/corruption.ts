@@ -227,7 +227,7 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a node whose peer sends nothing new asks other peers, too, and any of them can serve committed entries (E3, N2, F2)',
     by: 'leader',
-    tangaroa: ['poisoned-fetch'],
+    tangaroa: ['poisoned-leader'],
     meanwhile: crashAndCatchUp,
   },
   {

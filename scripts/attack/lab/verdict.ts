@@ -40,7 +40,7 @@ export function summarizeAttack(played: AttackRounds): AttackResult {
   ];
   const cannotTell = [
     ...failures.map(({ seed, message }) => `the round with seed ${seed}: ${message}`),
-    ...idleness(rounds),
+    ...idleness(attack, played.rounds, rounds),
     ...rounds.flatMap(({ unjudged = [] }) => unjudged).map((text) => `not judged: ${text}`),
     ...(overload === undefined ? [] : slowed.map((text) => `not judged: ${text}, but ${overload}`)),
   ];
@@ -78,12 +78,35 @@ function roundResult(
   return { ...played, ...load, stepMs: THROUGHPUT_BIN_MS, ...assessRound(round, attack, protocol) };
 }
 
-function idleness(rounds: readonly RoundResult[]): readonly string[] {
+function idleness(
+  attack: LabAttack,
+  rounds: readonly RoundMeasurements[],
+  results: readonly RoundResult[],
+): readonly string[] {
   if (rounds.length === 0) return ['no round ran to completion'];
-  const idle = rounds.filter(({ tookPlace }) => !tookPlace).length;
-  if (idle === 0) return [];
-  if (idle === rounds.length) return ['the attack did not take place'];
-  return [`the attack did not take place in ${idle} of ${rounds.length} rounds`];
+  const idle = rounds.filter((_, at) => results[at]?.tookPlace === false);
+  if (idle.length === 0) return [];
+  const share =
+    idle.length === rounds.length ? '' : ` in ${idle.length} of ${rounds.length} rounds`;
+  const causes = idle
+    .map((round) => causesOfIdleness(attack, round))
+    .find(({ length }) => length > 0);
+  return [`the attack did not take place${share}${causes ? `: ${causes.join('; ')}` : ''}`];
+}
+
+function causesOfIdleness(attack: LabAttack, round: RoundMeasurements): readonly string[] {
+  const { leader } = round.terms;
+  const attackerLed = round.rogueIds.includes(leader);
+  return [
+    attack.by === 'leader' &&
+      !attackerLed &&
+      `the honest ${leader} led when it began, but the attacker must lead`,
+    attack.by === 'follower' &&
+      attackerLed &&
+      `the attacker's ${leader} led when it began, but must follow`,
+    attackScriptOf(attack) !== undefined && 'the script changed, dropped and sent no message',
+    overloadOf(round),
+  ].filter((cause) => typeof cause === 'string');
 }
 
 function mediansOf(rounds: readonly RoundResult[]): RoundMedians | null {

@@ -22,6 +22,8 @@ import {
 } from '../../adversary/catalogue.ts';
 import type { AttackCatalogue } from '../../adversary/random-plans.ts';
 import { RAFT_ATTACKS, RAFT_ATTACK_GROUPS } from '../../adversary/raft/catalogue.ts';
+import { ATTACK_VARIANTS } from '../../adversary/attacks/variants.ts';
+import { RAFT_ATTACK_VARIANTS } from '../../adversary/raft/attacks/variants.ts';
 
 export interface SimProtocolSettings {
   readonly title: string;
@@ -56,6 +58,7 @@ export const SIM_SETTINGS_BY_PROTOCOL: Readonly<Record<ProtocolName, SimProtocol
       onSnapshots: SNAPSHOT_ATTACKS,
       onAnswers: ETCD_READ_ATTACKS,
       onWatches: WATCH_ATTACKS,
+      variants: ATTACK_VARIANTS,
     },
     toleratedFaults: faultsTolerated,
     hasFaultyClients: true,
@@ -81,6 +84,7 @@ export const SIM_SETTINGS_BY_PROTOCOL: Readonly<Record<ProtocolName, SimProtocol
       onSnapshots: [],
       onAnswers: [],
       onWatches: [],
+      variants: RAFT_ATTACK_VARIANTS,
     },
     toleratedFaults: crashOnlyFaultModel,
     hasFaultyClients: false,

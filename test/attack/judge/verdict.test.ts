@@ -14,7 +14,10 @@ import {
 } from '../rounds.ts';
 
 const lost = makeRound({ audits: [makeAudit({ lost: 1, examples: ['lost load1 5'] })] });
-const idle = makeRound({ rogue: { did: {}, broke: [], late: [], said: [] } });
+const idle = makeRound({
+  rogue: { did: {}, broke: [], late: [], said: [] },
+  terms: { leader: 'node1', before: 1, after: 1 },
+});
 const slow = (perSecond: number) => makeRound({ load: load({ during: { perSecond } }) });
 
 describe('verdicts', () => {
@@ -89,6 +92,19 @@ describe('verdicts', () => {
       verdict: 'failed',
       medians: null,
     });
+  });
+
+  test('an attack that did not take place says why', () => {
+    const deposed = { ...idle, terms: { ...idle.terms, leader: 'node2' } };
+    const service = { ...idle.load.service, stalledShare: 0.9 };
+    expect(
+      makeAttackResult(LEADER_ATTACK, [{ ...deposed, load: { ...idle.load, service } }]).reasons,
+    ).toEqual([
+      'the attack did not take place: the honest node2 led when it began, but the attacker must lead; the machine was overloaded: it stalled for 90 % of one second',
+    ]);
+    expect(makeAttackResult(FOLLOWER_ATTACK, [deposed, idle]).reasons).toEqual([
+      "the attack did not take place: the attacker's node1 led when it began, but must follow",
+    ]);
   });
 
   test('a violated guarantee decides the verdict, whatever else failed', () => {

@@ -1,0 +1,59 @@
+/** Special cases of other attacks, under the names that the lab gives them. Seeds draw the general attacks instead. */
+import type { TangaroaAttackDescriptor } from '../traitor.ts';
+import { falseAcknowledgementAttack } from './false-replies.ts';
+import { poisonedFetchAttack } from './fetch.ts';
+import { makeEquivocationAttack, type EquivocationStyle } from './leader-equivocation.ts';
+import { invalidEntryAttack } from './leader-invalid-entries.ts';
+import { excludeVotersAttack } from './leader-neglect.ts';
+
+/** Two chains in one term, beginning with its first entry. */
+export const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
+  chains: 1,
+  flavour: 'others',
+  common: 0,
+  redrawMs: 0,
+  prepares: 'all',
+};
+
+export const ATTACK_VARIANTS: readonly TangaroaAttackDescriptor[] = [
+  {
+    name: 'equivocate-one',
+    tries: 'shows one voter a different log than the other voters (N2, V1)',
+    make: makeEquivocationAttack({ ...TWO_CHAINS, assignment: 'alone' }),
+  },
+  {
+    name: 'forge-requests',
+    tries: 'orders writes that their client never signed (C1, N2)',
+    make: invalidEntryAttack('forged request'),
+  },
+  {
+    name: 'alter-requests',
+    tries: 'changes the values that clients write (C1, N2)',
+    make: invalidEntryAttack('altered request'),
+  },
+  {
+    name: 'false-acknowledgement',
+    tries: 'acknowledges writes at once, and drops them (C3, C4)',
+    make: falseAcknowledgementAttack,
+  },
+  {
+    name: 'future-timestamps',
+    tries: 'dates its entries an hour ahead (N2)',
+    make: invalidEntryAttack('timestamp from the future'),
+  },
+  {
+    name: 'past-timestamps',
+    tries: 'dates an entry before the previous one (N2)',
+    make: invalidEntryAttack('timestamp of the past'),
+  },
+  {
+    name: 'withhold',
+    tries: 'leads, and sends nothing to exactly f honest voters (N2, F2)',
+    make: excludeVotersAttack,
+  },
+  {
+    ...poisonedFetchAttack,
+    name: 'poisoned-leader',
+    tries: 'the same as poisoned-fetch; the lab lets the leader do it (N2, F2)',
+  },
+];
