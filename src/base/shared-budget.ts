@@ -17,20 +17,34 @@ export class SharedBudget<Key, Item> {
     this.#onEvicted = onEvicted;
   }
 
+  get usedBytes(): number {
+    return this.#bytes;
+  }
+
   /**
    * Charges an item to `key`. To make space, it evicts the oldest items of the keys that hold most, but only while they
    * hold more than `key` would. If that cannot free enough, it evicts nothing, and returns false.
    */
   add(key: Key, item: Item, bytes: number): boolean {
-    const own = this.#holdings.get(key) ?? { items: new Map<Item, number>(), bytes: 0 };
+    const ownBytes = this.#holdings.get(key)?.bytes ?? 0;
     const missing = this.#bytes + bytes - this.#bytesMax;
-    if (missing > 0 && missing > this.#bytesAbove(own.bytes + bytes)) return false;
+    if (missing > 0 && missing > this.#bytesAbove(ownBytes + bytes)) return false;
     while (this.#bytes + bytes > this.#bytesMax) this.#evict();
+    this.charge(key, item, bytes);
+    return true;
+  }
+
+  /**
+   * Charges bytes that are in use already, to a new or a known item. Then it evicts the oldest items of the keys that hold
+   * most, which may be `key`, until the rest fits.
+   */
+  charge(key: Key, item: Item, bytes: number): void {
+    const own = this.#holdings.get(key) ?? { items: new Map<Item, number>(), bytes: 0 };
     this.#holdings.set(key, own);
-    own.items.set(item, bytes);
+    own.items.set(item, (own.items.get(item) ?? 0) + bytes);
     own.bytes += bytes;
     this.#bytes += bytes;
-    return true;
+    while (this.#bytes > this.#bytesMax) this.#evict();
   }
 
   /** Does nothing if the item was evicted or deleted before. */
@@ -42,6 +56,11 @@ export class SharedBudget<Key, Item> {
     own.bytes -= bytes;
     this.#bytes -= bytes;
     if (own.items.size === 0) this.#holdings.delete(key);
+  }
+
+  deleteAll(key: Key): void {
+    this.#bytes -= this.#holdings.get(key)?.bytes ?? 0;
+    this.#holdings.delete(key);
   }
 
   clear(): void {

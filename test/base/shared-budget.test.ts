@@ -38,3 +38,13 @@ test('L2: a budget keeps its bound, evicts only from the fullest key, and always
   });
   fc.assert(property, { numRuns: 40 });
 });
+
+test('L2: a charge is never refused, and the fullest key loses its oldest item', () => {
+  const evicted: string[] = [];
+  const budget = new SharedBudget<string, string>(4, (item) => evicted.push(item));
+  for (const item of ['a1', 'b1', 'b2', 'b2', 'b3']) budget.charge(item.charAt(0), item, 1);
+  expect(evicted).toEqual(['b1']);
+  budget.deleteAll('b');
+  for (const item of ['c1', 'd1', 'e1', 'f1']) budget.charge(item.charAt(0), item, 1);
+  expect(evicted).toEqual(['b1', 'a1']);
+});
