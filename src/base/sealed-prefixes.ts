@@ -1,5 +1,6 @@
 /** Q4: key prefixes under which nodes accept only sealed values, which the client has encrypted. */
-import { startsWith, utf8 } from './bytes.ts';
+import { compareBytes, startsWith, utf8 } from './bytes.ts';
+import type { KeyInterval } from './role.ts';
 import { isSealed } from './sealed-value.ts';
 
 /**
@@ -26,4 +27,21 @@ export function findUnsealedValue(
     if (prefix !== undefined) return { key, value, prefix };
   }
   return null;
+}
+
+/**
+ * Returns a sealed prefix of which nodes would learn a plain value if a transaction compared these keys with `value`. An
+ * empty value reveals nothing. Null stands for a counter.
+ */
+export function findExposedPrefix(
+  { start, end }: KeyInterval,
+  value: Uint8Array | null,
+  prefixes: readonly string[],
+): string | undefined {
+  if (value !== null && (value.length === 0 || isSealed(value))) return undefined;
+  return prefixes.find((each) => {
+    const prefix = utf8(each);
+    if (startsWith(start, prefix)) return true;
+    return compareBytes(start, prefix) < 0 && (end === null || compareBytes(prefix, end) < 0);
+  });
 }

@@ -4,8 +4,13 @@
  */
 import { compareBytes, fromUtf8, prefixRange, toHex, utf8 } from '../base/bytes.ts';
 import { wildcardWarning } from '../base/prefix.ts';
-import { permittedPrefixes, type KeyInterval, type KeyRangeAccess } from '../base/role.ts';
-import { findUnsealedValue } from '../base/sealed-prefixes.ts';
+import {
+  permittedPrefixes,
+  singleKeyRange,
+  type KeyInterval,
+  type KeyRangeAccess,
+} from '../base/role.ts';
+import { findExposedPrefix, findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { shellQuote, sanitize } from '../base/text.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
 import {
@@ -41,8 +46,8 @@ export function rethrowSealErrors<T>(seal: () => T): T {
 }
 
 /**
- * Q4: throws if the command writes a plain value under a sealed prefix. The client checks before sending, because nodes
- * would store the plain value in their logs even though they refuse the command.
+ * Q4: throws if the command writes or compares a plain value under a sealed prefix. The client checks before sending,
+ * because nodes would store the plain value in their logs even though they refuse the command.
  */
 export function requireSealedValues(
   command: KeyValueCommand,
@@ -50,6 +55,7 @@ export function requireSealedValues(
   sealer?: Sealer,
 ): void {
   if (prefixes.length === 0) return;
+  if (command.type === 'transaction') requireSealedCompares(command, prefixes);
   const written = valuesWrittenBy(command);
   for (const { key, value } of written)
     if (value !== null) rethrowSealErrors(() => sealer?.checkOwnKey(key, value, prefixes));
@@ -64,6 +70,22 @@ export function requireSealedValues(
       ? `not-sealed: ${describeKey(key)} would be a counter, which cannot be sealed, and ${why}`
       : `not-sealed: ${describeKey(key)} would be unsealed, and ${why}. This process has no sealing key for it: ${MISSING_SEALING_KEY_ADVICE}`,
   );
+}
+
+function requireSealedCompares(
+  { compares }: TransactionCommand,
+  prefixes: readonly string[],
+): void {
+  for (const compare of compares) {
+    if (compare.type !== 'value') continue;
+    const { key, value } = compare;
+    const bytes = typeof value === 'bigint' ? null : value;
+    if (findExposedPrefix(singleKeyRange(key), bytes, prefixes) === undefined) continue;
+    throw clientError(
+      'not-sealed',
+      `not-sealed: the values of ${describeKey(key)} are sealed, and the nodes would see the compared value. This process has no sealing key for it: ${MISSING_SEALING_KEY_ADVICE}`,
+    );
+  }
 }
 
 /** P2: the client's role does not allow the command. `command` may also be meant for a custom state machine. */

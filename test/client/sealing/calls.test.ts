@@ -250,3 +250,14 @@ test('Q4: neither the key of an enclosing prefix nor an older key is used as a s
     await cluster.until(client.put('b', 'x'));
   }
 });
+
+test('Q4: a client without the sealing key sends no compared value of a sealed key', async () => {
+  const cluster = new FakeCluster(4, 'tangaroa', { sealed: ['a/'] });
+  const client = cluster.client();
+  const compare = (key: string) => client.transaction({ if: [{ key, value: 'secret' }] });
+  expect(await cluster.failureOf(compare('a/x'))).toMatchObject({
+    code: 'not-sealed',
+    outcome: 'not-applied',
+  });
+  expect(await cluster.until(compare('a'))).toMatchObject({ succeeded: false });
+});
