@@ -103,6 +103,10 @@ export class Http2Connection {
     transport.wake();
   }
 
+  get openStreams(): number {
+    return this.#streams.size;
+  }
+
   /** Returns all bytes that are to be sent now. */
   take(): Buffer {
     return this.#writer.take();
@@ -121,6 +125,8 @@ export class Http2Connection {
         this.#accept(frame);
         if (this.#isOver) return null;
       }
+      if (this.#transport.backlog() + this.#writer.length > limits.http2RepliesBytesMax)
+        throw new Http2Failure(HTTP2_ERROR_CODE.enhanceYourCalm, 'the client reads no replies');
     } catch (error) {
       if (!(error instanceof Http2Failure)) throw error;
       this.#writer.numbers(HTTP2_FRAME_TYPE.goAway, 0, this.#newest, error.code);
@@ -219,6 +225,7 @@ export class Http2Connection {
       this.#dispatch(frame);
     } catch (error) {
       if (!(error instanceof Http2Failure) || error.stream === 0) throw error;
+      this.#spend(1);
       const stream = this.#streams.get(error.stream);
       if (stream === undefined) this.#abandon(error.stream, error.code);
       else this.reset(stream, error.code);
@@ -400,8 +407,7 @@ export class Http2Connection {
   #spend(frames: number): void {
     const nowMs = this.#transport.now();
     this.#controlFrameLimit.take(frames, nowMs);
-    const waiting = this.#transport.backlog() + this.#writer.length;
-    if (this.#controlFrameLimit.has(nowMs) && waiting <= limits.http2RepliesBytesMax) return;
+    if (this.#controlFrameLimit.has(nowMs)) return;
     throw new Http2Failure(
       HTTP2_ERROR_CODE.enhanceYourCalm,
       'the client sent too many frames without data',

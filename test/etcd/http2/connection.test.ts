@@ -236,6 +236,15 @@ test('settings that change many windows count as many frames', () => {
   expect(sent).toBeLessThan(limits.http2IdleFramesPerSecond / streams);
 });
 
+test('a client that provokes resets but does not read them is disconnected', () => {
+  const dialogue = new Http2TestClient();
+  dialogue.request(1, {}, HTTP2_FRAME_FLAG.endStream);
+  dialogue.backlog = limits.http2RepliesBytesMax;
+  expect(dialogue.data(1, '', HTTP2_FRAME_FLAG.endStream)).toMatchObject({
+    code: HTTP2_ERROR_CODE.enhanceYourCalm,
+  });
+});
+
 test('a client that requests replies but does not read them is disconnected', () => {
   const dialogue = new Http2TestClient();
   dialogue.backlog = limits.http2RepliesBytesMax + 1;
