@@ -63,7 +63,10 @@ function checkOperations(request: InboundProto<'TxnRequest'>, max: number): void
   const { compare, success, failure } = request;
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > max) throw etcdError('too-many-operations');
-  for (const one of compare) checkKeyRange(one);
+  for (const one of compare) {
+    checkKeyRange(one);
+    checkValueSize(one.value);
+  }
   for (const operation of [...success, ...failure]) checkOperation(operation, max - longest);
 }
 

@@ -7,7 +7,11 @@ import type { KeySelector } from '../../machine/write.ts';
 export function toKeySelector(key: Uint8Array, end: Uint8Array): KeySelector {
   if (end.length === 0) return { isRange: false, key };
   const isOpen = end.length === 1 && end[0] === 0;
-  return { isRange: true, start: boundOf(key) ?? key, end: isOpen ? null : boundOf(end) };
+  const start = boundOf(key);
+  if (start !== null) return { isRange: true, start, end: isOpen ? null : boundOf(end) };
+  // The range begins after the last possible key, so it is empty.
+  const last = key.subarray(0, limits.keyBytesMax);
+  return { isRange: true, start: last, end: last };
 }
 
 /**
