@@ -41,6 +41,15 @@ describe('over TLS', () => {
     await opened.certificates[Symbol.asyncDispose]();
   });
 
+  test('P5: no command is ordered for a missing lease, which another client may be granted meanwhile', async () => {
+    const { applied } = opened.stage.node;
+    expect(await programOf('guest').call('LeaseRevoke', { ID: 404 })).toMatchObject({ code: 5 });
+    expect(await programOf('guest').call('LeaseKeepAlive', { ID: 404 })).toMatchObject({
+      ID: '404',
+    });
+    expect(opened.stage.node.applied).toBe(applied);
+  });
+
   /** Requests of acme, registry and guest. */
   test.each<[string, string, object, string]>([
     ['its own key', 'Put', { key: 'a/1', value: '1' }, 'yes yes no'],

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { mayAccess, singleKeyRange } from '../../../base/role.ts';
 import { LEASE_TTL_MAX } from '../../machine/command.ts';
-import { accessToAllKeys, permitsAccesses } from '../../machine/permission.ts';
+import { accessToAllKeys, mayUseLease, permitsAccesses } from '../../machine/permission.ts';
 import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import type { EtcdCaller, CallStream } from '../calls.ts';
@@ -16,7 +16,7 @@ import { CallQueue } from '../state/call-queue.ts';
 import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
 import type { ServerClock } from '../state/clock.ts';
 import type { LeaseExpirer } from './expirer.ts';
-import { grantLease, mayUseLeaseId } from './permission.ts';
+import { findLease, grantLease } from './permission.ts';
 
 const TTL_SECONDS_MIN = 2;
 /** W23: the most renewals in progress. It bounds how long a flood of renewals delays a write. */
@@ -62,6 +62,7 @@ export class LeaseService {
   ): Promise<OutboundProto<'LeaseRevokeResponse'>> {
     const lease = ID.toBigInt();
     if (lease === NO_LEASE) throw etcdError('lease-not-found');
+    await this.#checkWriteAccess(lease, caller);
     const revision = await this.#deps.countdown.revoke(lease, caller);
     return { header: this.#deps.headers.of(revision) };
   }
@@ -96,12 +97,13 @@ export class LeaseService {
 
   /**
    * P4, P5: a program without TLS has the role of the server's client, which the nodes check. For other programs, the
-   * server must look up the lease.
+   * server must look up the lease. It sends no command for a missing one, which another client may be granted meanwhile.
    */
-  async #checkRenewal(lease: bigint, { role, reached }: EtcdCaller): Promise<void> {
+  async #checkWriteAccess(lease: bigint, { role, reached }: EtcdCaller): Promise<void> {
     if (!reached.isSecure || permitsAccesses(role, [accessToAllKeys('write')])) return;
-    if (!(await mayUseLeaseId(lease, { role, access: 'write' }, this.#deps.state)))
-      throw etcdError('forbidden');
+    const found = await findLease(lease, this.#deps.state);
+    if (found === null) throw etcdError('lease-not-found');
+    if (!mayUseLease(role, 'write', found)) throw etcdError('forbidden');
   }
 
   /**
@@ -114,7 +116,7 @@ export class LeaseService {
     const beganMs = time.now();
     try {
       if (lease === NO_LEASE) throw etcdError('lease-not-found');
-      await this.#checkRenewal(lease, caller);
+      await this.#checkWriteAccess(lease, caller);
       const { revision, steps } = await cluster.execute({ type: 'renew', lease }, caller);
       const seconds = Math.floor((time.now() - beganMs) / 1_000);
       return { header: headers.of(revision), ID, TTL: Math.max(1, (steps[0] ?? 0) - seconds) };
@@ -139,6 +141,8 @@ export class LeaseService {
     });
     const header = headers.of(revision);
     if (found === null || found.hasEnded) return { header, ID, TTL: -1 };
+    // P5: the lease may have been granted since the call's rights were checked.
+    if (!mayUseLease(role, 'read', found)) throw etcdError('forbidden');
     const left = { header, ID, TTL: countdown.remainingTtl(found), grantedTTL: found.ttl };
     if (!withKeys) return left;
     const keys = [...first.keys];

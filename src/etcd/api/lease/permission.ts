@@ -3,6 +3,7 @@ import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import type { EtcdCommandResult, LeaseGrantCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
+import type { EtcdAnswerOfType } from '../../machine/query.ts';
 import type { EtcdCaller, WaitingEtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
@@ -37,6 +38,18 @@ export async function grantLease(
   }
 }
 
+/** Returns null if the lease does not exist. */
+export async function findLease(
+  lease: bigint,
+  state: EtcdStateReader,
+  caller?: WaitingEtcdCaller,
+): Promise<EtcdAnswerOfType<'lease'>['found']> {
+  const query = { type: 'lease', lease, from: NO_LEASE_KEYS } as const;
+  const { found } = await state.ask(query, 'known', caller);
+  // Asks again for the newest state, because another server may have just granted the lease.
+  return found ?? (await state.ask(query, 'newest', caller)).found;
+}
+
 /**
  * Whether the role may use the lease. True for a lease that does not exist, because the state machine reports that
  * error later.
@@ -47,11 +60,6 @@ export async function mayUseLeaseId(
   state: EtcdStateReader,
   caller?: WaitingEtcdCaller,
 ): Promise<boolean> {
-  const query = { type: 'lease', lease, from: NO_LEASE_KEYS } as const;
-  let { found } = await state.ask(query, 'known', caller);
-  if (found === null) {
-    // Asks again for the newest state, because another server may have just granted the lease.
-    ({ found } = await state.ask(query, 'newest', caller));
-  }
+  const found = await findLease(lease, state, caller);
   return found === null || mayUseLease(role, access, found);
 }
