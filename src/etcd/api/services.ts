@@ -50,7 +50,10 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
   const { node, own, ownRole, members, log, time, cluster: clusterName } = options;
   const pools = new MemoryPools(time);
   const committed = new CommitIndexReader(options.client, time);
-  const sealing = new EtcdValueSealer(options.sealer ?? null);
+  const sealing = new EtcdValueSealer(
+    options.sealer ?? null,
+    () => options.client.known?.sealed ?? [],
+  );
   const state = new EtcdStateReader(node, committed, pools.answers, time, sealing);
   const cluster = new CommandProposer(options.client, state, time);
   const headers = new ResponseHeaderBuilder(state, clusterName, own);

@@ -260,3 +260,47 @@ test('W21: the key of an enclosing prefix is not used as a substitute', async ()
     details: expect.stringContaining('needs the sealing key for a/staff/') as string,
   });
 });
+
+test.each<Kind>(['node', 'gateway'])(
+  'Q4: a %s without the sealing key sends no compared value of a sealed key',
+  async (kind) => {
+    const through = kind === 'node' ? undefined : makeGatewayNode;
+    await using stage = await EtcdApiFixture.open(
+      null,
+      () => ({ known: { sealed: ['b/'] } }),
+      through,
+    );
+    const refusal = await stage.put('b/1', 'secret');
+    expect(refusal).toHaveProperty('code');
+    const comparing = (keys: object, value = 'secret'): object => ({
+      compare: [{ ...keys, target: 'VALUE', value }],
+    });
+    for (const keys of [
+      { key: 'b/1' },
+      { key: 'a', range_end: 'c' },
+      { key: 'a', range_end: '\0' },
+    ])
+      for (const success of [[], [{ request_delete_range: { key: 'x' } }]]) {
+        const request_txn = { ...comparing(keys), success };
+        expect(await stage.call('Txn', request_txn)).toEqual(refusal);
+        expect(await stage.call('Txn', { failure: [{ request_txn }] })).toEqual(refusal);
+      }
+    expect(stage.node.applied).toBe(0);
+    for (const harmless of [
+      comparing({ key: 'b' }),
+      comparing({ key: 'a', range_end: 'b/' }),
+      comparing({ key: 'b/1' }, ''),
+    ])
+      expect(await stage.call('Txn', harmless)).toHaveProperty('header');
+  },
+);
+
+test('W21: each page of a compared range counts', async () => {
+  await using stage = await openSealed();
+  for (const letter of 'bcdef') await stage.put(`a${letter}`, letter.repeat(400_000));
+  const compare = (result: string, value: string): Promise<unknown> =>
+    stage.call('Txn', { compare: [{ key: 'a', range_end: 'b', target: 'VALUE', result, value }] });
+  expect(await compare('LESS', 'g')).toHaveProperty('succeeded');
+  expect(await compare('LESS', 'f')).not.toHaveProperty('succeeded');
+  expect(await compare('GREATER', 'c')).not.toHaveProperty('succeeded');
+});

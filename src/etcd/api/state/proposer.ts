@@ -151,6 +151,7 @@ export class CommandProposer {
       const required = this.#client.known?.sealed ?? [];
       if (command.type === 'transaction' && writesUnsealedValue(command, required))
         throw etcdError('not-sealed');
+      if (command.type === 'transaction') this.#state.sealing.checkCompares(command);
       countWrites(caller, 1);
       const { index, result } = await this.#pieces.send(bytes, propose);
       if (isScan) this.#countScan();

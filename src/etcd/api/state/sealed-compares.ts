@@ -2,6 +2,7 @@
  * W21: nodes cannot compare sealed values, so the server evaluates all compares of such a transaction itself, at one
  * revision. The cluster then executes the chosen branches, provided that the compared keys have not changed since.
  */
+import { pushAll } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
 import {
   TRANSACTION_OPERATIONS_MAX,
@@ -14,46 +15,76 @@ import {
   resolveBranches,
   type ResolvedTransaction,
 } from '../../machine/transaction.ts';
-import type { KeySelector, KeyWrite } from '../../machine/write.ts';
-import { etcdError } from '../errors.ts';
-import { readRange } from '../kv/history.ts';
-import { unsealErrorOf } from './sealing.ts';
+import type { KeyWrite } from '../../machine/write.ts';
+import { EtcdError, etcdError } from '../errors.ts';
+import { readRangePages } from '../kv/history.ts';
+import { comparesIn, unsealErrorOf } from './sealing.ts';
 import type { RevisionView } from './view.ts';
 
 interface LocalEvaluation {
   readonly resolved: ResolvedTransaction;
   /** The revision of the state that was compared. */
   readonly revision: number;
-  readonly found: ReadonlyMap<KeySelector, readonly KeyWrite[]>;
+  /** Compares that succeed only if no compared key has changed. It is cut short once it has too many. */
+  readonly guards: readonly EtcdCompare[];
 }
 
-function comparesIn({ compares, then, else: otherwise }: EtcdTransaction): readonly EtcdCompare[] {
-  const nested = [...then, ...otherwise].filter((each) => each.type === 'transaction');
-  return [...compares, ...nested.flatMap(comparesIn)];
-}
+/** Whether a compare holds, or why its value cannot be opened. The error counts only if the compare is reached. */
+type CompareOutcome = boolean | EtcdError;
 
-/** @throws EtcdError if a compared value cannot be opened */
+/** W17: keeps one page of values at a time. @throws EtcdError if a compared value cannot be opened */
 async function evaluateLocally(
   view: RevisionView,
   transaction: EtcdTransaction,
 ): Promise<LocalEvaluation> {
-  const found = new Map<KeySelector, readonly KeyWrite[]>();
+  const outcomes = new Map<EtcdCompare, CompareOutcome>();
+  const guards: EtcdCompare[] = [];
   let revision = 0;
-  for (const { keys, target } of comparesIn(transaction)) {
+  for (const compare of comparesIn(transaction)) {
+    const { keys, target } = compare;
     const options = { keys, at: null, limit: Infinity, withValues: target === 'value' };
-    const read = await readRange(view, options);
-    found.set(keys, read.writes);
-    ({ revision } = read);
+    let outcome: CompareOutcome | null = null;
+    for await (const page of readRangePages(view, options)) {
+      ({ revision } = page);
+      if (page.writes.length > 0 && (outcome ?? true) === true)
+        outcome = outcomeOf(compare, page.writes);
+      if (guards.length <= TRANSACTION_OPERATIONS_MAX)
+        pushAll(guards, page.writes.map(unchangedGuard));
+    }
+    outcomes.set(compare, outcome ?? outcomeOf(compare, []));
+    // No key may have been added.
+    if (keys.isRange || outcome === null)
+      guards.push({ target: 'modified', keys, relation: 'less', number: BigInt(revision) + 1n });
   }
-  const resolved = resolveBranches(transaction, {
-    all: (keys) => (found.get(keys) ?? []).map((newest) => ({ newest })),
+  return { resolved: resolveWith(transaction, outcomes), revision, guards };
+}
+
+function outcomeOf(compare: EtcdCompare, writes: readonly KeyWrite[]): CompareOutcome {
+  const alone = { type: 'transaction', compares: [compare], then: [], else: [] } as const;
+  let unopened = null as EtcdError | null;
+  const { succeeded } = resolveBranches(alone, {
+    all: () => writes.map((newest) => ({ newest })),
     value: (newest) => {
-      const unopened = unsealErrorOf(newest);
-      if (unopened !== null) throw unopened;
+      unopened ??= unsealErrorOf(newest);
       return newest.value ?? new Uint8Array();
     },
   });
-  return { resolved, revision, found };
+  return unopened ?? succeeded;
+}
+
+function resolveWith(
+  { compares, then, else: otherwise }: EtcdTransaction,
+  outcomes: ReadonlyMap<EtcdCompare, CompareOutcome>,
+): ResolvedTransaction {
+  const succeeded = compares.every((compare) => {
+    const outcome = outcomes.get(compare);
+    if (outcome instanceof EtcdError) throw outcome;
+    return outcome;
+  });
+  const operations = (succeeded ? then : otherwise).map((each) =>
+    each.type === 'transaction' ? resolveWith(each, outcomes) : each,
+  );
+  return { type: 'resolved', succeeded, operations };
 }
 
 /**
@@ -68,21 +99,10 @@ export async function evaluateTxnBranches(
   return { steps: txnCompareOutcomes(resolved), revision };
 }
 
-/** Returns compares that succeed only if none of these keys has changed, and no key was added to the range. */
-function guardsOf(
-  keys: KeySelector,
-  writes: readonly KeyWrite[],
-  revision: number,
-): readonly EtcdCompare[] {
-  const modified = { target: 'modified', relation: 'equal' } as const;
-  const each = writes.map(({ key, revision: own }): EtcdCompare => ({
-    ...modified,
-    keys: { isRange: false, key },
-    number: BigInt(own),
-  }));
-  if (keys.isRange)
-    return [{ ...modified, keys, relation: 'less', number: BigInt(revision) + 1n }, ...each];
-  return each.length > 0 ? each : [{ ...modified, keys, number: 0n }];
+function unchangedGuard({ key, revision }: KeyWrite): EtcdCompare {
+  // The key is copied, because it would otherwise keep its page in memory.
+  const keys = { isRange: false, key: new Uint8Array(key) } as const;
+  return { target: 'modified', keys, relation: 'equal', number: BigInt(revision) };
 }
 
 function chosenIn({ operations }: ResolvedTransaction): readonly EtcdOperation[] {
@@ -106,8 +126,7 @@ export async function buildGuardedTransaction(
   view: RevisionView,
   transaction: EtcdTransaction,
 ): Promise<GuardedTransaction> {
-  const { resolved, revision, found } = await evaluateLocally(view, transaction);
-  const guards = [...found].flatMap(([keys, writes]) => guardsOf(keys, writes, revision));
+  const { resolved, guards } = await evaluateLocally(view, transaction);
   if (guards.length > TRANSACTION_OPERATIONS_MAX) throw etcdError('too-many-operations');
   // The guards are spread over nested transactions, because they may exceed the limit of compares in one transaction.
   const most = limits.operationsPerTransactionMax;

@@ -2,12 +2,18 @@
  * W21: seals values before a command leaves this server, and opens the values in answers. The layers above see only
  * plaintext, both on a node and in a gateway.
  */
+import { singleKeyRange } from '../../../base/role.ts';
+import { findExposedPrefix } from '../../../base/sealed-prefixes.ts';
 import { MissingSealingKeyError, SealError } from '../../../client/sealing/seal-error.ts';
 import type { Sealer } from '../../../client/sealing/sealer.ts';
-import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
+import type {
+  EtcdCompare,
+  EtcdOperation,
+  EtcdTransaction,
+} from '../../machine/transaction-layout.ts';
 import type { EtcdAnswer } from '../../machine/query.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
-import { EtcdError } from '../errors.ts';
+import { EtcdError, etcdError } from '../errors.ts';
 import { checkValueSize } from '../kv/check.ts';
 
 /**
@@ -35,9 +41,23 @@ export function lacksSealingKey({ value }: Pick<KeyWrite, 'value'>): boolean {
 
 export class EtcdValueSealer {
   readonly #sealer: Sealer | null;
+  readonly #sealedPrefixes: () => readonly string[];
 
-  constructor(sealer: Sealer | null) {
+  constructor(sealer: Sealer | null, sealedPrefixes: () => readonly string[] = () => []) {
     this.#sealer = sealer;
+    this.#sealedPrefixes = sealedPrefixes;
+  }
+
+  /** Q4: called before nodes see a transaction. @throws EtcdError if it compares a sealed key with a plain value */
+  checkCompares(transaction: EtcdTransaction): void {
+    const prefixes = this.#sealedPrefixes();
+    if (prefixes.length === 0) return;
+    for (const compare of comparesIn(transaction)) {
+      if (compare.target !== 'value') continue;
+      const { keys, value } = compare;
+      const range = keys.isRange ? keys : singleKeyRange(keys.key);
+      if (findExposedPrefix(range, value, prefixes) !== undefined) throw etcdError('not-sealed');
+    }
   }
 
   /**
@@ -71,16 +91,23 @@ export class EtcdValueSealer {
     return { ...answer, writes: answer.writes.map(opened) };
   }
 
-  comparesSealedValues({ compares, then, else: otherwise }: EtcdTransaction): boolean {
+  comparesSealedValues(transaction: EtcdTransaction): boolean {
     const sealer = this.#sealer;
     if (sealer?.hasKeys !== true) return false;
-    return (
-      compares.some(({ target, keys }) => target === 'value' && coversAny(sealer, keys)) ||
-      [...then, ...otherwise].some(
-        (each) => each.type === 'transaction' && this.comparesSealedValues(each),
-      )
+    return comparesIn(transaction).some(
+      ({ target, keys }) => target === 'value' && coversAny(sealer, keys),
     );
   }
+}
+
+/** The compares of a transaction and of all nested ones. */
+export function comparesIn({
+  compares,
+  then,
+  else: otherwise,
+}: EtcdTransaction): readonly EtcdCompare[] {
+  const nested = [...then, ...otherwise].filter((each) => each.type === 'transaction');
+  return [...compares, ...nested.flatMap(comparesIn)];
 }
 
 function sealedBy(

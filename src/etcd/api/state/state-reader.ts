@@ -6,6 +6,7 @@ import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
 import { transactionRanges } from '../../machine/ranges.ts';
+import type { KeyWrite } from '../../machine/write.ts';
 import { Rejected } from '../../../machine/api.ts';
 import { ReadBudgetError, ReadBytesExceeded } from '../../../machine/raw.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
@@ -16,7 +17,13 @@ import { CallQueue } from './call-queue.ts';
 import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateTxnBranches } from './sealed-compares.ts';
 import { EtcdValueSealer } from './sealing.ts';
-import { REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from './clock.ts';
+import {
+  REAL_SERVER_CLOCK,
+  CALL_TIMEOUT_MS,
+  raceWithTimeout,
+  yieldToEventLoop,
+  type ServerClock,
+} from './clock.ts';
 import { RevisionView, type ReadFreshness } from './view.ts';
 
 interface ApplyWaiter {
@@ -38,6 +45,8 @@ const KEY_QUERIES_MAX = 32;
  * the event loop takes so long that finished answers reach their callers too late.
  */
 const LIST_QUERIES_MAX = { node: 2, gateway: 8 } as const;
+/** The pool has space for a value of this size for each call. */
+const SMALL_VALUE_BYTES = limits.apiAnswersBytesMax / limits.apiCallsMax;
 /** A start key after all keys of a lease, for queries that need only the lease itself. */
 export const NO_LEASE_KEYS: Uint8Array = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
@@ -142,6 +151,7 @@ export class EtcdStateReader {
       return (await this.#judge(query.transaction, freshness, caller)) as EtcdAnswerOfType<
         Q['type']
       >;
+    if (query.type === 'judge') this.sealing.checkCompares(query.transaction);
     if (freshness === 'newest' && node.newest === undefined) await this.catchUp();
     if (node.applied < this.#written) await this.reach(this.#written);
     const queue = caller === undefined ? null : this.#queueFor(query);
@@ -153,12 +163,25 @@ export class EtcdStateReader {
     try {
       if (caller?.isOver === true) throw CALL_CANCELLED;
       const newest = freshness === 'newest' ? node.newest?.(query) : undefined;
-      return this.sealing.open((await (newest ?? node.ask(query))) as EtcdAnswerOfType<Q['type']>);
+      const answer = newest ?? node.ask(query);
+      if (caller !== undefined && 'writes' in answer) this.#chargeForOneTurn(answer.writes[0]);
+      return this.sealing.open((await answer) as EtcdAnswerOfType<Q['type']>);
     } catch (error) {
       throw refusalOf(error);
     } finally {
       queue?.leave(caller);
     }
+  }
+
+  /**
+   * W17: a node reads a single key synchronously. So all calls that arrive together would read their values before the
+   * first one has charged its response.
+   */
+  #chargeForOneTurn(write: KeyWrite | null | undefined): void {
+    const bytes = write?.value?.length ?? 0;
+    if (bytes <= SMALL_VALUE_BYTES) return;
+    this.pool.add(bytes);
+    void yieldToEventLoop(this.#time).then(() => this.pool.add(-bytes));
   }
 
   async #judge(
