@@ -243,7 +243,7 @@ describe('E4: a vote bundle', () => {
   const all = (change: Partial<VoteStatement>) =>
     [0, 1, 2].reduce((list, at) => changed(list, at, change), votes);
   const byStranger = cluster.signer(stranger).sign(itemAt(votes, 2).statement);
-  const { genesis } = cluster.keyring;
+  const { epochStart: genesis } = cluster.keyring;
   const wrongGenesis = { ...genesis, position: { ...genesis.position, hash: elsewhere } };
   const index = 9 as LogIndex;
 
@@ -307,7 +307,7 @@ describe('a base', () => {
   const chain = chainOf(cluster, 4);
   const certificate = certificateOf(cluster, 'prepare', chain.slice(2));
   const proven = electionBaseOf(certificate);
-  const { genesis } = cluster.keyring;
+  const { epochStart: genesis } = cluster.keyring;
   const few = { ...certificate, responses: certificate.responses.slice(1) };
 
   it.each<readonly [string, ElectionBase, boolean]>([

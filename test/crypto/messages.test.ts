@@ -106,7 +106,7 @@ const requestVote = (change: Election = {}, beside: object = {}): PeerMessage =>
 });
 
 describe('E1, E2: a RequestVote', () => {
-  const { genesis } = cluster.keyring;
+  const { epochStart: genesis } = cluster.keyring;
   const onGenesis = { baseRank: genesis.rank, base: genesis.position };
   const none = { certificate: null, suspicion: null };
   judges([

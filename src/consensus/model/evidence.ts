@@ -1,5 +1,7 @@
-/** V1: an id for each equivocation, which is the same on every node that detects it. */
+/** V1: what counts as an equivocation, and its id, which is the same on every node that detects it. */
+import { limits } from '../../base/limits.ts';
 import { ByteWriter } from '../../base/writer.ts';
+import { hashHeaders, isHashChain, isOnHashChain } from './chain.ts';
 import { hashHeader } from './header.ts';
 import type { Brand, ClusterId, HashFunction, Epoch, Hash, LogIndex, NodeId, Term } from './ids.ts';
 import type { Position } from './position.ts';
@@ -61,7 +63,7 @@ export function positionsInStatement({
     : [statement.accepted, statement.prepared];
 }
 
-/** The hash that a statement claims at `index`, or null. `crypto/` verifies that its headers form a chain. */
+/** The hash that a statement claims at `index`, or null. `evidenceProblem` checks that its headers form a chain. */
 export function claimedHashAt(
   conflicting: ConflictingStatement,
   index: LogIndex,
@@ -71,5 +73,53 @@ export function claimedHashAt(
   if (lowest !== undefined) return lowest.index === index ? hashHeader(lowest, digest) : null;
   return (
     positionsInStatement(conflicting).find((position) => position.index === index)?.hash ?? null
+  );
+}
+
+/**
+ * V1: explains why evidence shows no contradiction; null if it does. Both statements must be the culprit's, of one kind
+ * and (epoch, term), with different hashes at `index`. Does not check their signatures.
+ */
+export function evidenceProblem(
+  { culprit, epoch, index, first, second }: EvidenceBody,
+  digest: HashFunction,
+): string | null {
+  const one = first.signed.statement;
+  const other = second.signed.statement;
+  if (first.signed.signer !== culprit || second.signed.signer !== culprit)
+    return 'the evidence was not signed by the accused node';
+  if (one.epoch !== epoch || other.epoch !== epoch || one.term !== other.term)
+    return 'the evidence has statements from two different terms';
+  if (one.kind !== other.kind) return 'the evidence has statements of two different kinds';
+  // Index 0 means no entry, so a hash there names no prefix.
+  if (index < 1) return 'the evidence has no valid log index';
+  const firstHash = claimedHashAt(first, index, digest);
+  const secondHash = claimedHashAt(second, index, digest);
+  if (
+    firstHash === null ||
+    secondHash === null ||
+    !isLinked(first, digest) ||
+    !isLinked(second, digest)
+  )
+    return "the evidence's headers do not link its index to a signed log position";
+  if (firstHash === secondHash)
+    return 'the two statements in the evidence do not contradict each other';
+  return null;
+}
+
+/** Whether the headers, if there are any, lead to a position that the statement names. */
+function isLinked(conflicting: ConflictingStatement, digest: HashFunction): boolean {
+  const { headers, signed } = conflicting;
+  if (headers.length === 0) return true;
+  // V3: headers prove nothing for a Response, which vouches only for the indexes that it names. A certificate may move
+  // an honest voter to another chain within a term (N2), so its later Response may lie on a chain that contradicts an
+  // earlier Response. A leader, in contrast, has a single chain in a term.
+  if (signed.statement.kind === 'append-entries-response') return false;
+  if (headers.length > limits.fetchHeadersMax) return false;
+  const links = hashHeaders(headers, digest);
+  const end = links.slice(-1);
+  return (
+    isHashChain(links) &&
+    positionsInStatement(conflicting).some((position) => isOnHashChain(end, position))
   );
 }

@@ -9,7 +9,7 @@ import { PeerTurns } from '../../base/peer-turns.ts';
 import { measureEntries, parentPosition, type Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../../consensus/model/message.ts';
-import { isHashChain, isOnHashChain, hashHeaders } from '../../crypto/chain.ts';
+import { isHashChain, isOnHashChain, hashHeaders } from '../../consensus/model/chain.ts';
 import type { NodeSigner } from '../../crypto/sign.ts';
 import { FetchServer } from '../../replica/peers/fetch-server.ts';
 import { PeerRateLimiter } from '../../replica/peers/peer-rate-limiter.ts';
@@ -56,7 +56,8 @@ export class LostEntryFetcher {
       // The request names the hash of its last entry. This hash proves all entries below it, so no certificate is
       // needed.
       epochs: { configuration: knownEpochs.configuration, endAbove: () => null },
-      mayRead: (peer, epoch) => knownEpochs.isListedSince(peer, epoch),
+      // L1: the entries may be of any epoch, so only a node that the newest one lists gets them.
+      mayRead: (peer) => knownEpochs.isListedSince(peer, knownEpochs.configuration.epoch),
       rateLimiter: new PeerRateLimiter(),
       core: { basicStatus: () => ({ role: 'follower', term: 0 as Term, prepared: 0 as LogIndex }) },
       nowMs: () => clock.now().monotonicMs,
