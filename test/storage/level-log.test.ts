@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
@@ -8,8 +7,7 @@ import { makeEntry } from '../../scripts/lib/protocol/make-entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import type { LogBatch, LogDatabase } from '../../src/storage/log-database.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
-import { evidence as arbitraryEvidence } from '../../scripts/lib/fixtures/arbitraries.ts';
-import { chainOf, makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
+import { chainOf, makeTestCluster, responseOf } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   acceptedRecord,
   chain,
@@ -62,9 +60,24 @@ describe.each(stores)('D1: the log over %s', (_, make) => {
     }
   });
 
+  function evidenceAt(number: number) {
+    const [culprit, index] = [cluster.nodes[0]!, number as LogIndex];
+    const [first, second] = chain(2).map(({ hash }) => ({
+      signed: responseOf(cluster, culprit, 1, { index, hash }),
+      headers: [],
+    }));
+    return { culprit, epoch: cluster.epoch, index, first: first!, second: second! };
+  }
+
+  test('V4: invalid evidence that an earlier release stored is dropped', async () => {
+    const { store } = await open(database);
+    await store.write([0, 2].map((index) => ({ type: 'evidence', body: evidenceAt(index) })));
+    expect((await open(database)).recovered.evidence).toEqual([evidenceAt(2)]);
+  });
+
   test('a log recovers everything that was written', async () => {
     const entries = chain(8);
-    const [evidence] = fc.sample(arbitraryEvidence, { numRuns: 1, seed: 7 });
+    const evidence = evidenceAt(2);
     const { store } = await open(database);
     await store.write([...entryRecords(entries.slice(1)), termRecord(1)]);
     await store.write([
@@ -72,7 +85,7 @@ describe.each(stores)('D1: the log over %s', (_, make) => {
       commitRecord(entries.slice(5, 7)),
       preparedRecord(entries.slice(7, 9)),
       acceptedRecord(at(entries, 10)),
-      { type: 'evidence', body: evidence! },
+      { type: 'evidence', body: evidence },
     ]);
     const { recovered } = await open(database, positionOf(at(entries, 2)));
     expect(recovered.term).toEqual(termRecord(1).record);

@@ -12,7 +12,14 @@ import {
 } from '../../../src/consensus/tangaroa/equivocation.ts';
 import { checkEvidence } from '../../../src/crypto/evidence.ts';
 import type { SignatureChecker } from '../../../src/crypto/signatures.ts';
-import { digest, idOf, makeRequest, trust } from '../../../scripts/lib/cores/cluster.ts';
+import {
+  digest,
+  idOf,
+  makeRequest,
+  trust,
+  signAs,
+  depsOf,
+} from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
 /** The signature checker of the crypto module, for which all signatures are valid. */
@@ -272,3 +279,31 @@ test('V5: within its limits, the equivocation detector finds the same contradict
     }
   }
 });
+
+test.for([
+  [5, ['n1']],
+  [0, []],
+] as const)(
+  'V4: a node keeps only evidence that others accept: two entries of index %i',
+  ([index, culprits]) => {
+    const { p, a, b } = forked();
+    for (const [entry] of [a, b]) {
+      const moved = { ...entry, header: { ...entry.header, index: index as LogIndex } };
+      const head = positionOf(moved);
+      const leader = signAs(idOf(1), {
+        ...entry.header,
+        kind: 'append-entries',
+        previous: head,
+        head,
+        sequence: 1 as never,
+      });
+      const body = { entries: [moved], headers: [], leader, commit: null };
+      p.step({
+        type: 'received',
+        from: idOf(1),
+        message: trust(depsOf(idOf(1)).signBody({ kind: 'entries', body })),
+      });
+    }
+    expect(convicted(p)).toEqual(culprits);
+  },
+);
