@@ -205,6 +205,27 @@ test.each([
   },
 );
 
+test.each([
+  ['this cluster', undefined, [48]],
+  ['the cluster before a restore', new Uint8Array(32), []],
+])('K6, B3: the chain below a certificate has a checkpoint entry of %s', async (_, key, took) => {
+  const [net, , , c, liar] = await withoutC(52);
+  const {
+    keepsFrom,
+    checkpoints: real,
+    commit: { index },
+  } = offerOf(liar);
+  const checkpoints = real.map(({ signer, statement }) =>
+    cluster.signer(signer, key).sign(statement),
+  );
+  const entry = entryOn(net.chain.at(index - 1), { kind: 'checkpoint', checkpoints });
+  const offered = { keepsFrom, checkpoints, commit: { index, certificate: certificateFor(entry) } };
+  offer(liar, c, offered, net.chain.entries.with(index - 1, entry));
+  only(net, c, liar);
+  await net.pass(5_000);
+  expect(c.took).toEqual(took);
+});
+
 test('K6, execution 5: a node drops the download of a forged state when it learns that the epoch has ended', async () => {
   const [net, c] = await forgedOffer();
   net.partMs = 1_500;
