@@ -32,8 +32,8 @@ export interface PeerMessageCodec<M> {
   readonly acceptedIndex?: (message: M, from: NodeId) => number | null;
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
-  /** Whether a verified message contains entries or requests that a node in this term needs. */
-  readonly isUseful: (message: M, term: Term) => boolean;
+  /** Whether a verified message contains entries or requests that a node in this term needs. A replay does not. */
+  readonly isUseful: (message: M, term: Term, from: NodeId) => boolean;
   /** Verifies a message. `proven` returns the positions that the core already knows to be proven (`Core.proven`). */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */

@@ -130,7 +130,7 @@ function createPeerSide<M extends AnyPeerMessage>(
   { onIdle, onEvent, onFailure }: ComponentCallbacks<M>,
   writer: GroupCommitWriter,
 ): PeerSide<M> {
-  const { members, parameters } = deps.configuration;
+  const { members, clients, parameters } = deps.configuration;
   const rateLimiter = new PeerRateLimiter(parameters);
   const others = members.map(({ id }) => id).filter((id) => id !== deps.self);
   const outbox = new PeerOutbox<M>({ others }, deps);
@@ -150,7 +150,12 @@ function createPeerSide<M extends AnyPeerMessage>(
     wallMs: () => deps.clock.now().wallMs,
   });
   const onClaim = (peer: NodeId, claim: AcceptanceClaim): void => stuckVoters.claimed(peer, claim);
-  const peers = new PeerHandler<M>({ shareBytes }, { ...deps, rateLimiter, onEvent, onClaim });
+  const clientIds = new Set(clients.map(({ id }) => id));
+  const isClient = (id: ClientId): boolean => clientIds.has(id);
+  const peers = new PeerHandler<M>(
+    { shareBytes },
+    { ...deps, rateLimiter, isClient, onEvent, onClaim },
+  );
   return { outbox, fetches, peers, stuckVoters };
 }
 

@@ -1,6 +1,7 @@
 /** Encodes, decodes and verifies the peer messages of the Tangaroa protocol. */
-import type { Term } from '../consensus/model/ids.ts';
+import type { Term, NodeId } from '../consensus/model/ids.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
+import type { AppendEntriesStatement, Signed } from '../consensus/model/statement.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import type { MessageVerifier } from '../crypto/verify.ts';
 import type { WireContext } from '../wire/context.ts';
@@ -15,6 +16,7 @@ export function tangaroaMessageCodec(deps: {
   readonly signer: Pick<NodeSigner, 'signBody'>;
 }): PeerMessageCodec<PeerMessage> {
   const { context, verifier, signer } = deps;
+  const newest = new Map<NodeId, AppendEntriesStatement>();
   return {
     encode: encodePeerMessage,
     decode: (frame) => decodePeerMessage(frame, context),
@@ -26,13 +28,31 @@ export function tangaroaMessageCodec(deps: {
         ? message.signed.statement.accepted.index
         : null,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
-    isUseful,
+    isUseful: (message, term, from) =>
+      isUseful(message, term) &&
+      (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed, from)),
     // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other
     // messages.
     verify: (message, proven) =>
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
     entries: (body) => signer.signBody({ kind: 'entries', body }),
   };
+}
+
+/**
+ * L2, M2: returns false for a replay: an AppendEntries that another node signed, or that is not later than the `newest`
+ * of its signer. A core wants such a message for as long as it cannot store the entries.
+ */
+function recordIfFresh(
+  newest: Map<NodeId, AppendEntriesStatement>,
+  { signer, statement }: Signed<AppendEntriesStatement>,
+  from: NodeId,
+): boolean {
+  const { term, sequence } = newest.get(signer) ?? { term: 0, sequence: 0 };
+  const order = statement.term - term || statement.sequence - sequence;
+  if (signer !== from || order <= 0) return false;
+  newest.set(signer, statement);
+  return true;
 }
 
 /**

@@ -121,7 +121,8 @@ function bringsProof(s: TangaroaState, message: PeerMessage): boolean {
 
 function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
   const { sequence, head } = message.signed.statement;
-  const isNew = sequence > s.leader.sequence || !s.chain.holds(head);
+  const isMissing = head.index > s.chain.committed.index && !s.chain.holds(head);
+  const isNew = sequence > s.leader.sequence || isMissing;
   return isNew || bringsProof(s, message) || revealsEquivocation(s, message);
 }
 

@@ -19,6 +19,8 @@ export interface PeerHandlerDeps<M> {
   readonly links: Pick<Links, 'closePeer'>;
   readonly rateLimiter: PeerRateLimiter;
   readonly counters: ReportCounters;
+  /** Whether the configuration lists a client. */
+  readonly isClient: (id: ClientId) => boolean;
   /** Monotonic milliseconds. */
   readonly nowMs: () => number;
   readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
@@ -144,7 +146,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
     }
     const before = wire.checked();
     const verdict = wire.verify(message, () => core.proven());
-    if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus().term))
+    if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus().term, from))
       rateLimiter.charge(from, us + (wire.checked() - before) * WORK_COST_US.signature, nowMs);
     switch (verdict.type) {
       case 'verified':
@@ -171,7 +173,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
    * Responses of honest voters.
    */
   #isWithinQuota(from: NodeId, message: M, bytes: number): boolean {
-    const { core, wire } = this.#deps;
+    const { core, wire, isClient } = this.#deps;
     const { role, term } = core.basicStatus();
     if (role !== 'leader') return false;
     const known = this.#forwarded.get(from);
@@ -180,6 +182,8 @@ export class PeerHandler<M extends AnyPeerMessage> {
     this.#forwarded.set(from, share);
     share.bytes += bytes;
     for (const { statement } of wire.forwarded(message)) {
+      // D5: nothing here is verified, so the peer could invent any number of ids.
+      if (!isClient(statement.client)) return false;
       const count = (share.requests.get(statement.client) ?? 0) + 1;
       share.requests.set(statement.client, count);
       if (count > limits.pendingPerClientMax) return false;

@@ -58,6 +58,7 @@ class Room {
         wire,
         counters: this.counters,
         rateLimiter: this.rateLimiter,
+        isClient: () => true,
         nowMs: () => 0,
         links: {
           closePeer: (_, reason) => {
