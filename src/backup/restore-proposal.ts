@@ -23,6 +23,7 @@ import type {
   Term,
 } from '../consensus/model/ids.ts';
 import type { CompactionRecord } from '../consensus/model/record.ts';
+import type { Ed25519 } from '../crypto/ed25519.ts';
 import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../crypto/sign.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
@@ -141,12 +142,10 @@ export function signRestoreProposal(
   founding: RestoreProposal,
   self: NodeId,
   secretKey: Uint8Array,
+  ed25519: Ed25519 = bestNativeEd25519(),
 ): RestoreSignatures {
   const { clusterId } = founding.genesis;
-  const signer = makeSigner(
-    { self, secretKey, clusterId, digest },
-    { ed25519: bestNativeEd25519(), encodeBody },
-  );
+  const signer = makeSigner({ self, secretKey, clusterId, digest }, { ed25519, encodeBody });
   const { response, checkpoint } = statementsOf(founding);
   return {
     signer: self,
