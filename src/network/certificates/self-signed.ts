@@ -72,28 +72,36 @@ export async function ensureEtcdClientCert(
   return file;
 }
 
-/** Returns a node's certificate for the etcd API, and first makes a new one if none names `host`. @throws TlsError */
+/**
+ * Returns a node's certificate for the etcd API, and those of `listenHosts` that it lacks. A new one names all hosts. One
+ * that names the listed `host` is never replaced, because programs have pinned it. @throws TlsError
+ */
 export async function ensureEtcdNodeCert(
   directory: string,
   name: string,
   host: string,
-): Promise<CertificateAndKey> {
+  listenHosts: readonly string[] = [],
+): Promise<CertificateAndKey & { readonly missingHosts: readonly string[] }> {
   const file = join(directory, 'tls', 'etcd.pem');
   let holder = await readCertificateAndKey(file);
-  const current = parseCertificate(holder);
-  const named =
-    isIP(host) === 0 ? current?.checkHost(stripTrailingDot(host)) : current?.checkIP(host);
-  if (named === undefined) {
+  if (!namesHost(holder, host)) {
     holder = await selfSigned(
       `Node ${name}`,
-      [stripTrailingDot(host)],
+      [...new Set([host, ...listenHosts].map(stripTrailingDot))],
       () => `tangaroa:node:${name}`,
     );
     await makeDirectories(dirname(file), 0o700);
     await writePem(file, holder.certificate, holder.key);
   }
   await writePem(join(directory, 'tls', 'etcd.crt'), holder.certificate);
-  return holder;
+  return { ...holder, missingHosts: listenHosts.filter((each) => !namesHost(holder, each)) };
+}
+
+function namesHost(holder: CertificateAndKey, host: string): boolean {
+  const parsed = parseCertificate(holder);
+  const named =
+    isIP(host) === 0 ? parsed?.checkHost(stripTrailingDot(host)) : parsed?.checkIP(host);
+  return named !== undefined;
 }
 
 /** Null if the file is missing or damaged. */

@@ -9,7 +9,7 @@ import { parseStatusReport } from '../../wire/report.ts';
 
 /** Nodes answer status queries immediately, so a short timeout suffices. */
 const TIMEOUT_MS = 1_000;
-const WILDCARD_HOSTS: readonly string[] = ['0.0.0.0', '::'];
+export const WILDCARD_HOSTS: readonly string[] = ['0.0.0.0', '::'];
 
 export interface EtcdMemberAddresses {
   /** The address for other nodes, which administrators have signed. */

@@ -5,6 +5,7 @@
  */
 import { constants, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { SecureContextOptions } from 'node:tls';
 import { quoteValue } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
@@ -27,7 +28,9 @@ import {
   whyCertNamesNoClient,
   type CertificateOwner,
 } from '../../network/tls/owner.ts';
+import { isLoopback } from '../../network/user-address.ts';
 import type { Logger } from '../../replica/ports.ts';
+import { WILDCARD_HOSTS } from './members.ts';
 import type { EtcdThreadOptions } from './messages.ts';
 
 /** How often certificates are reloaded. The node uses the same interval. */
@@ -110,7 +113,13 @@ function byAuthority(
 
 /** @throws TlsError */
 export async function openEtcdTls(
-  { directory, name, tls }: Pick<EtcdThreadOptions, 'directory' | 'name' | 'tls'>,
+  {
+    directory,
+    name,
+    tls,
+    listen = [],
+  }: Pick<EtcdThreadOptions, 'directory' | 'name' | 'tls'> &
+    Partial<Pick<EtcdThreadOptions, 'listen'>>,
   current: CurrentConfiguration,
   log: Logger,
 ): Promise<EtcdServerTlsOptions> {
@@ -121,11 +130,19 @@ export async function openEtcdTls(
   };
   const { encrypted } = current.known;
   if (encrypted && tls.files === undefined && !existsSync(node)) {
-    const { certificate: cert, key } = await ensureEtcdNodeCert(
-      directory,
-      name,
-      owner().host ?? '',
-    );
+    // A certificate names an IPv6 address without its zone.
+    const hosts = listen
+      .map(({ host }) => host.replace(/%.*/u, ''))
+      .filter((host) => !isLoopback(host) && !WILDCARD_HOSTS.includes(host));
+    const {
+      certificate: cert,
+      key,
+      missingHosts,
+    } = await ensureEtcdNodeCert(directory, name, owner().host ?? '', hosts);
+    if (missingHosts.length > 0) {
+      const text = `etcd clients that dial ${missingHosts.join(' or ')} cannot verify this node, because its certificate lacks that address. For a new one, delete ${join(directory, 'tls', 'etcd.pem')}, restart the node, and copy its etcd.crt to all programs`;
+      log('warn', 'etcd-address-uncertified', text);
+    }
     const context = secureContext({ cert, key, ca: [], ...ETCD_TLS_OPTIONS });
     return { secure: (server) => setSecureContext(server, context), ...byListedKeys(current) };
   }
