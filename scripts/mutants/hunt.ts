@@ -49,12 +49,12 @@ async function tries(where: string, run: () => Promise<unknown>): Promise<Mutant
 async function hunt({ from, seeds, fixed, scenarios }: MutantJob): Promise<MutantResult> {
   const plan = { ...NO_PLAN_OVERRIDES, ...fixed };
   for (let seed = from; seed < from + seeds; seed++) {
-    const fate = await tries(String(seed), () => runSeed(seed, NODE_RUNTIME, plan));
-    if (fate !== null) return fate;
+    const result = await tries(String(seed), () => runSeed(seed, NODE_RUNTIME, plan));
+    if (result !== null) return result;
   }
   for (const { name, text } of scenarios) {
-    const fate = await tries(name, async () => runScenario(text, name));
-    if (fate !== null) return fate;
+    const result = await tries(name, async () => runScenario(text, name));
+    if (result !== null) return result;
   }
   return { type: 'survived' };
 }

@@ -80,13 +80,13 @@ const QUICK_SEEDS = 10;
 const PROTOCOL: Mutant = { name: 'the-protocol', rule: '', why: '', edits: [] };
 
 /** The runs with seeds, and the scenarios for mutants that seeds do not detect. */
-function chasesOf(values: Values): readonly MutantRun[] {
+function runsOf(values: Values): readonly MutantRun[] {
   const scripts = readScenarios(root);
   const seeds = readNumber(values, 'seeds');
   const from = readNumber(values, 'from') ?? 1;
   const isLong = ({ seeds: own = 0 }: Mutant): boolean =>
     values.scenarios === true || (values.quick === true && own > QUICK_SEEDS);
-  const chases = chosen(values).map((mutant) => ({
+  const runs = chosen(values).map((mutant) => ({
     mutant,
     job: {
       from,
@@ -96,23 +96,23 @@ function chasesOf(values: Values): readonly MutantRun[] {
     },
   }));
   if (values.scenarios !== true)
-    return chases.filter(
+    return runs.filter(
       ({ mutant, job }) => job.seeds + job.scenarios.length > 0 || 'test' in mutant,
     );
   // Each scenario must detect its mutants without the help of others.
-  const plays = chases.flatMap(({ mutant, job }) =>
+  const plays = runs.flatMap(({ mutant, job }) =>
     job.scenarios.map((script) => ({ mutant, job: { ...job, scenarios: [script] } })),
   );
   return [{ mutant: PROTOCOL, job: { from, seeds: 0, fixed: {}, scenarios: scripts } }, ...plays];
 }
 
-function row(name: string, rule: string, where: string, became: string): string {
-  return `${name.padEnd(34)}${rule.padEnd(15)}${where.padStart(20)}  ${became}\n`;
+function row(name: string, rule: string, where: string, verdict: string): string {
+  return `${name.padEnd(34)}${rule.padEnd(15)}${where.padStart(20)}  ${verdict}\n`;
 }
 
-function described({ mutant: { name, rule, test }, job }: MutantRun, fate: MutantResult): string {
-  if (fate.type === 'killed') return row(name, rule, fate.where, fate.checker);
-  if (fate.type === 'broke') return row(name, rule, '—', `BROKE ${fate.text}`);
+function described({ mutant: { name, rule, test }, job }: MutantRun, result: MutantResult): string {
+  if (result.type === 'killed') return row(name, rule, result.where, result.checker);
+  if (result.type === 'broke') return row(name, rule, '—', `BROKE ${result.text}`);
   const scenarios = job.scenarios.map((one) => `, ${one.name}`).join('');
   return row(name, rule, '—', `SURVIVED ${test ?? `${job.seeds} seeds${scenarios}`}`);
 }
@@ -131,12 +131,13 @@ async function main(): Promise<void> {
   const count = { killed: 0, survived: 0, broke: 0 };
   process.stdout.write(row('mutant', 'rule', 'seed', 'killed by'));
   const sources = readSources(join(root, 'src'));
-  await runMutants(chasesOf(values), { root, sources }, (chased, fate) => {
-    if (chased.mutant === PROTOCOL && fate.type === 'survived') return;
+  await runMutants(runsOf(values), { root, sources }, (run, result) => {
+    if (run.mutant === PROTOCOL && result.type === 'survived') return;
     // A scenario that fails with the unchanged protocol is wrong.
-    count[chased.mutant === PROTOCOL ? 'survived' : fate.type]++;
-    process.stdout.write(described(chased, fate));
-    if (values.trace === true && fate.type === 'killed') process.stdout.write(`${fate.text}\n\n`);
+    count[run.mutant === PROTOCOL ? 'survived' : result.type]++;
+    process.stdout.write(described(run, result));
+    if (values.trace === true && result.type === 'killed')
+      process.stdout.write(`${result.text}\n\n`);
   });
   const broke = count.broke === 0 ? '' : `, ${count.broke} broke`;
   process.stdout.write(`${count.killed} killed, ${count.survived} survived${broke}\n`);

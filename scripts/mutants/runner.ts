@@ -25,9 +25,9 @@ export interface MutantRunOptions {
 
 /** Runs all mutants. `note` gets the result of each. */
 export async function runMutants(
-  chases: readonly MutantRun[],
+  runs: readonly MutantRun[],
   { root, sources }: MutantRunOptions,
-  note: (chased: MutantRun, fate: MutantResult) => void,
+  note: (run: MutantRun, result: MutantResult) => void,
 ): Promise<void> {
   // The directory is in the repository, so that packages can be resolved.
   const directory = join(root, `dist/mutants-${process.pid}`);
@@ -36,21 +36,21 @@ export async function runMutants(
   // Handles the signals, because otherwise they would end the process before the cleanup.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => process.exit(130));
-  const waiting = [...chases.entries()];
+  const waiting = [...runs.entries()];
   // Creates all mutants first, because the source may change while they run.
   for (const [number, { mutant }] of waiting)
     if (mutant.test === undefined)
       await bundle(mutant, join(directory, `${number}.js`), { root, sources });
   const work = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-      const [number, chased] = next;
-      const { mutant, job } = chased;
+      const [number, run] = next;
+      const { mutant, job } = run;
       const scratch = join(directory, String(number));
-      const fate =
+      const result =
         mutant.test === undefined
-          ? fateOf(`${scratch}.js`, job)
+          ? resultOf(`${scratch}.js`, job)
           : runTest(mutant, changedFiles(mutant, { root, sources }), { root, scratch });
-      note(chased, await fate);
+      note(run, await result);
     }
   };
   await Promise.all(Array.from({ length: availableParallelism() }, work));
@@ -79,14 +79,14 @@ async function bundle(mutant: Mutant, file: string, { root, sources }: MutantRun
   await build.close();
 }
 
-function fateOf(file: string, job: MutantJob): Promise<MutantResult> {
+function resultOf(file: string, job: MutantJob): Promise<MutantResult> {
   return new Promise((resolve) => {
     const worker = new Worker(file, { workerData: job });
     let at = 'start';
     let timer: NodeJS.Timeout | undefined;
-    const end = (fate: MutantResult): void => {
+    const end = (result: MutantResult): void => {
       clearTimeout(timer);
-      void worker.terminate().then(() => resolve(fate));
+      void worker.terminate().then(() => resolve(result));
     };
     const wait = (): void => {
       clearTimeout(timer);
