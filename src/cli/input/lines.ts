@@ -75,7 +75,7 @@ export async function* readLines(
       if (start < chunk.length) isAfterReturn = false;
       // The bytes are copied, because the stream may reuse the chunk's memory, and a short remainder would keep the
       // whole chunk alive.
-      add(chunk.slice(start));
+      add(new Uint8Array(chunk.subarray(start)));
       offset = chunkOffset + chunk.length;
     }
   } catch (error) {
