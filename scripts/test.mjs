@@ -1,12 +1,14 @@
 /**
  * Runs the checks of `npm run test:unit` (`unit`), `npm test` (`short`) or `npm run check` (`all`). package.json sets
  * their time limits. Each check prints a line, and the last line has the totals. Further arguments go to vitest:
- * `npm test -- test/wire` runs a part of the tests. `npm run check -- --part seeds` runs a part of the check.
+ * `npm test -- test/wire` runs a part of the tests. `npm run check -- --part seeds` runs a part of the check, and
+ * `--full` selects the full sizes.
  */
 import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
 import process from 'node:process';
 import { Checks } from './test/checks.mjs';
+import { PART_NAMES, SEED_RUNS, TEST_PARTS } from './test/parts.mjs';
 import { describeMissingTools } from './test/tools.mjs';
 import { root } from './lib/run.mjs';
 
@@ -62,76 +64,91 @@ const QUICK_LINT = [
 ];
 const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
-const SEEDS = [
-  script('seeds', 'sim', '--seeds', '46'),
-  script('calm seeds', 'sim', '--calm', '--from', '10', '--seeds', '50'),
-  // test/sim/load.test.ts has the seeds 1, 11 and 15.
-  script('load seeds', 'sim', '--load', '--from', '2', '--seeds', '8'),
-  // test/sim/censorship.test.ts has the seed 2.
-  script('censorship seeds', 'sim', '--censorship', '--from', '3', '--seeds', '20'),
-  // These seeds have each pending operation once.
-  script('schedules by term', 'sim', '--terms', '3', '--from', '19', '--seeds', '9'),
-  script('seeds of plain Raft', 'sim', '--protocol=raft', '--seeds', '41'),
-];
-
-/** Together, these are the whole check. @satisfies {Record<string, () => Promise<void>>} */
-const PARTS = {
-  static: () => runEach([SCRIPT_TYPES, PAGE_TYPES, TEST_TYPES, FORMAT, LINT, UNUSED_CODE]),
-  tests: () => runTests([]),
-  seeds: () => runEach(SEEDS, { inherit: true }),
-  mutants: () => runEach([script('mutants', 'mutants')], { inherit: true }),
-  // A shorter run would not detect memory leaks.
-  fuzzer: () => runEach([script('fuzzer', 'fuzz', '--minutes', '6')], { inherit: true }),
-};
-
 // The compiler and the linter are programs in Go. With these settings they collect garbage less often.
 process.env['GOGC'] ??= '400';
 process.env['GOMEMLIMIT'] ??= '2GiB';
 
-const [extent, minutes, ...filters] = process.argv.slice(2);
+const [extent, minutes, ...given] = process.argv.slice(2);
 const isAll = extent === 'all';
-const [, partName] = /^--part\b[= ]?(.*)$/u.exec(filters.join(' ')) ?? [];
-const [, part] = Object.entries(PARTS).find(([name]) => isAll && name === partName) ?? [];
-if (partName !== undefined && part === undefined) {
-  console.error(`usage: npm run check -- --part ${Object.keys(PARTS).join('|')}`);
+if (given.includes('--full')) process.env['TANGAROA_FULL_SIZE'] = '1';
+const isFull = process.env['TANGAROA_FULL_SIZE'] === '1';
+const filters = given.filter((argument) => argument !== '--full');
+const chosenParts = /^--part\b[= ]?(.*)$/u
+  .exec(filters.join(' '))?.[1]
+  ?.split(',')
+  .flatMap((name) => (name === 'tests' ? Object.keys(TEST_PARTS) : [name]));
+if (chosenParts?.some((name) => !isAll || !PART_NAMES.includes(name))) {
+  console.error(`usage: npm run check -- [--full] --part ${PART_NAMES.join(',')}`);
   process.exit(2);
 }
-// Each process would read these certificates for a tenth of a second. Only long tests may need them, to install packages.
-if (!isAll) delete process.env['NODE_EXTRA_CA_CERTS'];
-// Each `npm run check` tries new values in the properties.
+// Each process would read these certificates for a tenth of a second. Only the tests that install packages need them.
+process.env['TANGAROA_TEST_EXTRA_CA_CERTS'] ??= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
+delete process.env['NODE_EXTRA_CA_CERTS'];
+// Each `npm run check` tries new values in the properties, and new samples.
 if (isAll) process.env['TANGAROA_PROPERTY_SEED'] ??= String(randomInt(2 ** 31));
-const checks = new Checks(Number(minutes) * 60_000);
-if (isAll && (partName ?? 'tests') === 'tests')
-  for (const reason of describeMissingTools()) checks.fail(reason);
+const all = new Checks(Number(minutes) * 60_000);
+if (isAll && (chosenParts ?? PART_NAMES).some((name) => name in TEST_PARTS))
+  for (const reason of describeMissingTools()) all.fail(reason);
 
-/** @param {readonly Check[]} list @param {{ inherit: boolean }} [options] */
-async function runEach(list, options) {
+/** @param {Checks} checks @param {readonly Check[]} list @param {{ inherit: boolean }} [options] */
+async function runEach(checks, list, options) {
   for (const check of list) await checks.run(check, options);
 }
 
-/** @param {readonly string[]} selection */
-async function runTests(selection) {
+/** @param {Checks} checks @param {readonly string[]} selection */
+async function runTests(checks, selection) {
   const suite = isAll ? '--mode=long' : '--tags-filter=!long';
   const args = ['run', '--config=test/vitest.config.ts', suite, ...selection];
-  const command = isAll ? 'npm run check --' : 'npm test --';
+  const command = `${isAll ? 'npm run check' : 'npm test'} --${isFull ? ' --full' : ''}`;
   await checks.runTests({ ...tool('tests', 'vitest/vitest.mjs', ...args), command });
   const seed = process.env['TANGAROA_PROPERTY_SEED'];
   if (seed !== undefined)
-    console.log(`to repeat the properties' values: TANGAROA_PROPERTY_SEED=${seed} ${command} FILE`);
+    console.log(`to repeat the drawn values: TANGAROA_PROPERTY_SEED=${seed} ${command} FILE`);
 }
 
-await checks.run(BUILD);
-if (part !== undefined) await part();
-else if (filters.length > 0) await runTests(filters);
-else if (extent === 'unit') await runTests(UNIT_TESTS);
-else if (isAll) {
-  const { tests, static: statics, ...others } = PARTS;
-  // Tests of real processes often wait, so the static checks run beside them.
-  await Promise.all([tests(), statics()]);
-  for (const other of Object.values(others)) await other();
-} else
-  await Promise.all([runTests(TOOL_TESTS), runEach([SCRIPT_TYPES, PAGE_TYPES, ...QUICK_LINT])]);
+/** @param {Checks} checks @param {string} part */
+function runPart(checks, part) {
+  const selection = TEST_PARTS[part];
+  if (selection !== undefined) return runTests(checks, selection);
+  if (part === 'static')
+    return runEach(checks, [SCRIPT_TYPES, PAGE_TYPES, TEST_TYPES, FORMAT, LINT, UNUSED_CODE]);
+  if (part === 'mutants') return checks.run(script('mutants', 'mutants'), { inherit: true });
+  // A shorter run would not detect memory leaks.
+  if (part === 'fuzzer')
+    return checks.run(script('fuzzer', 'fuzz', '--minutes', '6'), { inherit: true });
+  const seeds = SEED_RUNS.map(({ name, flags, usual, full }) =>
+    script(name, 'sim', ...flags, `--seeds=${isFull ? full : usual}`),
+  );
+  return runEach(checks, seeds, { inherit: true });
+}
 
-const { passed, failed, skipped } = checks.count;
+/** @param {readonly string[]} parts */
+async function runParts(parts) {
+  /** @param {(name: string) => boolean} isIncluded */
+  const inTurn = async (isIncluded) => {
+    for (const name of parts.filter(isIncluded))
+      await all.part(name, (checks) => runPart(checks, name));
+  };
+  // The fuzzer uses one core. So it runs beside the parts that do not depend on real time.
+  await Promise.all([
+    inTurn((name) => name === 'fuzzer'),
+    inTurn((name) => name !== 'fuzzer' && !(name in TEST_PARTS)),
+  ]);
+  await inTurn((name) => name in TEST_PARTS);
+  if (parts.length > 1) console.log(['', ...all.partSummaries].join('\n'));
+}
+
+await all.run(BUILD);
+if (chosenParts !== undefined) await runParts(chosenParts);
+else if (filters.length > 0) await runTests(all, filters);
+else if (extent === 'unit') await runTests(all, UNIT_TESTS);
+else if (isAll) await runParts(PART_NAMES);
+else
+  await Promise.all([
+    runTests(all, TOOL_TESTS),
+    runEach(all, [SCRIPT_TYPES, PAGE_TYPES, ...QUICK_LINT]),
+  ]);
+
+const { passed, failed, skipped } = all.count;
 console.log(`${passed} passed, ${failed} failed${skipped === 0 ? '' : `, ${skipped} skipped`}`);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -28,7 +28,7 @@ export default defineConfig(({ mode }) => ({
     testTimeout: 300_000,
     hookTimeout: 300_000,
     teardownTimeout: 10_000,
-    // A third worker keeps two cores busy while tests wait for disks and timers. Long tests keep them busy anyway.
+    // A third worker keeps two cores busy while tests wait for disks and timers. The parts of the check choose their own.
     maxWorkers: mode === 'long' ? 2 : 3,
     // The standard WebSocket, which Node.js has without this option from version 22 on.
     execArgv: ['--experimental-websocket'],

@@ -26,3 +26,13 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/run
+
+  static:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    container: node:26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm run check -- --part static

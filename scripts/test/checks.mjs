@@ -10,6 +10,7 @@ import { run } from '../lib/run.mjs';
 
 /** The status that `run` returns when the time is over. */
 const TIME_OVER = 124;
+const SLOWEST_FILES = 10;
 
 /**
  * @typedef {object} Check
@@ -26,11 +27,16 @@ const TIME_OVER = 124;
  * @property {number} failed
  * @property {number} skipped
  * @property {string[]} notRun test files that have not ended
+ * @property {{ name: string, seconds: number, hasFailed: boolean }[]} [files] those that have
  */
 
 export class Checks {
   /** The numbers of tests and checks together. */
   count = { passed: 0, failed: 0, skipped: 0 };
+  /** The time and the failures of each part that has ended. @type {string[]} */
+  partSummaries = [];
+  /** The commands that repeat what has failed. @type {string[]} */
+  #repeats = [];
   #endMs;
   #print;
 
@@ -38,6 +44,29 @@ export class Checks {
   constructor(limitMs, print = (line) => console.log(line)) {
     this.#endMs = performance.now() + limitMs;
     this.#print = print;
+  }
+
+  /**
+   * Runs a group of checks, perhaps beside another, and prints its time and failures when it ends.
+   *
+   * @param {string} name
+   * @param {(checks: Checks) => Promise<void>} work
+   */
+  async part(name, work) {
+    const beganMs = performance.now();
+    const own = new Checks(this.#endMs - beganMs, this.#print);
+    await work(own);
+    const { passed, failed, skipped } = own.count;
+    this.count.passed += passed;
+    this.count.failed += failed;
+    this.count.skipped += skipped;
+    const minutes = ((performance.now() - beganMs) / 60_000).toFixed(1);
+    const summary = [
+      `part ${name}: ${minutes} min, ${passed} passed, ${failed} failed`,
+      ...own.#repeats.map((command) => `  FAILED ${command}`),
+    ].join('\n');
+    this.partSummaries.push(summary);
+    this.#print(summary);
   }
 
   /**
@@ -53,6 +82,7 @@ export class Checks {
     const note = warnings === undefined ? '' : ` (${warnings} warnings: ${command})`;
     this.count[status === 0 ? 'passed' : 'failed']++;
     this.#report(status === 0, name, seconds, note);
+    if (status !== 0) this.#repeats.push(command);
     if (status !== 0 && output !== '') this.#print(output.trimEnd());
   }
 
@@ -68,8 +98,14 @@ export class Checks {
     const file = join(directory, 'results.json');
     const env = { TANGAROA_TEST_RESULTS: file };
     const { status, seconds } = await this.#node(args, { inherit: true, env });
-    const { passed, failed, skipped, notRun } = readResults(file);
+    const { passed, failed, skipped, notRun, files = [] } = readResults(file);
     rmSync(directory, { recursive: true, force: true });
+    for (const each of files) if (each.hasFailed) this.#repeats.push(`${command} ${each.name}`);
+    if (files.length > 1) {
+      this.#print('the slowest files:');
+      for (const each of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES))
+        this.#print(`${each.seconds.toFixed(1).padStart(8)} s  ${each.name}`);
+    }
 
     // Vitest also fails because of errors outside of tests.
     const isBroken = failed === 0 && status !== 0 && status !== TIME_OVER;
@@ -100,6 +136,7 @@ export class Checks {
   /** @param {string} name @param {string} command @param {number} [count] */
   #cutOff(name, command, count = 1) {
     this.count.failed += Math.max(1, count);
+    this.#repeats.push(command);
     this.#print(`not run: ${name}, because the time limit was reached; run it with \`${command}\``);
   }
 }

@@ -1,9 +1,8 @@
-/**
- * Tests that a check does not count as failed if it reaches the time limit, but does if it ends early for another
- * reason.
- */
+/** Tests how checks and their parts are counted and reported. */
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { Checks, type Results } from '../../scripts/test/checks.mjs';
+import { PART_NAMES } from '../../scripts/test/parts.mjs';
 
 const command = 'npm run it';
 
@@ -40,7 +39,7 @@ async function afterTests(results: Results, status: number) {
   const { lines, checks } = checksWithin(60_000);
   const write = `fs.writeFileSync(process.env.TANGAROA_TEST_RESULTS, ${JSON.stringify(JSON.stringify(results))})`;
   const args = ['-e', `${write}; process.exit(${status})`];
-  await checks.runTests({ name: 'tests', args, command: 'npm test --' });
+  await checks.part('one', (own) => own.runTests({ name: 'tests', args, command: 'npm test --' }));
   return { lines, count: checks.count };
 }
 
@@ -59,5 +58,25 @@ test('tests that ended in time count, and the report names the files of the othe
 test('errors outside of tests are a failure', async () => {
   const { lines, count } = await afterTests({ passed: 5, failed: 0, skipped: 1, notRun: [] }, 1);
   expect(count).toEqual({ passed: 5, failed: 1, skipped: 1 });
-  expect(lines).toEqual([expect.stringMatching(/^FAILED tests .*vitest ended with status 1/u)]);
+  expect(lines[0]).toMatch(/^FAILED tests .*vitest ended with status 1/u);
+});
+
+test('a part ends with its slowest files, its time, and the commands that repeat its failures', async () => {
+  const files = [
+    { name: 'quick', seconds: 2, hasFailed: true },
+    { name: 'slow', seconds: 10, hasFailed: false },
+  ];
+  const { lines } = await afterTests({ passed: 5, failed: 1, skipped: 0, notRun: [], files }, 1);
+  expect(lines.slice(1, 3)).toEqual(['    10.0 s  slow', '     2.0 s  quick']);
+  expect(lines.at(-1)).toMatch(
+    /^part one: [\d.]+ min, 5 passed, 1 failed\n {2}FAILED npm test -- quick$/u,
+  );
+});
+
+test('the nightly workflow runs every part', () => {
+  const workflow = readFileSync(
+    new URL('../../.github/workflows/nightly.yml', import.meta.url),
+    'utf8',
+  );
+  expect(/part:\s+\[(.*?)\]/su.exec(workflow)?.[1]?.match(/\w+/gu)).toEqual(PART_NAMES);
 });

@@ -53,12 +53,20 @@ test('counts tests as they end, and keeps the files that have not ended', () => 
   results.onTestCaseResult(resultOf('skipped'));
   results.onTestCaseResult(resultOf('skipped', ['long']));
   results.onTestModuleEnd(ended('a', 'failed', ['the one that failed']));
-  expect(read()).toEqual({ passed: 1, failed: 1, skipped: 1, notRun: ['test/b'] });
+  expect(read()).toMatchObject({ passed: 1, failed: 1, skipped: 1, notRun: ['test/b'] });
 });
 
 test('a file that fails without a failed test counts as one failure', () => {
+  results.onTestModuleQueued(fileOf('b'));
+  vi.advanceTimersByTime(3_000);
   results.onTestModuleEnd(ended('b', 'failed'));
-  expect(read()).toEqual({ passed: 0, failed: 1, skipped: 0, notRun: ['test/a'] });
+  expect(read()).toEqual({
+    passed: 0,
+    failed: 1,
+    skipped: 0,
+    notRun: ['test/a'],
+    files: [{ name: 'test/b', seconds: 3, hasFailed: true }],
+  });
 });
 
 test('a test that blocks its process counts as a failure, and ends the run', () => {

@@ -17,7 +17,8 @@ interface ReporterOptions {
 export class ResultsFileReporter implements Reporter {
   readonly #path: string;
   readonly #results: Results = { passed: 0, failed: 0, skipped: 0, notRun: [] };
-  readonly #running = new Set<string>();
+  /** When each running file began. */
+  readonly #running = new Map<string, number>();
   readonly #runsLongTests: boolean;
   /** The required test, until it has run; otherwise empty. */
   #awaitedTest: string;
@@ -40,7 +41,7 @@ export class ResultsFileReporter implements Reporter {
   }
 
   onTestModuleQueued(file: Pick<TestModule, 'moduleId'>): void {
-    this.#running.add(nameOf(file));
+    this.#running.set(nameOf(file), performance.now());
   }
 
   onTestCaseResult(test: Pick<TestCase, 'result' | 'tags' | 'fullName'>): void {
@@ -53,7 +54,7 @@ export class ResultsFileReporter implements Reporter {
     // The other results are saved when their file ends, because there are thousands.
     if (state !== 'failed') return this.#awaitNextResult();
     this.#save();
-    // Vitest prints the errors only at the end of the run, which may be an hour later.
+    // Vitest prints the errors only at the end of the run, which may be many minutes later.
     const texts = errors.map(({ stack, message }) => stack ?? message);
     process.stderr.write(`FAILED ${test.fullName}\n${texts.join('\n')}\n`);
   }
@@ -63,6 +64,8 @@ export class ResultsFileReporter implements Reporter {
     // The file could not be loaded, or a hook failed.
     if (file.state() === 'failed' && [...file.children.allTests('failed')].length === 0)
       this.#results.failed++;
+    const seconds = (performance.now() - (this.#running.get(name) ?? performance.now())) / 1_000;
+    (this.#results.files ??= []).push({ name, seconds, hasFailed: file.state() === 'failed' });
     this.#running.delete(name);
     this.#results.notRun = this.#results.notRun.filter((each) => each !== name);
     this.#save();
@@ -100,7 +103,7 @@ export class ResultsFileReporter implements Reporter {
   #giveUp(): void {
     const minutes = SILENCE_MS / 60_000;
     process.stderr.write(
-      `no test has ended for ${minutes} minutes; one of these files blocks its process: ${[...this.#running].join(', ')}\n`,
+      `no test has ended for ${minutes} minutes; one of these files blocks its process: ${[...this.#running.keys()].join(', ')}\n`,
     );
     this.#results.failed++;
     this.#save();

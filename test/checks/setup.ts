@@ -5,6 +5,7 @@ import process from 'node:process';
 import fc from 'fast-check';
 import { afterAll, afterEach } from 'vitest';
 import { failOnUntakenBugs } from '../support/bugs.ts';
+import { TEST_SEED } from '../support/size.ts';
 import { cancelDeadlines } from '../support/wait.ts';
 import './byte-equality.ts';
 
@@ -12,8 +13,7 @@ afterAll(failOnUntakenBugs);
 afterEach(failOnUntakenBugs);
 afterEach(cancelDeadlines);
 
-// In `npm test` the seed is fixed, so that a new failure comes from a change of the code. `npm run check` draws one.
-fc.configureGlobal({ seed: Number(process.env['TANGAROA_PROPERTY_SEED'] ?? 20_261) });
+fc.configureGlobal({ seed: TEST_SEED });
 
 // On macOS, a symbolic link leads to this directory. Child processes would report other paths than the tests gave them.
 process.env['TMPDIR'] = realpathSync(tmpdir());

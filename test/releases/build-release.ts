@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import process from 'node:process';
 import { root, run } from '../../scripts/lib/run.mjs';
 import type * as Library from '../../src/library/index.ts';
 
@@ -11,7 +12,12 @@ const COMMITS = {
   '0.6.0': '627cba8dc48523d7089a74bd97c314d7280c33bb',
   '0.7.0': '5b40fdcab17039b2c7741ede4be27f8663f44d90',
   '0.8.0': 'f1905d810c2be5c4a6fcd641f9f50830a94cbd2c',
+  '0.9.0': '635fc309bec43732fb03dfa8f8cd8d5316295994',
 };
+
+/** scripts/test.mjs withholds these certificates from all other processes. */
+const EXTRA_CA_CERTS = process.env['TANGAROA_TEST_EXTRA_CA_CERTS'];
+const INSTALL_ENV = EXTRA_CA_CERTS ? { NODE_EXTRA_CA_CERTS: EXTRA_CA_CERTS } : {};
 
 export interface Release {
   readonly version: string;
@@ -34,7 +40,7 @@ export async function buildRelease(
   const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-release-build-'));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const step = async (cwd: string, program: string, ...args: string[]): Promise<void> => {
-    const { status, output } = await run(program, args, { cwd });
+    const { status, output } = await run(program, args, { cwd, env: INSTALL_ENV });
     if (status === 0) return;
     remove();
     throw new Error(`cannot build release ${version}: ${program} ${args.join(' ')}\n${output}`);

@@ -1,0 +1,35 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: '23 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    timeout-minutes: 255
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [static, seeds, mutants, fuzzer, modules, simulations, clusters, operations, tools]
+    container:
+      image: node:26-bookworm
+      # Process 1 must reap orphans, and the tests of the manual create namespaces and mounts.
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The tests of upgrades build earlier releases.
+          fetch-depth: 0
+      - name: Install the programs of scripts/test/tools.mjs
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends chromium chromium-sandbox prometheus systemd iproute2 jq etcd-server etcd-client
+          npm install --global deno@2.9.6
+      - run: git config --global --add safe.directory "$PWD"
+      - run: npm run check -- --full --part ${{ matrix.part }}

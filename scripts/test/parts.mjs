@@ -1,0 +1,44 @@
+/** The parts of `npm run check`. Each should take less than 15 minutes on two cores. */
+
+/** The folders of `test/` in each part. The part `modules` has all others, so no new folder is forgotten. */
+const FOLDERS = {
+  simulations: ['answers', 'scenario', 'sim'],
+  clusters: ['cluster', 'examples', 'releases'],
+  operations: ['age', 'docs', 'faulty-network', 'soak'],
+  tools: ['attack', 'bench', 'checks', 'fuzz', 'mutants', 'playground'],
+};
+
+/** @param {readonly string[]} folders */
+const only = (folders) => folders.map((folder) => `test/${folder}/`);
+
+/** Uses the cores while tests wait. The other parts keep two cores busy, or have tests that a busy machine would fail. */
+const THIRD_WORKER = '--maxWorkers=3';
+
+/** The arguments of vitest for each part. @type {Readonly<Record<string, readonly string[]>>} */
+export const TEST_PARTS = {
+  modules: [
+    THIRD_WORKER,
+    ...Object.values(FOLDERS)
+      .flat()
+      .map((folder) => `--exclude=test/${folder}/**`),
+  ],
+  simulations: only(FOLDERS.simulations),
+  clusters: only(FOLDERS.clusters),
+  operations: [THIRD_WORKER, ...only(FOLDERS.operations)],
+  tools: only(FOLDERS.tools),
+};
+
+export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...Object.keys(TEST_PARTS)];
+
+/** The simulator's runs in the part `seeds`, with their numbers of seeds. */
+export const SEED_RUNS = [
+  { name: 'seeds', flags: [], usual: 20, full: 46 },
+  { name: 'calm seeds', flags: ['--calm', '--from=10'], usual: 10, full: 50 },
+  // test/sim/load.test.ts has the seeds 1, 11 and 15.
+  { name: 'load seeds', flags: ['--load', '--from=2'], usual: 2, full: 8 },
+  // test/sim/censorship.test.ts has the seed 2.
+  { name: 'censorship seeds', flags: ['--censorship', '--from=3'], usual: 4, full: 20 },
+  // The nine seeds have each pending operation once. Each takes a minute.
+  { name: 'schedules by term', flags: ['--terms=3', '--from=19'], usual: 2, full: 9 },
+  { name: 'seeds of plain Raft', flags: ['--protocol=raft'], usual: 10, full: 41 },
+];
