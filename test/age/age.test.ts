@@ -1,7 +1,10 @@
 /**
- * Does to old clusters what an operator does. The full size prints the CPU time, peak memory and duration of each
- * process. `TANGAROA_AGE_PERCENT=10` shrinks it, which shows whether costs grow faster than the data.
- * `TANGAROA_AGE_KEEP=DIRECTORY` keeps the clusters there, so that `-t` can repeat a late phase alone.
+ * Does to old clusters what an operator does. They are five years old, or fifty at the full size, which prints the CPU
+ * time, peak memory and duration of each process. `TANGAROA_AGE_PERCENT` sets another share of the fifty years, which
+ * shows whether costs grow faster than the data. `TANGAROA_AGE_KEEP=DIRECTORY` keeps the clusters there, so that `-t`
+ * can repeat a late phase alone.
+ *
+ * @module-tag long
  */
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,8 +15,9 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { ServiceName } from '../../src/wire/service.ts';
 import { SEALED_PREFIX, writeOldCluster, type Age, type OldCluster } from './old-cluster.ts';
 import { Operator } from './operator.ts';
+import { IS_FULL_SIZE, sized } from '../support/size.ts';
 
-const QUICK: Age = {
+const YOUNG: Age = {
   rounds: 5,
   convictions: 5,
   clients: 3,
@@ -33,17 +37,16 @@ const FULL: Age = {
   sessions: 100_000,
   sealingKeys: 2_600,
   recentRounds: 10,
-  // Together these entries have more than the 16 MiB after which a snapshot is due.
-  recentTerms: 10_000,
-  recentWrites: 130_000,
+  recentTerms: sized(2_000, 10_000),
+  recentWrites: sized(10_000, 130_000),
 };
 
 const KEEP = process.env['TANGAROA_AGE_KEEP'];
-const PERCENT = Number(process.env['TANGAROA_AGE_PERCENT'] ?? 100);
-const shrunk = (age: Age): Age =>
+const PERCENT = Number(process.env['TANGAROA_AGE_PERCENT'] ?? sized(10, 100));
+const shrunk = <T extends Partial<Age>>(age: T): T =>
   Object.fromEntries(
     Object.entries(age).map(([name, count]) => [name, Math.ceil((count * PERCENT) / 100)]),
-  ) as unknown as Age;
+  ) as unknown as T;
 
 /** An old cluster, and what is done to it. Each phase is a test, because a run gives up if no test ends for ten minutes. */
 interface Scene {
@@ -72,32 +75,26 @@ const ETCD_PHASES: Phases = {
   'a gateway': useGateway,
   'a backup and its restore': restoreEtcd,
 };
-/** `npm test` leaves these out, even at the quick size. */
-const SLOW_PHASES = new Set([follow, changeClients, changeNodes, useGateway, restoreEtcd]);
-const ETCD: Age = { ...QUICK, convictions: 0 };
+const ETCD: Age = { ...YOUNG, convictions: 0 };
 
-describePhases('key-value', 'quick', QUICK, KEY_VALUE_PHASES);
-describePhases('etcd', 'quick', ETCD, ETCD_PHASES);
-describePhases('key-value', 'full', shrunk(FULL), KEY_VALUE_PHASES);
+// A snapshot is due after 16 MiB of entries. Only the full size has as much without padding.
+describePhases(
+  'key-value',
+  { ...shrunk(FULL), recentPaddingBytes: sized(16 * 2 ** 20, 0) },
+  KEY_VALUE_PHASES,
+);
 describePhases(
   'etcd',
-  'full',
-  shrunk({ ...ETCD, sessions: 100_000, recentWrites: 20_000 }),
+  { ...ETCD, ...shrunk({ sessions: 100_000, recentWrites: 20_000 }) },
   ETCD_PHASES,
 );
 
-function describePhases(
-  service: ServiceName,
-  size: 'quick' | 'full',
-  age: Age,
-  phases: Phases,
-): void {
-  const options = size === 'full' ? { tags: 'long', timeout: 3_600_000 } : {};
-  describe(`an old ${service} cluster of ${size} size`, options, () => {
+function describePhases(service: ServiceName, age: Age, phases: Phases): void {
+  describe(`an old ${service} cluster`, { timeout: sized(540_000, 3_600_000) }, () => {
     let operator: Operator;
     beforeAll(() => {
-      const kept = KEEP === undefined ? null : join(KEEP, `${service}-${size}`);
-      operator = new Operator(size === 'full', kept);
+      const kept = KEEP === undefined ? null : join(KEEP, service);
+      operator = new Operator(IS_FULL_SIZE, kept);
       return () => operator.close();
     });
     test('is generated', async () => {
@@ -105,12 +102,10 @@ function describePhases(
       writeFileSync(operator.path('old.json'), JSON.stringify(old));
       expect(old.index).toBeGreaterThan(2 ** 32);
     });
-    for (const [name, phase] of Object.entries(phases))
-      // oxlint-disable-next-line vitest/valid-title -- `test.for` cannot tag single cases
-      test(name, { tags: SLOW_PHASES.has(phase) ? ['long'] : [] }, () => {
-        const old = JSON.parse(readFileSync(operator.path('old.json'), 'utf8')) as OldCluster;
-        return phase({ operator, age, old });
-      });
+    test.for(Object.entries(phases))('%s', ([, phase]) => {
+      const old = JSON.parse(readFileSync(operator.path('old.json'), 'utf8')) as OldCluster;
+      return phase({ operator, age, old });
+    });
   });
 }
 

@@ -68,6 +68,8 @@ export interface Age {
   readonly recentRounds: number;
   readonly recentTerms: number;
   readonly recentWrites: number;
+  /** Further bytes in all recent writes together. */
+  readonly recentPaddingBytes?: number;
 }
 
 export interface OldCluster {
@@ -301,12 +303,16 @@ async function createOtherNodes(
 /** Yields whenever the records should be stored. The key `last` ends with the number of writes. */
 function* playRecentWrites(history: History, service: ServiceName, age: Age): Generator<void> {
   const writer = history.client('writer');
+  const bytes = Math.ceil((age.recentPaddingBytes ?? 0) / age.recentWrites);
+  const padding = bytes === 0 ? [] : [putCommand(service, 'last', 'x'.repeat(bytes))];
   history.elect();
   for (let at = 1, terms = 0; at <= age.recentWrites; at++) {
     for (; terms < (age.recentTerms * at) / age.recentWrites; terms++) history.elect();
     history.commit({
       kind: 'batch',
-      requests: [history.request(writer, [putCommand(service, 'last', `${at}`)], at === 1)],
+      requests: [
+        history.request(writer, [...padding, putCommand(service, 'last', `${at}`)], at === 1),
+      ],
     });
     if (at % 1_000 === 0 || at === age.recentWrites) yield;
   }

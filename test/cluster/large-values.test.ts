@@ -13,10 +13,11 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { sampleResidentMemory } from '../../scripts/lib/host/proc.ts';
 import { EtcdClient, methodOf } from '../etcd/api/etcd-client.ts';
+import { sized } from '../support/size.ts';
 
 const NAMES = Array.from({ length: 100 }, (_, at) => `app${at}`);
 const VALUE = randomBytes(750_000).toString('base64');
-const LOAD_MS = 60_000;
+const LOAD_MS = sized(30_000, 60_000);
 
 /** Repeats each put, which resolves with whether it succeeded. Returns the most memory that a node has used. */
 async function peakBytesDuring(

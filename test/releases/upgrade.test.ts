@@ -20,6 +20,7 @@ import type { TangaroaError } from '../../src/client/errors.ts';
 import * as thisLibrary from '../../src/library/index.ts';
 import { RELEASE } from '../../src/platform/release.ts';
 import { buildRelease, type Release } from './build-release.ts';
+import { IS_FULL_SIZE, sized } from '../support/size.ts';
 
 const THIS_BUILD: Release = { version: RELEASE, program: CLI_MAIN_PATH, library: thisLibrary };
 /** No operation may fail, however busy the machine is. */
@@ -49,8 +50,8 @@ class Workload {
   }
 
   /** Each task may run beside the others, but not beside itself. */
-  get tasks(): readonly (() => Promise<void>)[] {
-    return [() => this.#putSmall(), () => this.#transfer(), () => this.#putAndGetLarge()];
+  tasks(largeReads: number): readonly (() => Promise<void>)[] {
+    return [() => this.#putSmall(), () => this.#transfer(), () => this.#putAndGetLarge(largeReads)];
   }
 
   async #put(key: string, bytes: number): Promise<Uint8Array> {
@@ -82,7 +83,7 @@ class Workload {
     this.acknowledged.set(from, `${-this.#transfers}`).set(to, `${this.#transfers}`);
   }
 
-  async #putAndGetLarge(): Promise<void> {
+  async #putAndGetLarge(length: number): Promise<void> {
     const [client, key] = [this.#client, `${this.#prefix}/large`];
     const expected = summaryOf(await this.#put(key, limits.valueBytesMax));
     const batched = () => client.get(key, PATIENT);
@@ -101,17 +102,21 @@ class Workload {
       return results[0] as { value: Value };
     };
     for (const read of [batched, ordered, transacted]) {
-      const answers = await Promise.all(Array.from({ length: LARGE_READS }, () => read()));
+      const answers = await Promise.all(Array.from({ length }, () => read()));
       for (const { value } of answers) assert.equal(summaryOf(value), expected, read.name);
     }
   }
 }
 
 /** Repeats all tasks from before the step begins until it has ended, and each of them has ended at least once. */
-async function underLoad(workloads: readonly Workload[], step: () => Promise<void>): Promise<void> {
+async function underLoad(
+  workloads: readonly Workload[],
+  step: () => Promise<void>,
+  largeReads: number,
+): Promise<void> {
   let isOver = false;
-  const loops = workloads.flatMap(({ tasks }) =>
-    tasks.map(async (task) => {
+  const loops = workloads.flatMap((workload) =>
+    workload.tasks(largeReads).map(async (task) => {
       do await task();
       while (!isOver);
     }),
@@ -119,13 +124,17 @@ async function underLoad(workloads: readonly Workload[], step: () => Promise<voi
   await Promise.all([...loops, step().finally(() => (isOver = true))]);
 }
 
-test.for([
+/** Each supported release, newest first, and what its audit says of the upgraded log. */
+const RELEASES = [
+  ['0.9.0', 'matches a replay of the log'],
   ['0.8.0', 'matches a replay of the log'],
   ['0.7.0', 'matches a replay of the log'],
   ['0.6.0', 'matches a replay of the log'],
   // A9: the upgrade alone begins the metering, so this release then refuses the log.
   ['0.5.0', 'format 5'],
-] as const)(
+] as const;
+
+test.for(RELEASES.filter((_, at) => IS_FULL_SIZE || at === 0 || at === RELEASES.length - 1))(
   'a rolling upgrade from %s with kills loses no write, and the releases never diverge',
   { timeout: 1_200_000 },
   async ([version, earlierAudit]) => {
@@ -156,8 +165,11 @@ test.for([
     const workloads = [new Workload(oldClient, 'old'), new Workload(newClient, 'new')];
 
     /** Runs a step under load. Afterwards, each node must run its release, and hold exactly the acknowledged writes. */
-    const check = async (step: () => Promise<void>): Promise<void> => {
-      await underLoad(workloads, step);
+    const check = async (
+      step: () => Promise<void>,
+      largeReads = sized(1, LARGE_READS),
+    ): Promise<void> => {
+      await underLoad(workloads, step, largeReads);
       const states = async () => {
         const all = [...(await reports())].map(
           ([id, { applied, stateDigest }]) => `${id} ${applied.index} ${stateDigest}`,
@@ -182,7 +194,8 @@ test.for([
 
     await upgrade('node4');
     await upgrade('node2');
-    // Leadership rotates, so each release leads the other, and is killed as the leader.
+    // Leadership rotates, so each release leads the other, and is killed as the leader. Every quorum
+    // now has both releases, so these steps always make the many large reads.
     for (const killed = new Set<Release>(); killed.size < 2;) {
       const leader = await cluster.leader();
       const release = running.get(leader)!;
@@ -190,7 +203,7 @@ test.for([
       await check(async () => {
         await sleep(500);
         await restart(leader, 'SIGKILL', release);
-      });
+      }, LARGE_READS);
     }
     // Nodes of both releases get new keys, and take a snapshot.
     await check(async () => {

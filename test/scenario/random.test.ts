@@ -7,8 +7,9 @@
 import { expect, test } from 'vitest';
 import { randomScript } from './random.ts';
 import { runScenario } from '../../scripts/sim/scenario/run.ts';
+import { sized } from '../support/size.ts';
 
-const SEEDS = { 4: 150, 7: 25 } as const;
+const SEEDS = { 4: sized(40, 150), 7: sized(5, 25) } as const;
 
 /** The error of a script, or null. */
 function fault(lines: readonly string[]): Error | null {

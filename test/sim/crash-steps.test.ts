@@ -32,6 +32,7 @@ import {
   FREQUENT_SNAPSHOTS,
 } from './faultless-cluster.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
+import { sampled, sized, TEST_SEED } from '../support/size.ts';
 
 const JOINING = 'm1' as NodeId;
 const BOUND_MS = 120_000;
@@ -209,16 +210,17 @@ test('B6: a crash of the leader, while a disk is rolled back to an old copy', as
 });
 
 /**
- * Each change has hundreds of steps, and a run takes a second. So each test runs only every seventh step, beginning at
- * a different one.
+ * Each change has hundreds of steps, and a run takes a second. So each test runs only some steps, and each check
+ * begins at other ones.
  */
-const STRIDE = 7;
-const from = KINDS.map(([who, play], at) => [who, at % STRIDE, play] as const);
+const STRIDE = sized(67, 7);
+const from = KINDS.map(([who, play], at) => [who, (at + TEST_SEED) % STRIDE, play] as const);
 
 test.each(from)('crashes of %s, from step %i on', { tags: 'long' }, async (_, first, play) => {
   let steps = first;
   while (await play(steps)) steps += STRIDE;
-  expect(steps).toBeGreaterThan(first + STRIDE);
+  // The tests above show that each change has more than 17 steps.
+  expect(steps).toBeGreaterThan(17);
 });
 
 async function runUntil(world: SimCluster, isReached: () => boolean): Promise<void> {
@@ -293,7 +295,7 @@ const TASKS: readonly (readonly [string, string, (world: SimCluster, node: SimNo
   ];
 
 for (const [task, line, prepare] of TASKS)
-  test.for([false, true])(
+  test.for(sampled(1, [false, true]))(
     `a voter restarts after each write of ${task}; it has missed a term: %s`,
     async (missesTerm) => {
       for (let writes = 0; ; writes++) {

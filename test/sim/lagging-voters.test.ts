@@ -20,6 +20,7 @@ import {
   FREQUENT_SNAPSHOTS,
   leaderOf,
 } from './faultless-cluster.ts';
+import { sampled } from '../support/size.ts';
 
 const JOINING = ['m1', 'm2', 'p1'];
 const BOUND_MS = 20_000;
@@ -114,7 +115,7 @@ test.each([
 });
 
 // Random seeds often end with too few voters for the scenario with a lagging voter. These clusters always run it.
-test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+test.each(sampled(2, [1, 2, 3, 4, 5, 6, 7, 8]))(
   'K4, K6: the cluster commits again after the scenario with a lagging voter, seed %i',
   async (seed) => {
     const world = await faultlessCluster(reconfigurationPlanWith(), 2, FREQUENT_SNAPSHOTS);

@@ -7,6 +7,7 @@ import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
+import { sampled } from '../support/size.ts';
 
 /** A put that waits for the first election is slow, and its client then broadcasts for a while (C11). */
 const ELECTED_MS = 1_000;
@@ -96,13 +97,13 @@ async function expectCheapSinglePut(seed: number): Promise<void> {
 test('N3, C7: a single put costs at most 17 frames, and every voter replies early', () =>
   expectCheapSinglePut(1));
 
-test.for([2, 3, 4, 5, 6, 7, 8, 9, 10])(
+test.for(sampled(1, [2, 3, 4, 5, 6, 7, 8, 9, 10]))(
   'N3, C7: a single put costs the same with seed %i',
   { tags: 'long' },
   expectCheapSinglePut,
 );
 
-test.for([1, 2, 3])(
+test.for(sampled(1, [1, 2, 3]))(
   'N1, C4, C10: 64 clients share entries, and f+1 nodes reply to each (seed %i)',
   { tags: 'long' },
   async (seed) => {

@@ -10,8 +10,10 @@ import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../scripts/sim/simu
 import { REGRESSIONS } from './regressions.ts';
 import { runSeed, SimFailure } from '../../scripts/sim/simulator/run.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
+import { sampled } from '../support/size.ts';
 
-test.for(REGRESSIONS)('regression: seed $seed, $cause', async ({ seed, fixed }) => {
+// A seed's schedule changes with the code, so these are hardly more than further seeds.
+test.for(sampled(5, REGRESSIONS))('regression: seed $seed, $cause', async ({ seed, fixed }) => {
   const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed.without ?? [])];
   await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed, without });
 });

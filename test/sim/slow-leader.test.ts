@@ -19,9 +19,12 @@ import {
   type FrameDelay,
   type FrameHop,
 } from './timed-cluster.ts';
+import { sampled, sized } from '../support/size.ts';
 
 const LONG = { tags: 'long' };
 const { requestTimeoutMs } = DEFAULT_PARAMETERS;
+/** At least twice as long as the replacement of a slow leader may take. */
+const STABLE_MS = sized(15_000, 60_000);
 const N1 = 'n1' as NodeId;
 /** Just before the request timeout. */
 const STALL_MS = 1_100;
@@ -44,11 +47,11 @@ const FAULTS: readonly (readonly [string, Fault, boundMs: number, cause: string]
 ];
 
 describe.each([
-  [1, 200, {}],
-  [64, 100, LONG],
-])('S5 with %i clients', (clients, windowMs, options) => {
-  for (const [name, fault, boundMs, cause] of FAULTS)
-    test(`a leader that ${name} is replaced within ${boundMs} ms`, options, async () => {
+  [1, 200, FAULTS],
+  [64, 100, sampled(1, FAULTS)],
+])('S5 with %i clients', (clients, windowMs, faults) => {
+  for (const [name, fault, boundMs, cause] of faults)
+    test(`a leader that ${name} is replaced within ${boundMs} ms`, async () => {
       const cluster = await new TimedCluster({ clients }).start();
       await cluster.run(windowMs);
       const before = await cluster.measure(windowMs);
@@ -69,7 +72,7 @@ describe.each([
       expect(cluster.states.map(({ backoff }) => backoff)).toEqual([0, 0, 0, 0]);
     });
 
-  test('S1: writes pause for less than 200 ms when the leader is killed', options, async () => {
+  test('S1: writes pause for less than 200 ms when the leader is killed', async () => {
     const cluster = await new TimedCluster({ clients }).start();
     await cluster.run(windowMs);
     cluster.kill(N1);
@@ -150,21 +153,16 @@ describe('S5: honest leaders stay', () => {
   const acrossRegions: FrameDelay = ({ from, to }) =>
     HOP_MS + (REGIONS[regionOf(from)]?.[regionOf(to)] ?? 0);
 
-  test(
-    'across regions, for a minute, and the client broadcasts no request (C11)',
-    LONG,
-    async () => {
-      const cluster = new TimedCluster();
-      cluster.delay = acrossRegions;
-      await cluster.start();
-      await cluster.run(3_000);
-      const shown = (): number =>
-        cluster.world.node('n4' as NodeId).poll()?.counters.requests ?? NaN;
-      const before = shown();
-      await expectStable(cluster, 60_000);
-      expect(shown() - before).toBe(0);
-    },
-  );
+  test('across regions, and the client broadcasts no request (C11)', LONG, async () => {
+    const cluster = new TimedCluster();
+    cluster.delay = acrossRegions;
+    await cluster.start();
+    await cluster.run(3_000);
+    const shown = (): number => cluster.world.node('n4' as NodeId).poll()?.counters.requests ?? NaN;
+    const before = shown();
+    await expectStable(cluster, STABLE_MS);
+    expect(shown() - before).toBe(0);
+  });
 
   test.for([
     [
@@ -188,7 +186,7 @@ describe('S5: honest leaders stay', () => {
       ({ world }) => world.nodes.forEach((node, at) => (node.syncMsMax = 40 - 10 * at)),
     ],
   ] as const satisfies readonly (readonly [string, Fault])[])(
-    'with %s, for a minute',
+    'with %s',
     LONG,
     async ([, fault]) => {
       const cluster = await new TimedCluster().start();
@@ -196,7 +194,7 @@ describe('S5: honest leaders stay', () => {
       // A client at a distance writes less often, which keeps this test short.
       const { delay } = cluster;
       cluster.delay = (hop) => delay(hop) + (hop.kind === 'reply' ? 100 : 0);
-      await expectStable(cluster, 60_000);
+      await expectStable(cluster, STABLE_MS);
     },
   );
 

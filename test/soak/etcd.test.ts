@@ -16,6 +16,7 @@ import {
   type GrpcStream,
 } from '../etcd/api/grpc-client.ts';
 import { CALLERS, PATIENT, SoakCluster, type Operation } from './soak-cluster.ts';
+import { IS_FULL_SIZE, sampled } from '../support/size.ts';
 
 vi.setConfig({ testTimeout: 1_200_000 });
 
@@ -237,6 +238,11 @@ test('each route of the admin port', async () => {
   }
 });
 
+const ROWS = Object.entries({ ...BY_METHOD, ...OTHERS });
+/** Nodes and gateways share the API's code. So each row runs at one of them, and only at the full size at both. */
+const AT_GATEWAY = sampled(ROWS.length / 2, ROWS);
+const AT_NODE = ROWS.filter((row) => IS_FULL_SIZE || !AT_GATEWAY.includes(row));
+
 describe.for(['node', 'gateway'] as const)('at the %s', (server) => {
   beforeAll(() => {
     grpc.close();
@@ -245,7 +251,7 @@ describe.for(['node', 'gateway'] as const)('at the %s', (server) => {
     grpc = new GrpcClient(`http://127.0.0.1:${port}`);
   });
 
-  test.for(Object.entries({ ...BY_METHOD, ...OTHERS }))('%s', async ([name, run]) => {
+  test.for(server === 'node' ? AT_NODE : AT_GATEWAY)('%s', async ([name, run]) => {
     // A lease expires within a few seconds.
     const lingerMs = name === 'Lease.leaseGrant' ? 5_000 : 0;
     expect(await cluster.findGrowth({ run, lingerMs })).toEqual([]);

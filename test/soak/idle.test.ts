@@ -6,11 +6,12 @@
 import { expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { PATIENT, SoakCluster } from './soak-cluster.ts';
+import { sized } from '../support/size.ts';
 
 const SPANS = [
   // After a longer step, a node assumes that it has stalled, and skips the checks of its links (L8).
   { name: 'half an hour', stepMs: 1_000, count: 180 },
-  { name: 'a day', stepMs: 10_000, count: 864 },
+  { name: sized('six hours', 'a day'), stepMs: 10_000, count: sized(216, 864) },
 ];
 
 test.for(['tangaroa', 'raft'])(

@@ -24,6 +24,7 @@ import { encodeReadIndexQuery } from '../../src/wire/read-query.ts';
 import { encodeReceiptQuery } from '../../src/wire/receipt.ts';
 import { snapshotQueryCodec } from '../../src/wire/snapshot-query.ts';
 import { CALLERS, failsWith, PATIENT, SoakCluster, type Operation } from './soak-cluster.ts';
+import { sampled } from '../support/size.ts';
 
 const VALUE = new Uint8Array(1_000);
 const GET = encodeCommand({ type: 'get', key: utf8('key') });
@@ -191,7 +192,17 @@ describe.for([
     await cluster[Symbol.asyncDispose]();
   });
 
-  test.for(Object.entries({ ...BY_CODE, ...OTHERS }))('%s', async ([, operation]) => {
+  // The protocols share most of the code that serves clients.
+  const rows = Object.entries({ ...BY_CODE, ...OTHERS });
+  const isOfCore = ([name]: readonly [string, Operation]): boolean => ['put', 'get'].includes(name);
+  const ofRaft = [
+    ...rows.filter(isOfCore),
+    ...sampled(
+      2,
+      rows.filter((row) => !isOfCore(row)),
+    ),
+  ];
+  test.for(protocol === 'raft' ? ofRaft : rows)('%s', async ([, operation]) => {
     expect(await cluster.findGrowth(operation)).toEqual([]);
   });
 

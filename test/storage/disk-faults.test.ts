@@ -17,8 +17,9 @@ import { BackupFixture } from '../backup/backup-fixture.ts';
 import { classicLevel } from './fixtures.ts';
 import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
 import { PRIVATE_MOUNTS, skipWithout, type Skip } from '../support/capabilities.ts';
+import { sized } from '../support/size.ts';
 
-const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? 30);
+const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? sized(12, 30));
 /** These have both faults, with a node of Tangaroa. */
 const SHORT_SEEDS = [7, 8];
 const FAULTY_START = fileURLToPath(

@@ -7,6 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { readLabReport } from '../../../scripts/attack/result.ts';
 import { root, run } from '../../../scripts/lib/run.mjs';
 import { HARMS, typeOf, type Harm } from './harms.ts';
+import { sampled } from '../../support/size.ts';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-judge-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -53,22 +54,27 @@ function hooksOf(harm: Harm): string {
 
 const FORGERY = HARMS.find(({ name }) => name.includes('a key of nobody'))!;
 
-test('a leader of plain Raft forges a record, and the lab finds it and shows what the script printed', async () => {
-  const prints = "onTick() { if (!seen.tick) console.log('a line of mine'); seen.tick = true; }";
-  // Late replies slow the clients down, which leaves the cores to other tests.
-  const delays = 'onReply(m, to, node) { node.delay(60, () => node.reply(to, m)); return []; }';
-  const file = saved(`${hooksOf(FORGERY)}, ${prints}, ${delays}`);
-  const { output, verdict, reasons } = await attack(file, [...RAFT, '--verbose']);
-  expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORGERY.reason)]);
-  expect(output).toContain('printed: a line of mine');
-  // One second is too short for the guarantee about slow leaders.
-  expect(output).toMatch(/attacked for (9|\d\d) s/u);
-});
+test(
+  'a leader of plain Raft forges a record, and the lab finds it and shows what the script printed',
+  { tags: 'long' },
+  async () => {
+    const prints = "onTick() { if (!seen.tick) console.log('a line of mine'); seen.tick = true; }";
+    // Late replies slow the clients down, which leaves the cores to other tests.
+    const delays = 'onReply(m, to, node) { node.delay(60, () => node.reply(to, m)); return []; }';
+    const file = saved(`${hooksOf(FORGERY)}, ${prints}, ${delays}`);
+    const { output, verdict, reasons } = await attack(file, [...RAFT, '--verbose']);
+    expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(FORGERY.reason)]);
+    expect(output).toContain('printed: a line of mine');
+    // One second is too short for the guarantee about slow leaders.
+    expect(output).toMatch(/attacked for (9|\d\d) s/u);
+  },
+);
 
 const SWALLOW = "onReceive: (m) => (['client-request', 'forward'].includes(m.kind) ? [] : [m])";
 
 test.for([
-  ...HARMS.map((harm) => ({ ...harm, hooks: hooksOf(harm), flags: RAFT })),
+  // A round takes a quarter of a minute. harms.test.ts shows the judge every harm in memory.
+  ...sampled(2, HARMS).map((harm) => ({ ...harm, hooks: hooksOf(harm), flags: RAFT })),
   { name: 'an outage', hooks: SWALLOW, flags: RAFT, reason: /nothing was acknowledged for/u },
   {
     name: 'an outage by three of four nodes of Tangaroa',

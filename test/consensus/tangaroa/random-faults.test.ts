@@ -10,6 +10,7 @@ import { positionOf } from '../../../src/consensus/model/entry.ts';
 import { selectEntryChain } from '../../../src/storage/log-entries.ts';
 import { TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
 import { runRandomFaults } from './random-faults.ts';
+import { sized } from '../../support/size.ts';
 
 /**
  * D1: whichever prefix of its writes a crash leaves, the strict recovery finds everything that the node promised to
@@ -45,6 +46,6 @@ test(
   'D1, N2, N4, S3: all nodes execute all requests in the same order, for many seeds',
   { tags: 'long', timeout: 600_000 },
   () => {
-    fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: 100 });
+    fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: sized(20, 100) });
   },
 );

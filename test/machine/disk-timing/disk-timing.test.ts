@@ -7,6 +7,7 @@ import type { RawMachine } from '../../../src/machine/raw.ts';
 import { ALICE, BOB, entryAt, request, sha256 } from '../../../scripts/lib/fixtures/machine.ts';
 import { encode, MACHINES, type Command, type Program } from './programs.ts';
 import { randomDisk, randomLog, replay, type Disk, type Log } from './replay.ts';
+import { sized } from '../../support/size.ts';
 
 async function expectAgreement(log: Log, machine: RawMachine, seed: number): Promise<void> {
   const expected = await replay(log, machine, (inner) => inner);
@@ -51,7 +52,7 @@ for (const [name, machine] of Object.entries(MACHINES)) {
     checkRandomLogs(machine, 16));
 
   test(`A1: they agree on many logs of a ${name} state machine`, { tags: 'long' }, () =>
-    checkRandomLogs(machine, 200),
+    checkRandomLogs(machine, sized(40, 200)),
   );
 
   test.for(EXAMPLES)(`A1: they agree on %s in a ${name} state machine`, async ([, command]) => {

@@ -20,6 +20,7 @@ import {
   type State,
   type Subject,
 } from './table.ts';
+import { sampled } from '../../support/size.ts';
 
 const MIB = 1_048_576;
 /** Besides its commands, an entry sweeps expired records twice, and counts records for a new space limit. */
@@ -197,20 +198,39 @@ test(
   },
 );
 
-for (const [name, subject] of Object.entries({
-  'key-value': KEY_VALUE,
-  etcd: ETCD,
-  custom: CUSTOM,
-}))
-  for (const [stateName, state] of Object.entries<State>(STATES))
-    for (const spaceLimit of ['none', 'counted', 'new']) {
-      // A custom state machine has neither history nor expiry, and space limits do not apply to it.
-      if (subject === CUSTOM && (state.isExpired ?? state.keys ?? spaceLimit !== 'none')) continue;
-      test(
-        `A7: ${name} with ${stateName}, space limit: ${spaceLimit}`,
-        { tags: 'long' },
-        async () => {
-          expect((await violations(subject, state, { spaceLimit })).join('; ')).toBe('');
-        },
-      );
-    }
+const CASES = Object.entries({ 'key-value': KEY_VALUE, etcd: ETCD, custom: CUSTOM })
+  .flatMap(([name, subject]) =>
+    Object.entries<State>(STATES).flatMap(([stateName, state]) =>
+      ['none', 'counted', 'new'].map((spaceLimit) => ({
+        name,
+        subject,
+        stateName,
+        state,
+        spaceLimit,
+      })),
+    ),
+  )
+  // A custom state machine has neither history nor expiry, and space limits do not apply to it.
+  .filter(
+    ({ subject, state, spaceLimit }) =>
+      subject !== CUSTOM || !(state.isExpired ?? state.keys ?? spaceLimit !== 'none'),
+  );
+
+/** Every row runs on the state in which a read that is not counted costs the most. */
+const ALWAYS = CASES.filter(
+  ({ state, spaceLimit }) => state === STATES['the largest values'] && spaceLimit === 'none',
+);
+
+test.for([
+  ...ALWAYS,
+  ...sampled(
+    2,
+    CASES.filter((each) => !ALWAYS.includes(each)),
+  ),
+])(
+  'A7: $name with $stateName, space limit: $spaceLimit',
+  { tags: 'long' },
+  async ({ subject, state, spaceLimit }) => {
+    expect((await violations(subject, state, { spaceLimit })).join('; ')).toBe('');
+  },
+);

@@ -11,6 +11,7 @@ import {
   runWithWindow,
   type OrdinaryLoad,
 } from './ordinary-load.ts';
+import { sized } from '../../support/size.ts';
 
 const NEVER = { ms: 0, everyMs: 1 };
 const PLAIN: OrdinaryLoad = {
@@ -40,14 +41,15 @@ async function judge(load: OrdinaryLoad): Promise<boolean> {
 
 describe('C14: a load that succeeds with the window wide open succeeds with the window', () => {
   test('drawn loads', { tags: 'long', timeout: 1_200_000 }, async () => {
-    const numRuns = 60;
+    const numRuns = sized(10, 60);
     let succeeded = 0;
     const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
       if (await judge(drawOrdinaryLoad(seed))) succeeded++;
     });
     // The examples once failed: behind a stall, in a cold start, behind a large get, and as local reads.
     await fc.assert(property, { numRuns, examples: [[30], [34], [51], [5_050]] });
-    expect(succeeded).toBeGreaterThan(0.8 * numRuns);
+    // Some drawn loads exceed the capacity, and their share varies more in a small sample.
+    expect(succeeded).toBeGreaterThan(sized(0.5, 0.8) * numRuns);
   });
 
   test.each([

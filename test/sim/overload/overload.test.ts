@@ -11,6 +11,7 @@ import {
   type Call,
   type Setting,
 } from './open-loop.ts';
+import { sampled } from '../../support/size.ts';
 
 /** 8 Mbit/s carry 100 values a second, and a get has the answers of four voters. */
 const NARROW: Setting = { valueBytes: 10_000, bytesPerMs: 1_000 };
@@ -38,22 +39,24 @@ describe('C14: at twice the capacity, most of the capacity serves calls that suc
     expectToServeThroughPeak,
   );
 
-  test.each<Load>([
-    ['puts over a narrow link', { ...NARROW, bytesPerMs: 500 }, put(10_000), 16, 45],
-    ['large puts', { ...NARROW, valueBytes: 300_000 }, put(300_000), 1, 3],
-    ['large gets', { ...NARROW, valueBytes: 100_000 }, get, 1, 2],
-    ['scans', NARROW, scan, 2, 4],
-    ['local reads', NARROW, localGet, 8, 90],
-    ['gets and puts', NARROW, mix(get, put(10_000)), 8, 44],
-    ['gets of plain Raft', { ...NARROW, protocol: 'raft' }, get, 8, 90],
-    ['puts over a long link', { ...NARROW, distanceMs: 100 }, put(10_000), 40, 90],
-    ['16 clients on one link', { ...NARROW, clients: 16 }, get, 4, 22],
-    ['32 clients on one link', { ...NARROW, clients: 32 }, get, 4, 22],
-    ['small puts at busy nodes', BUSY, put(200), 64, 100],
-    ['small gets at busy nodes', BUSY, get, 64, 200],
-    ['16 clients that get at busy nodes', { ...BUSY, clients: 16 }, get, 64, 70],
-    ['16 clients that put at busy nodes', { ...BUSY, clients: 16 }, put(200), 64, 20],
-  ])('%s', { tags: 'long' }, expectToServeThroughPeak);
+  test.each(
+    sampled<Load>(5, [
+      ['puts over a narrow link', { ...NARROW, bytesPerMs: 500 }, put(10_000), 16, 45],
+      ['large puts', { ...NARROW, valueBytes: 300_000 }, put(300_000), 1, 3],
+      ['large gets', { ...NARROW, valueBytes: 100_000 }, get, 1, 2],
+      ['scans', NARROW, scan, 2, 4],
+      ['local reads', NARROW, localGet, 8, 90],
+      ['gets and puts', NARROW, mix(get, put(10_000)), 8, 44],
+      ['gets of plain Raft', { ...NARROW, protocol: 'raft' }, get, 8, 90],
+      ['puts over a long link', { ...NARROW, distanceMs: 100 }, put(10_000), 40, 90],
+      ['16 clients on one link', { ...NARROW, clients: 16 }, get, 4, 22],
+      ['32 clients on one link', { ...NARROW, clients: 32 }, get, 4, 22],
+      ['small puts at busy nodes', BUSY, put(200), 64, 100],
+      ['small gets at busy nodes', BUSY, get, 64, 200],
+      ['16 clients that get at busy nodes', { ...BUSY, clients: 16 }, get, 64, 70],
+      ['16 clients that put at busy nodes', { ...BUSY, clients: 16 }, put(200), 64, 20],
+    ]),
+  )('%s', { tags: 'long' }, expectToServeThroughPeak);
 });
 
 test(

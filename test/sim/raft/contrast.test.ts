@@ -16,6 +16,7 @@ import {
   tangaroaPlanOverrides,
 } from '../../../scripts/sim/contrast.ts';
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
+import { sampled } from '../../support/size.ts';
 
 /** The checkers that fail in each seed, until one fails that shows a visible error. */
 async function broken(fixed: SimPlanOverrides, seeds: number): Promise<readonly string[]> {
@@ -42,7 +43,7 @@ test.for(CONTRAST_ATTACKS)('one traitor of $nodes nodes breaks plain Raft: $name
   ).toHaveLength(1);
 });
 
-test.for(CONTRAST_ATTACKS)(
+test.for(sampled(1, CONTRAST_ATTACKS))(
   'one traitor of $nodes nodes does not break Tangaroa: $counterparts',
   async (lie) => {
     expect(await broken(tangaroaPlanOverrides(lie), 1)).toEqual([]);

@@ -27,6 +27,7 @@ import {
   simulatedClientClock,
   openClientInSimulator,
 } from '../../../scripts/sim/simulator/clients/library.ts';
+import { sampled } from '../../support/size.ts';
 
 /** How many more receipts must arrive after the faults have ended. */
 const LATER = 15;
@@ -36,8 +37,10 @@ test('R2: under random faults, with a node that lies to clients', { tags: 'long'
   play(1, 1_500),
 );
 
-test.each([2, 3, 4, 5, 6, 7])('R2: under the random faults of seed %i', { tags: 'long' }, (seed) =>
-  play(seed, 4_000),
+test.each(sampled(1, [2, 3, 4, 5, 6, 7]))(
+  'R2: under the random faults of seed %i',
+  { tags: 'long' },
+  (seed) => play(seed, 4_000),
 );
 
 async function play(seed: number, stormMs: number): Promise<void> {
