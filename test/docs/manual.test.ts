@@ -114,6 +114,7 @@ test('a backup, and the restore of a few keys', async () => {
   await ask('tangaroa put fruit/apple good');
   await follow('backups', '--role backup');
   await follow('backups', 'tangaroa backup');
+  await follow('operations', 'put scratch');
   await follow('backups', 'tangaroa audit');
   await ask('tangaroa put fruit/apple ruined');
   await follow('backups', 'export --backup');
