@@ -62,7 +62,7 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
   const compaction = new HistoryCompactor({ state, cluster, time, log, ownRole });
   const epoch = (): number => options.client.known?.epoch ?? 0;
   const cache = new LockQueueCache({ state, hub, time, epoch });
-  const recipes = new LockElectionService({ state, cluster, headers, cache });
+  const recipes = new LockElectionService({ state, cluster, headers, cache, time });
   return {
     services: {
       KV: new KeyValueService({ state, cluster, headers, compaction }),

@@ -1,7 +1,12 @@
 /** W25: locks under retries and cancellations, and the server's copy of their queues. */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
-import { etcdError } from '../../../src/etcd/api/errors.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { CALL_CANCELLED, etcdError } from '../../../src/etcd/api/errors.ts';
+import {
+  CALL_TIMEOUT_MS,
+  raceWithTimeout,
+  REAL_SERVER_CLOCK,
+} from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { EtcdServicesFixture, nextTurn, TestCaller, turnsUntil, upTo } from './services-fixture.ts';
 
@@ -57,7 +62,7 @@ test('W25: a retry keeps the position of a call that ends after it has begun', a
   expect(await queueAt(server)).toEqual(['l/1', 'l/3']);
 });
 
-test('W25: a retry at another server queues again if the first call removes its key', async () => {
+test('W25: a retry at another server keeps the key when the first call ends', async () => {
   using server = await contended();
   using other = new EtcdServicesFixture(server.node);
   const retry = lock(other, 2);
@@ -84,24 +89,36 @@ test('W25: a waiter whose key somebody deletes gets an error', async () => {
   expect(await queueAt(server)).toEqual(['l/1']);
 });
 
-test('W25: an abandoned key that is first stays, because a retry may hold the lock', async () => {
-  using server = await EtcdServicesFixture.open();
-  await server.grantAll([1]);
-  const gone = lock(server, 1);
-  while (gone.caller.writes === 0) await Promise.resolve();
-  gone.caller.leave();
+test('W25: a waiter whose key is deleted gets the status of etcd, which clients do not retry', async () => {
+  using server = await contended();
+  await server.grantAll([3]);
+  const failure = server.call('lock', { name, lease: 3 }).catch((error: unknown) => error);
   await turns();
-  expect(await queueAt(server)).toEqual(['l/1']);
+  await server.call('deleteRange', { key: keyOf(3) });
+  expect(await failure).toMatchObject({ status: 'UNKNOWN' });
 });
 
-test('W25: an abandoned key goes if the call named no lease, because no retry shares it', async () => {
-  using server = await EtcdServicesFixture.open();
-  const gone = lock(server, 0);
-  while (gone.caller.writes === 0) await Promise.resolve();
-  gone.caller.leave();
-  await turnsUntil(() => gone.outcome !== 'waits');
-  expect(await queueAt(server)).toEqual([]);
+test('W25: a holder keeps the lock if a further call with its lease fails', async () => {
+  using server = await contended();
+  const again = lock(server, 1);
+  while (again.caller.writes < 2) await Promise.resolve();
+  again.caller.leave();
+  await turnsUntil(() => again.outcome !== 'waits');
+  expect([again.outcome, await queueAt(server)]).toEqual([CALL_CANCELLED.message, ['l/1', 'l/2']]);
 });
+
+test.for([0, 1])(
+  'W25: an abandoned key goes although it is first, with lease %i',
+  async (lease) => {
+    using server = await EtcdServicesFixture.open();
+    await server.grantAll([1]);
+    const gone = lock(server, lease);
+    while (gone.caller.writes === 0) await Promise.resolve();
+    gone.caller.leave();
+    await turnsUntil(() => gone.outcome !== 'waits');
+    expect(await queueAt(server)).toEqual([]);
+  },
+);
 
 /** Another server, whose commands reach the cluster only after `resume` once it is paused. */
 function slowServer({ node }: EtcdServicesFixture) {
@@ -111,10 +128,12 @@ function slowServer({ node }: EtcdServicesFixture) {
     resume: (): void => undefined,
     pause: (): void => void (resumed = new Promise((resolve) => (link.resume = resolve))),
   };
-  const propose: typeof node.client.propose = async (command) => {
+  // As in the real client, a command that has timed out may still be executed.
+  const propose: typeof node.client.propose = (command, options) => {
     link.commands++;
-    await resumed;
-    return node.client.propose(command);
+    const answer = resumed.then(() => node.client.propose(command));
+    const timeoutMs = options?.timeoutMs ?? 0;
+    return raceWithTimeout(REAL_SERVER_CLOCK, timeoutMs, answer, () => etcdError('timed-out'));
   };
   return Object.assign(new EtcdServicesFixture(node, { ...node.client, propose }), { link });
 }
@@ -151,19 +170,19 @@ test('W25: a late removal spares the key of a waiter whose retry has got the loc
 });
 
 test.for([
-  { cancelling: 64, unlocked: 2, left: 'l/1', commandsMax: 64 },
-  { cancelling: 1, unlocked: 1, left: 'l/2', commandsMax: 1 },
-  { cancelling: 64, unlocked: 1, left: 'l/2', commandsMax: 128 },
+  { cancelling: 64, unlocked: 2, left: 'l/1' },
+  { cancelling: 1, unlocked: 1, left: 'l/2' },
+  { cancelling: 64, unlocked: 1, left: 'l/2' },
 ])(
   'W25: $cancelling waiters that cancel leave the queue, although key $unlocked goes meanwhile',
-  async ({ cancelling, unlocked, left, commandsMax }) => {
+  async ({ cancelling, unlocked, left }) => {
     using server = await EtcdServicesFixture.open();
     using slow = slowServer(server);
     const finishRemovals = await cancelBehind(server, slow, { staying: 2, cancelling });
     await server.call('unlock', { key: keyOf(unlocked) });
     await finishRemovals();
     expect(await queueAt(server)).toEqual([left]);
-    expect(slow.link.commands).toBeLessThanOrEqual(commandsMax);
+    expect(slow.link.commands).toBe(cancelling);
   },
 );
 
@@ -177,6 +196,47 @@ test('W25: a call that its retry has overtaken leaves their key alone', async ()
   slow.link.resume();
   await turnsUntil(() => late.outcome !== 'waits');
   expect([server.waiter.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2']]);
+});
+
+test('W25: a key that is created after its call has timed out is removed', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  using server = await EtcdServicesFixture.open();
+  using slow = slowServer(server);
+  await server.grantAll([1]);
+  slow.link.pause();
+  const late = lock(slow, 1);
+  await vi.advanceTimersByTimeAsync(CALL_TIMEOUT_MS);
+  expect(late.outcome).toBe('etcdserver: request timed out');
+  await vi.advanceTimersByTimeAsync(5 * CALL_TIMEOUT_MS);
+  slow.link.resume();
+  await turns();
+  expect([slow.link.commands, await queueAt(server)]).toEqual([2, []]);
+});
+
+test('W25: a retry queues again if a call that it has overtaken removes their key', async () => {
+  using server = await contended();
+  const retry = lock(server, 2);
+  await turns();
+  const overtaken = lock(server, 2);
+  await turns();
+  overtaken.caller.leave();
+  await turns();
+  expect([retry.outcome, await queueAt(server)]).toEqual(['waits', ['l/1', 'l/2']]);
+});
+
+test('W25: a late removal spares a key that its creator has got meanwhile', async () => {
+  using server = await contended();
+  using slow = slowServer(server);
+  const other = lock(slow, 2);
+  await turns();
+  slow.link.pause();
+  other.caller.leave();
+  await server.call('unlock', { key: keyOf(1) });
+  await turnsUntil(() => server.waiter.outcome === 'holds');
+  slow.link.resume();
+  await turnsUntil(() => other.outcome !== 'waits');
+  expect(await queueAt(server)).toEqual(['l/2']);
 });
 
 test('W25: waiters go on after the node has replaced its state', async () => {

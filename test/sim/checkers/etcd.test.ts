@@ -179,3 +179,14 @@ test('W25: a second holder is found, and so is a holder that loses its key befor
   run.execute({ type: 'end', lease: 1n, renewed: null });
   expect(() => locks.executed()).not.toThrow();
 });
+
+test('W25: the key of a program that has left the queue is reported until it goes', () => {
+  const run = new Run();
+  const locks = new EtcdLockChecker(run.history);
+  run.execute({ type: 'grant', lease: 1n, ttl: 60 });
+  locks.left(1n, 'p has released it');
+  run.execute(txn([put('l/1', '', 1n)]));
+  expect(locks.leftovers).toEqual(['l/1 is left, although p has released it']);
+  run.execute({ type: 'delete-some', keys: singleKey('l/1') });
+  expect(locks.leftovers).toEqual([]);
+});

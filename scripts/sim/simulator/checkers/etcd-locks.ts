@@ -16,6 +16,8 @@ export class EtcdLockChecker {
   readonly tallies = { 'etcd locks': 0 };
   readonly #history: Pick<EtcdHistoryChecker, 'model'>;
   readonly #held = new Set<LockGrant>();
+  /** Why each of these leases must end up without a key. */
+  readonly #left = new Map<bigint, string>();
 
   constructor(history: Pick<EtcdHistoryChecker, 'model'>) {
     this.#history = history;
@@ -27,6 +29,19 @@ export class EtcdLockChecker {
     this.#held.add(grant);
     this.executed();
     return () => void this.#held.delete(grant);
+  }
+
+  /** A program has left the queue, and keeps its lease. */
+  left(lease: bigint, how: string): void {
+    this.#left.set(lease, how);
+  }
+
+  /** The keys that servers have yet to remove. A run fails if one stays. */
+  get leftovers(): readonly string[] {
+    return [...this.#history.model.newest.values()].flatMap(({ key, lease }) => {
+      const how = this.#left.get(lease);
+      return how === undefined ? [] : [`${key} is left, although ${how}`];
+    });
   }
 
   /** Each holder with a live lease must have the oldest key of its queue. So there is only one. */

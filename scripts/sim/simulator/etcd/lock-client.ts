@@ -1,6 +1,6 @@
 /**
  * An etcd client that takes a lock or campaigns, again and again. Like a client library that rotates its endpoints, it
- * retries a failed call at any server, with the same lease.
+ * retries a failed call at any server, with the same lease. It revokes the lease only where W25 allows a key to stay.
  */
 import { assert } from '../../../../src/base/assert.ts';
 import { utf8 } from '../../../../src/base/bytes.ts';
@@ -26,6 +26,13 @@ interface Acquired {
   readonly release: (at: SimEtcdServer) => Promise<unknown>;
 }
 
+/** What a program has done with one lease. */
+interface Contention {
+  /** The server of each call for the lock. */
+  readonly servers: SimEtcdServer[];
+  outcome: 'failed' | 'granted' | 'released';
+}
+
 export class EtcdLockClient {
   readonly name: string;
   readonly #checker: EtcdLockChecker;
@@ -47,38 +54,55 @@ export class EtcdLockClient {
 
   /** Never resolves if a patient call does not get the lock, which fails the run's liveness check. */
   async run(): Promise<void> {
-    const { random, answers } = this.#deps;
+    const { random } = this.#deps;
     while (!this.#isPaused) {
       const ID = toProtoInt64(++this.#lease);
       const TTL = random.chance(1, 4) ? SHORT_TTL_SECONDS : ENDLESS_TTL_SECONDS;
       if (await this.#try((at) => at.call('Lease.leaseGrant', { ID, TTL }))) {
-        await this.#contend();
-        answers.history.revokes(this.#lease);
-        await this.#retry((at) => at.call('Lease.leaseRevoke', { ID }));
+        const contention: Contention = { servers: [], outcome: 'failed' };
+        await this.#contend(contention);
+        await this.#leave(this.#lease, contention);
       }
       await this.#sleepUpTo(PAUSES_MS_MAX);
     }
   }
 
+  async #leave(lease: bigint, { servers, outcome }: Contention): Promise<void> {
+    const hasFailedOnce = outcome === 'failed' && servers.length === 1;
+    if (outcome !== 'released' && !hasFailedOnce) return this.#revoke(lease);
+    const how = hasFailedOnce ? 'has failed in its only call' : 'has released it';
+    this.#checker.left(lease, `${this.name} ${how}`);
+    // A server that crashes removes no key.
+    void Promise.race(servers.map(({ closed }) => closed)).then(() => this.#revoke(lease));
+  }
+
+  #revoke(lease: bigint): Promise<void> {
+    this.#deps.answers.history.revokes(lease);
+    return this.#retry((at) => at.call('Lease.leaseRevoke', { ID: toProtoInt64(lease) }));
+  }
+
   /** Makes a few calls with deadlines. Then it gives up, or waits for as long as its lease lives. */
-  async #contend(): Promise<void> {
+  async #contend(contention: Contention): Promise<void> {
     const { random } = this.#deps;
     const acquire = random.pick([lock, campaign]);
-    const take = async (at: SimEtcdServer, deadline?: Promise<void>): Promise<void> =>
-      this.#hold(at, await acquire(at, this.#lease, deadline));
+    const take = async (at: SimEtcdServer, deadline?: Promise<void>): Promise<void> => {
+      contention.servers.push(at);
+      const isReleased = await this.#hold(at, await acquire(at, this.#lease, deadline));
+      contention.outcome = isReleased ? 'released' : 'granted';
+    };
     for (let calls = random.between(0, IMPATIENT_CALLS_MAX); calls > 0; calls--)
       if (await this.#try((at) => take(at, this.#sleepUpTo(DEADLINES_MS_MAX)))) return;
     if (random.chance(1, 5)) return this.#sleepUpTo(PAUSES_MS_MAX);
     return this.#retry(take);
   }
 
-  async #hold(at: SimEtcdServer, { key, revision, release }: Acquired): Promise<void> {
+  async #hold(at: SimEtcdServer, { key, revision, release }: Acquired): Promise<boolean> {
     const who = `${this.name} at ${at.name}`;
     const grant = { who, name: NAME, key: toAbbreviatedText(key), lease: this.#lease, revision };
     const onRelease = this.#checker.granted(grant);
     await this.#sleepUpTo(PAUSES_MS_MAX);
     onRelease();
-    await this.#try(release);
+    return this.#try(release);
   }
 
   /** Repeats a call until it succeeds, or the lease has ended. */

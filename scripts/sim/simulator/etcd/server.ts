@@ -92,6 +92,11 @@ export class SimEtcdServer implements ObservedEtcdServer {
     deps.inner.start();
   }
 
+  /** Resolves when the server's process has ended. */
+  get closed(): Promise<void> {
+    return this.#gone.catch(() => undefined);
+  }
+
   /** Simulates the end of the server's process, which fails all open calls. */
   close(): void {
     if (!this.isOpen) return;

@@ -76,6 +76,7 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
       const lagging = watchers.filter((one) => one.receivedRevision < revision);
       const expiring = [...leases].filter(([, { ttl }]) => ttl < ENDLESS_TTL_SECONDS);
       return [
+        ...locks.leftovers,
         ...[...busy].map((name) => `${name} waits for an answer`),
         ...lagging.map(
           (one) => `${one.name} has received revision ${one.receivedRevision} of ${revision}`,

@@ -31,13 +31,10 @@ export interface LockQueueCacheDeps {
 }
 
 /** A key in a queue. Each write to the key makes a new object. */
-export type QueuedKey = Pick<KeyWrite, 'key' | 'created'>;
-
-/** The queue is a doubly linked list, so that a waiter finds its predecessor without a search (W22). */
-interface QueueLink {
-  queued: QueuedKey;
-  older: QueueLink | undefined;
-  newer: QueueLink | undefined;
+export interface QueuedKey {
+  readonly key: Uint8Array;
+  readonly created: number;
+  readonly modified: number;
 }
 
 export function lockQueueRange(name: Uint8Array): KeySelector {
@@ -51,8 +48,7 @@ export class CachedLockQueue {
   readonly #deps: LockQueueCacheDeps;
   readonly #range: KeySelector;
   /** The keys that existed at `revision`, oldest first. */
-  readonly #keys = new Map<string, QueueLink>();
-  #newest: QueueLink | undefined;
+  readonly #keys = new Map<string, QueuedKey>();
   /** The calls that wait, by the key whose change they await. */
   readonly #waiting = new Map<string, Set<() => void>>();
   #watch: EtcdWatch | null = null;
@@ -68,7 +64,7 @@ export class CachedLockQueue {
 
   /** The oldest key, whose owner holds the lock or leads. */
   get first(): QueuedKey | undefined {
-    return this.#keys.values().next().value?.queued;
+    return this.#keys.values().next().value;
   }
 
   isFirst(key: Uint8Array): boolean {
@@ -76,15 +72,7 @@ export class CachedLockQueue {
   }
 
   has({ key, created }: QueuedKey): boolean {
-    return this.#keys.get(toBinaryString(key))?.queued.created === created;
-  }
-
-  /** The first and the last of the keys that are older than this one, which the copy need not have yet. */
-  blockersOf({ key, created }: QueuedKey): readonly QueuedKey[] {
-    const predecessor = this.#keys.get(toBinaryString(key))?.older ?? this.#newest;
-    return [...new Set([this.first, predecessor?.queued])].flatMap((other) =>
-      other !== undefined && other.created < created ? [other] : [],
-    );
+    return this.#keys.get(toBinaryString(key))?.created === created;
   }
 
   /** Changes whenever the copy may have missed writes or got wrong ones (W13, W19). */
@@ -116,7 +104,6 @@ export class CachedLockQueue {
     });
     this.close();
     this.#keys.clear();
-    this.#newest = undefined;
     this.#apply(
       writes.toSorted((a, b) => a.created - b.created),
       revision,
@@ -134,38 +121,17 @@ export class CachedLockQueue {
   #apply(writes: readonly KeyWrite[], revision: number): void {
     const before = this.first;
     this.revision = revision;
-    for (const { key, value, created } of writes) {
+    for (const { key, value, created, revision: modified } of writes) {
       const name = toBinaryString(key);
       // The key is copied, because it would otherwise keep the whole answer in memory.
-      if (value === null) this.#delete(name);
-      else this.#put(name, { key: Uint8Array.from(key), created });
+      if (value === null) this.#keys.delete(name);
+      else this.#keys.set(name, { key: Uint8Array.from(key), created, modified });
       this.#wake(name);
     }
     const { first } = this;
     if (first === before) return;
     this.#wake(FIRST);
     if (first !== undefined) this.#wake(toBinaryString(first.key));
-  }
-
-  #put(name: string, queued: QueuedKey): void {
-    const known = this.#keys.get(name);
-    if (known !== undefined) {
-      known.queued = queued;
-      return;
-    }
-    const link: QueueLink = { queued, older: this.#newest, newer: undefined };
-    if (link.older !== undefined) link.older.newer = link;
-    this.#newest = link;
-    this.#keys.set(name, link);
-  }
-
-  #delete(name: string): void {
-    const link = this.#keys.get(name);
-    if (link === undefined) return;
-    if (link.older !== undefined) link.older.newer = link.newer;
-    if (link.newer !== undefined) link.newer.older = link.older;
-    else this.#newest = link.older;
-    this.#keys.delete(name);
   }
 
   #wake(name: string): void {

@@ -1,17 +1,26 @@
 /**
  * Locks and elections are queues of leased keys with a common prefix. The owner of the oldest key holds the lock, or
  * leads. etcd's client libraries use the same layout, so they can share a queue with this service.
+ *
+ * W25: a retry has the same lease, and so the same key, as the call that failed, and may run at another server. Two
+ * rules let a failed call remove that key without taking the lock from another call:
+ *
+ * 1. A failed call deletes the key only if the last write to it is its own, and the key had not been first before.
+ * 2. A call gets the lock only if the last write was its own at a time when the key was first.
+ *
+ * After a grant, the last write is therefore the holder's or a later one, and rule 1 allows no deletion.
  */
-import { concatBytes, equalBytes, toBinaryString, utf8 } from '../../../base/bytes.ts';
+import { concatBytes, equalBytes, utf8 } from '../../../base/bytes.ts';
 import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import type { EtcdCaller, WaitingEtcdCaller } from '../calls.ts';
-import { asEtcdError, CALL_CANCELLED, EtcdError } from '../errors.ts';
+import { asEtcdError, CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
 import { checkEtcdKey, checkValueSize } from '../kv/check.ts';
 import { readRange, type RangeReadResult } from '../kv/history.ts';
 import { randomLeaseId } from '../lease/calls.ts';
 import { grantLease } from '../lease/permission.ts';
 import type { Int64 } from '../messages/numbers.ts';
+import { CALL_TIMEOUT_MS, raceWithTimeout, type ServerClock } from '../state/clock.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
@@ -24,13 +33,16 @@ import {
 } from './queue-cache.ts';
 
 const DEFAULT_TTL_SECONDS = 60;
+/** How long the server awaits the creation or removal of a key, also after the call has failed. */
+const OUTCOME_TIMEOUT_MS = 60_000;
 /** As in etcd, a waiter gets the same error whatever has deleted its key. */
-const KEY_DELETED = new EtcdError('UNAVAILABLE', 'etcdserver: the lease expired while waiting');
+const KEY_DELETED = new EtcdError('UNKNOWN', 'etcdserver: the lease expired while waiting');
 
 export interface LockQueueDeps {
   readonly state: EtcdStateReader;
   readonly cluster: CommandProposer;
   readonly cache: LockQueueCache;
+  readonly time: ServerClock;
 }
 
 export interface LockQueueEntry {
@@ -58,30 +70,21 @@ interface HeldLock {
   readonly revision: number;
 }
 
-/**
- * The calls of this server that use one key. A program that retries a call does so with the same lease, and so with the
- * same key, often before the first call has cleaned up.
- */
-interface KeyClaim {
-  calls: number;
-  /** The entry to remove if the last call fails. */
-  entry: LockQueueEntry | null;
-  /** Settles when a removal is over. */
-  removal: Promise<unknown> | null;
+/** The write with which a call has joined a queue. */
+interface Ticket extends LockQueueEntry {
+  readonly modified: number;
+  /** Rule 1: the key is known not to have been first before this write. */
+  isRemovable: boolean;
 }
 
 export class LockQueues {
   readonly #deps: LockQueueDeps;
-  readonly #claims = new Map<string, KeyClaim>();
 
   constructor(deps: LockQueueDeps) {
     this.#deps = deps;
   }
 
-  /**
-   * Adds a key for this lease to the queue, and resolves once it is first. A caller that stops waiting leaves the
-   * queue, unless its key is first by then. @throws EtcdError
-   */
+  /** Adds a key for this lease to the queue, and resolves once it is first. @throws EtcdError */
   async acquire(
     { name, lease: given }: { readonly name: Uint8Array; readonly lease: Int64 },
     value: Uint8Array,
@@ -92,112 +95,91 @@ export class LockQueues {
     checkEtcdKey(key);
     checkValueSize(value);
     const put = { type: 'put', key, value, lease } as const;
-    // The removal is not dropped with the call, even if that has written nothing.
-    const cleaner = { isOver: false, connection: caller.connection, writes: 1 };
-    return this.#deps.cache.use(name, (queue) =>
-      this.#withClaim(
-        key,
-        (claim) => this.#joinAndWait(queue, put, claim, caller),
-        // No retry can share a lease that the server has made for this call.
-        (entry) =>
-          given.toBigInt() === 0n
-            ? this.leave(entry, cleaner)
-            : this.#leaveIfBlocked(queue, entry, cleaner),
-      ),
-    );
+    return this.#deps.cache.use(name, async (queue) => {
+      let ticket = await this.#join(put, caller);
+      for (;;) {
+        try {
+          const revision = await this.#wait(queue, ticket, caller);
+          if (caller.isOver) throw CALL_CANCELLED;
+          if (revision !== null) return { entry: ticket, revision };
+        } catch (error) {
+          await this.#withinCallTimeout(this.#withdraw(ticket, caller));
+          throw error;
+        }
+        if (ticket.modified === ticket.created) throw KEY_DELETED;
+        // This call is a retry, and an earlier call may have removed the key that both used.
+        ticket = await this.#join(put, caller).catch(throwAsExpired);
+      }
+    });
   }
 
-  async #joinAndWait(
-    queue: CachedLockQueue,
-    put: QueuePut,
-    claim: KeyClaim,
-    caller: EtcdCaller,
-  ): Promise<HeldLock> {
-    let { entry, isNew } = await this.#join(put, caller);
+  /** Writes the key. If it exists, it keeps its position. */
+  async #join(put: QueuePut, caller: EtcdCaller): Promise<Ticket> {
     for (;;) {
-      // A key that a call finds after its caller has left may belong to a retry that has overtaken it.
-      if (isNew || !caller.isOver) claim.entry = entry;
-      const revision = await this.#wait(queue, entry, caller);
+      const ticket = (await this.#create(put, caller)) ?? (await this.#takeOver(put, caller));
+      if (ticket !== null) return ticket;
       if (caller.isOver) throw CALL_CANCELLED;
-      if (revision !== null) return { entry, revision };
-      if (isNew) throw KEY_DELETED;
-      // This call is a retry, and the server of the earlier call may have removed the key that both used.
-      ({ entry, isNew } = await this.#join(put, caller).catch(throwAsExpired));
     }
   }
 
-  /** Runs `work` for a key, but not during its removal. If the last call that uses the key fails, it calls `remove`. */
-  async #withClaim(
-    key: Uint8Array,
-    work: (claim: KeyClaim) => Promise<HeldLock>,
-    remove: (entry: LockQueueEntry) => Promise<unknown>,
-  ): Promise<HeldLock> {
-    const id = toBinaryString(key);
-    const claim = this.#claims.get(id) ?? { calls: 0, entry: null, removal: null };
-    this.#claims.set(id, claim);
-    claim.calls++;
-    try {
-      await claim.removal;
-      return await work(claim);
-    } catch (error) {
-      if (claim.calls === 1 && claim.entry !== null) {
-        // The caller gets the first error. A key that cannot be removed ends with its lease.
-        claim.removal = remove(claim.entry).catch(() => undefined);
-        claim.entry = null;
-        await claim.removal;
-      }
-      throw error;
-    } finally {
-      if (--claim.calls === 0) this.#claims.delete(id);
-    }
-  }
-
-  /**
-   * W25: deletes an entry in a transaction that shows that an older key still exists. So the entry has never been
-   * first, and no server has granted the lock for it.
-   *
-   * A comparison of the whole queue would read all its keys (W22), so the transaction names two. The holder stays when
-   * many waiters cancel together, and the predecessor stays when the lock changes hands quickly.
-   */
-  async #leaveIfBlocked(
-    queue: CachedLockQueue,
-    entry: LockQueueEntry,
-    caller: WaitingEtcdCaller,
-  ): Promise<void> {
-    for (;;) {
-      const isCopied = queue.isValid && queue.revision >= entry.created;
-      const blockers = queue.blockersOf(entry);
-      if (isCopied && (blockers.length === 0 || !queue.has(entry))) return;
-      if (blockers.length === 0) {
-        await queue.catchUpWith(entry.key);
-        continue;
-      }
-      const deletion = blockers.reduce<readonly EtcdOperation[]>(
-        (otherwise, blocker) => [ifCreatedAt(blocker, [deletionOf(entry)], otherwise)],
-        [],
+  /** Returns null if the key exists. */
+  async #create(put: QueuePut, caller: EtcdCaller): Promise<Ticket | null> {
+    const { key, lease } = put;
+    const creation = this.#deps.cluster
+      .execute(ifRevisionIs(key, 'created', 0, put), caller, OUTCOME_TIMEOUT_MS)
+      .then(({ steps, revision }) =>
+        steps[0] === 1
+          ? { key, lease, created: revision, modified: revision, isRemovable: true }
+          : null,
       );
-      const { steps } = await this.#deps.cluster.execute(ifCreatedAt(entry, deletion), caller);
-      const [wasGone, isDeleted] = [steps[0] === 0, steps.at(-1) === 1];
-      if (wasGone || isDeleted) return;
-      for (const blocker of blockers)
-        while (queue.has(blocker)) await queue.catchUpWith(blocker.key);
+    try {
+      return await this.#withinCallTimeout(creation);
+    } catch (error) {
+      // The cluster may still execute the command, and only its result shows whose key it is.
+      void creation.then(
+        (ticket) => ticket && this.#withdraw(ticket, caller),
+        () => null,
+      );
+      throw error;
     }
   }
 
-  /** Creates a key. If it exists, it keeps its position, and gets the new value. */
-  async #join(
-    put: QueuePut,
-    caller: EtcdCaller,
-  ): Promise<{ readonly entry: LockQueueEntry; readonly isNew: boolean }> {
+  /** Writes the key of an earlier call, which then cannot remove it. Returns null if the key is gone. */
+  async #takeOver(put: QueuePut, caller: EtcdCaller): Promise<Ticket | null> {
     const { key, value, lease } = put;
-    const { hasChanged, revision } = await this.write({ key, created: 0 }, put, caller);
-    if (hasChanged) return { entry: { key, created: revision, lease }, isNew: true };
     const [found] = (await this.#read({ isRange: false, key }, 'known', caller)).writes;
-    // The key was deleted in the meantime, so this tries again to create it.
-    if (found === undefined) return this.#join(put, caller);
-    const entry = { key, created: found.created, lease };
-    if (!equalBytes(found.value ?? value, value)) await this.write(entry, put, caller);
-    return { entry, isNew: false };
+    if (found === undefined) return null;
+    // A late write must not undo a `Proclaim`, so it repeats no value.
+    const isSame = equalBytes(found.value ?? value, value);
+    const entry = { key, lease, created: found.created };
+    const modified = await this.#rewrite(entry, isSame ? null : value, caller);
+    return modified === null ? null : { ...entry, modified, isRemovable: false };
+  }
+
+  /** Returns the revision of the write, or null if the key is gone. A null value keeps the current one. */
+  async #rewrite(
+    entry: LockQueueEntry,
+    value: Uint8Array | null,
+    caller: EtcdCaller,
+  ): Promise<number | null> {
+    // The write would keep the call that now uses the key from removing it.
+    if (caller.isOver) throw CALL_CANCELLED;
+    const put = { type: 'put', key: entry.key, value, lease: entry.lease } as const;
+    const { hasChanged, revision } = await this.write(entry, put, caller);
+    return hasChanged ? revision : null;
+  }
+
+  /** Rule 1. A key that cannot be removed ends with its lease. */
+  async #withdraw(ticket: Ticket, { connection }: EtcdCaller): Promise<void> {
+    if (!ticket.isRemovable) return;
+    const removal = ifRevisionIs(ticket.key, 'modified', ticket.modified, deletionOf(ticket));
+    // The removal is not dropped with the call.
+    const cleaner = { isOver: false, connection, writes: 1 };
+    await this.#deps.cluster.execute(removal, cleaner, OUTCOME_TIMEOUT_MS).catch(() => undefined);
+  }
+
+  #withinCallTimeout<T>(work: Promise<T>): Promise<T> {
+    return raceWithTimeout(this.#deps.time, CALL_TIMEOUT_MS, work, () => etcdError('timed-out'));
   }
 
   async #grant(caller: EtcdCaller): Promise<bigint> {
@@ -215,7 +197,7 @@ export class LockQueues {
     operation: EtcdOperation,
     caller: WaitingEtcdCaller,
   ): Promise<{ readonly hasChanged: boolean; readonly revision: number }> {
-    const command = ifCreatedAt(entry, [operation]);
+    const command = ifRevisionIs(entry.key, 'created', entry.created, operation);
     const { steps, revision } = await this.#deps.cluster.execute(command, caller);
     return { hasChanged: steps[0] === 1, revision };
   }
@@ -228,23 +210,23 @@ export class LockQueues {
    * Returns a revision at which the entry is first, or null if it is gone. The copy of the queue may be old, but no
    * older key can appear later. So an entry that is first there stays first for as long as it exists.
    */
-  async #wait(
-    queue: CachedLockQueue,
-    { key, created }: LockQueueEntry,
-    caller: EtcdCaller,
-  ): Promise<number | null> {
+  async #wait(queue: CachedLockQueue, ticket: Ticket, caller: EtcdCaller): Promise<number | null> {
+    const { key, created, modified } = ticket;
     for (;;) {
       while (!queue.isValid) await queue.load();
-      if (queue.revision < created) {
+      if (queue.revision < modified) {
         // A JSON caller that has only closed its side of the connection still gets a free lock, so the signal does not
         // end this wait.
         await queue.catchUpWith(key);
         continue;
       }
-      if (!queue.has({ key, created })) return null;
+      if (!queue.has(ticket)) return null;
       if (queue.isFirst(key)) break;
+      ticket.isRemovable = true;
       await queue.changed(key, caller.signal);
     }
+    // Rule 2.
+    if (queue.first?.modified !== modified) return this.#rewrite(ticket, null, caller);
     const { revision, writes } = await this.#read({ isRange: false, key }, 'known', caller);
     return writes[0]?.created === created ? revision : null;
   }
@@ -296,17 +278,18 @@ export class LockQueues {
   }
 }
 
-function ifCreatedAt(
-  { key, created }: QueuedKey,
-  then: readonly EtcdOperation[],
-  otherwise: readonly EtcdOperation[] = [],
+function ifRevisionIs(
+  key: Uint8Array,
+  target: 'created' | 'modified',
+  revision: number,
+  operation: EtcdOperation,
 ): EtcdTransaction {
   const keys = { isRange: false, key } as const;
-  const compare = { target: 'created', keys, relation: 'equal', number: BigInt(created) } as const;
-  return { type: 'transaction', compares: [compare], then, else: otherwise };
+  const compare = { target, keys, relation: 'equal', number: BigInt(revision) } as const;
+  return { type: 'transaction', compares: [compare], then: [operation], else: [] };
 }
 
-function deletionOf({ key }: QueuedKey): EtcdOperation {
+function deletionOf({ key }: LockQueueEntry): EtcdOperation {
   return { type: 'delete', keys: { isRange: false, key } };
 }
 

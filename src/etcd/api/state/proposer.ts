@@ -97,10 +97,16 @@ export class CommandProposer {
    * writes (W10). The server's own work passes no `caller`. Like renewals, it waits behind no write, so the code
    * that orders it must bound it (W23). @throws EtcdError or TangaroaError
    */
-  execute(command: UnsplitEtcdCommand, caller?: WaitingEtcdCaller): Promise<EtcdCommandResult> {
+  execute(
+    command: UnsplitEtcdCommand,
+    caller?: WaitingEtcdCaller,
+    timeoutMs: number = CALL_TIMEOUT_MS,
+  ): Promise<EtcdCommandResult> {
     const comparesSealed =
       command.type === 'transaction' && this.#state.sealing.comparesSealedValues(command);
-    return comparesSealed ? this.#compareLocally(command, caller) : this.#send(command, caller);
+    return comparesSealed
+      ? this.#compareLocally(command, caller)
+      : this.#send(command, caller, timeoutMs);
   }
 
   /** W21: evaluates the transaction's compares on this server, because nodes cannot compare sealed values. */
@@ -128,11 +134,12 @@ export class CommandProposer {
   async #send(
     plain: UnsplitEtcdCommand,
     caller: WaitingEtcdCaller | undefined,
+    timeoutMs: number = CALL_TIMEOUT_MS,
   ): Promise<EtcdCommandResult> {
     const { sealed = [] } = this.#client.known ?? {};
     const command = plain.type === 'transaction' ? this.#state.sealing.seal(plain, sealed) : plain;
     const bytes = encodeEtcdCommand(command);
-    const untilMs = this.#time.now() + CALL_TIMEOUT_MS;
+    const untilMs = this.#time.now() + timeoutMs;
     // W18: a call that has ended must not begin its first write, because the caller may have been told that nothing was
     // executed. A call that has already written continues (W5), but each renewal of a stream stands alone.
     const hasBegun = (caller?.writes ?? 0) > 0 && command.type !== 'renew';
