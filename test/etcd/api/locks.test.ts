@@ -1,6 +1,7 @@
 /** W25: locks under retries and cancellations, and the server's copy of their queues. */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
 import { CALL_CANCELLED, etcdError } from '../../../src/etcd/api/errors.ts';
 import {
   CALL_TIMEOUT_MS,
@@ -300,6 +301,26 @@ test.for(['lagging watches', 'a new epoch'] as const)(
     await expect.poll(() => waiter.outcome, { timeout: 5_000 }).toBe('holds');
   },
 );
+
+test.for([2n ** 63n - 1n, -(2n ** 63n)])('no leader has the revision %s', async (rev) => {
+  using server = await contended();
+  const leader = { name, key: keyOf(1), rev: `${rev}`, lease: 1 };
+  await server.call('resign', { leader });
+  await expect(server.call('proclaim', { leader })).rejects.toThrow('election: not leader');
+  expect(await queueAt(server)).toEqual(['l/1', 'l/2']);
+});
+
+test('a name that is too long for any key is refused', async () => {
+  using server = await EtcdServicesFixture.open();
+  const request = { name: Buffer.alloc(limits.keyBytesMax, 0xff), lease: 1 };
+  const refusal = etcdError('too-large');
+  for (const method of ['leader', 'campaign', 'lock'])
+    await expect(server.call(method, request)).rejects.toEqual(refusal);
+  const ended = new Promise((end) => server.stream('observe', end, undefined, end)(request));
+  expect(await ended).toEqual(refusal);
+  const longest = { name: request.name.subarray(1) };
+  await expect(server.call('leader', longest)).rejects.toThrow('election: no leader');
+});
 
 const step = fc.record({
   action: fc.constantFrom('retry', 'retry', 'unlock'),

@@ -110,5 +110,7 @@ function toQueueEntry(leader: InboundProto<'LeaderKey'> | null): LockQueueEntry 
   if (leader === null) throw new EtcdError('UNKNOWN', '"leader" field must be provided');
   const { key, rev, lease } = leader;
   checkEtcdKey(key);
-  return { key, created: rev.toNumber(), lease: lease.toBigInt() };
+  // Rounding could take the revision beyond 64 bits. No key has such a revision, nor the one that replaces it.
+  const created = Math.min(rev.toNumber(), Number.MAX_SAFE_INTEGER);
+  return { key, created, lease: lease.toBigInt() };
 }

@@ -3,9 +3,10 @@
  * and then follows the writes to its keys. A write wakes only the calls that it concerns.
  */
 import { concatBytes, prefixRange, toBinaryString, utf8 } from '../../../base/bytes.ts';
+import { limits } from '../../../base/limits.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { retryOnLostRevisionView } from '../calls.ts';
-import { CALL_CANCELLED, EtcdError } from '../errors.ts';
+import { CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
 import { readRange } from '../kv/history.ts';
 import type { ServerClock } from '../state/clock.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
@@ -187,7 +188,9 @@ export class LockQueueCache {
     this.#deps = deps;
   }
 
+  /** @throws EtcdError if the name is too long for any key, because copies are bounded only in number */
   async use<T>(name: Uint8Array, work: (queue: CachedLockQueue) => Promise<T>): Promise<T> {
+    if (name.length >= limits.keyBytesMax) throw etcdError('too-large');
     const id = toBinaryString(name);
     const queue = this.#queues.get(id) ?? new CachedLockQueue(name, this.#deps);
     this.#queues.set(id, queue);
