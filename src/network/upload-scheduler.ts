@@ -1,6 +1,8 @@
 /**
  * L2: decides when a node reads the rest of a client's large frame, an _upload_. The other uploads wait in their
  * sockets. Otherwise one turn of the event loop would read a megabyte from each client, while the peers wait.
+ *
+ * Any number of uploads may be under way, so slow ones delay no other. `ClientLinks` bounds their bytes.
  */
 import { limits } from '../base/limits.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
@@ -13,8 +15,6 @@ const UPLOAD_BYTES = 65_536;
 const RESUMES_PER_TURN = 4;
 /** How often to check whether the replica has space again. */
 const POLL_MS = 5;
-/** An upload occupies its slot for at most this many checks, so that trickling bytes blocks nobody permanently. */
-export const SLOT_CHECKS = 30;
 /**
  * Once an upload has waited for this many checks, its caller is about to give up. In order of arrival, all uploads would
  * then be too late. So the newest go first (adaptive LIFO), but one in `OLDEST_EVERY` is the oldest, and none starves.
@@ -22,7 +22,7 @@ export const SLOT_CHECKS = 30;
 export const OVERLOAD_CHECKS = 15;
 export const OLDEST_EVERY = 8;
 
-type UploadConnection = Pick<Connection, 'partialBytes' | 'progressBytes' | 'suspend' | 'resume'>;
+type UploadConnection = Pick<Connection, 'partialBytes' | 'suspend' | 'resume'>;
 
 export interface UploadSchedulerDeps {
   /** Whether the replica has space for a large frame of this client. */
@@ -34,23 +34,18 @@ export interface UploadSchedulerDeps {
 interface Upload {
   readonly client: ClientId;
   readonly connection: UploadConnection;
-  /** An upload whose slot has expired continues without one, until the bound on buffers ends it. */
-  slot: 'awaited' | 'taken' | 'expired';
-  /** How many checks have found it waiting for its slot, and then how many have found it running. */
+  hasBegun: boolean;
+  /** How many checks have found it waiting to begin. */
   checks: number;
 }
 
-interface UploadsOfClient {
-  readonly uploads: Map<UploadConnection, Upload>;
-  slots: number;
-}
+type UploadsOfClient = Map<UploadConnection, Upload>;
 
 export class UploadScheduler {
   readonly #deps: Required<UploadSchedulerDeps>;
   /** In round-robin order: a client moves to the end when one of its uploads begins. */
   readonly #clients = new Map<ClientId, UploadsOfClient>();
   readonly #suspended = new Set<Upload>();
-  #slots = 0;
   #started = 0;
   #isOverloaded = false;
   #turnBytes = 0;
@@ -63,22 +58,17 @@ export class UploadScheduler {
   /** Called after `bytes` were read from a connection. */
   onRead(client: ClientId, connection: UploadConnection, bytes: number): void {
     if (bytes === 0 || connection.partialBytes <= UPLOAD_BYTES) return;
-    const own: UploadsOfClient = this.#clients.get(client) ?? { uploads: new Map(), slots: 0 };
-    const upload = own.uploads.get(connection) ?? {
-      client,
-      connection,
-      slot: 'awaited',
-      checks: 0,
-    };
+    const own = this.#clients.get(client) ?? new Map<UploadConnection, Upload>();
+    const upload = own.get(connection) ?? { client, connection, hasBegun: false, checks: 0 };
     this.#clients.set(client, own);
-    own.uploads.set(connection, upload);
+    own.set(connection, upload);
     this.#turnBytes += bytes;
     this.#scheduleTurn(0);
     const mayContinue =
-      (upload.slot !== 'awaited' || this.#suspended.size === 0) &&
+      (upload.hasBegun || this.#suspended.size === 0) &&
       this.#turnBytes < limits.turnBytes &&
       this.#deps.acceptsUpload(client);
-    if (mayContinue && this.#takeSlot(own, upload)) return;
+    if (mayContinue) return this.#begin(own, upload);
     this.#suspended.add(upload);
     connection.suspend();
   }
@@ -86,47 +76,26 @@ export class UploadScheduler {
   /** Called when a connection has completed a frame, or has ended. */
   onEnd(client: ClientId, connection: UploadConnection): void {
     const own = this.#clients.get(client);
-    const upload = own?.uploads.get(connection);
+    const upload = own?.get(connection);
     if (own === undefined || upload === undefined) return;
-    this.#freeSlot(own, upload);
     if (this.#suspended.delete(upload)) connection.resume();
-    own.uploads.delete(connection);
-    if (own.uploads.size === 0) this.#clients.delete(client);
+    own.delete(connection);
+    if (own.size === 0) this.#clients.delete(client);
   }
 
-  /** Called every second. Frees the slots of stalled and very slow uploads. */
+  /** Called every second. */
   check(): void {
     this.#isOverloaded = false;
-    for (const own of this.#clients.values())
-      for (const upload of own.uploads.values()) {
-        if (upload.slot === 'awaited' && ++upload.checks >= OVERLOAD_CHECKS)
-          this.#isOverloaded = true;
-        if (this.#suspended.has(upload)) continue;
-        if (++upload.checks >= SLOT_CHECKS || upload.connection.progressBytes === 0)
-          this.#freeSlot(own, upload);
-      }
+    for (const upload of this.#suspended)
+      if (!upload.hasBegun && ++upload.checks >= OVERLOAD_CHECKS) this.#isOverloaded = true;
   }
 
-  /** Returns whether the upload may run. A client always gets its equal share of the slots, whatever others have taken. */
-  #takeSlot(own: UploadsOfClient, upload: Upload): boolean {
-    if (upload.slot !== 'awaited') return true;
-    const share = Math.floor(limits.uploadsMax / this.#clients.size);
-    if (this.#slots >= limits.uploadsMax && own.slots >= share) return false;
-    upload.slot = 'taken';
-    upload.checks = 0;
+  #begin(own: UploadsOfClient, upload: Upload): void {
+    if (upload.hasBegun) return;
+    upload.hasBegun = true;
     this.#started++;
-    own.slots++;
-    this.#slots++;
     this.#clients.delete(upload.client);
     this.#clients.set(upload.client, own);
-    return true;
-  }
-
-  #freeSlot(own: UploadsOfClient, upload: Upload): void {
-    if (upload.slot !== 'taken') return;
-    upload.slot = 'expired';
-    own.slots--;
-    this.#slots--;
   }
 
   #scheduleTurn(ms: number): void {
@@ -144,7 +113,7 @@ export class UploadScheduler {
   #resumeNext(): boolean {
     const { acceptsUpload } = this.#deps;
     const begun = [...this.#suspended].filter(
-      ({ slot, client }) => slot !== 'awaited' && acceptsUpload(client),
+      ({ hasBegun, client }) => hasBegun && acceptsUpload(client),
     );
     const next = begun.length > 0 ? begun.slice(0, RESUMES_PER_TURN) : this.#beginNext();
     for (const upload of next) {
@@ -160,8 +129,11 @@ export class UploadScheduler {
       isNewestFirst ? [...all].reverse() : all;
     for (const [client, own] of inOrder(this.#clients))
       if (this.#deps.acceptsUpload(client))
-        for (const upload of inOrder(own.uploads.values()))
-          if (upload.slot === 'awaited' && this.#takeSlot(own, upload)) return [upload];
+        for (const upload of inOrder(own.values())) {
+          if (upload.hasBegun) continue;
+          this.#begin(own, upload);
+          return [upload];
+        }
     return [];
   }
 }

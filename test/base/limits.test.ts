@@ -124,8 +124,8 @@ const RELATIONS: readonly (readonly [string, boolean])[] = [
     3 * (limits.apiRequestsBytesMax + limits.apiAnswersBytesMax) <= 0.75 * limits.apiMemoryBytesMax,
   ],
   [
-    'the uploads in progress fit the buffers',
-    limits.uploadsMax * limits.requestBytesMax <= limits.connectionBuffersBytesMax,
+    '100 slow uploads of the largest request fit the buffers',
+    100 * limits.requestBytesMax <= limits.connectionBuffersBytesMax,
   ],
 ];
 

@@ -51,10 +51,9 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
     const fake = addTo(links, name);
     return Object.assign(fake, { partialBytes: bytes, progressBytes: progress });
   };
-  // As many puts as a node receives at once, of a megabyte over slow links. The connection that has buffered most is closest to completing
-  // its frame.
-  const honest = Array.from({ length: limits.uploadsMax }, (_, i) =>
-    add(`slow${i}`, (i / limits.uploadsMax) * limits.requestBytesMax, 10_000),
+  // Puts of a megabyte over slow links. The connection that has buffered most is closest to completing its frame.
+  const honest = Array.from({ length: 100 }, (_, i) =>
+    add(`slow${i}`, (i / 100) * limits.requestBytesMax, 10_000),
   );
   const small = add('small', 100, 0);
   links.check();

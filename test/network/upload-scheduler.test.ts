@@ -5,7 +5,6 @@ import type { ClientId } from '../../src/consensus/model/ids.ts';
 import {
   OLDEST_EVERY,
   OVERLOAD_CHECKS,
-  SLOT_CHECKS,
   UploadScheduler,
 } from '../../src/network/upload-scheduler.ts';
 
@@ -14,7 +13,6 @@ const FRAME_BYTES = 16 * CHUNK_BYTES;
 
 class Sender {
   partialBytes = 0;
-  progressBytes = 1;
   /** How much of the frame has reached the socket. */
   sentBytes = FRAME_BYTES;
   isSuspended = false;
@@ -83,25 +81,15 @@ test('L2: a turn reads little, the replica gets no more than it accepts, and key
   expect(loop.completed).toHaveLength(51);
 });
 
-test.each([
-  ['stalled', 0, 1],
-  ['trickling', 1, SLOT_CHECKS],
-])(
-  'L2: %s uploads in all slots delay only their own key, and not for long',
-  (_, progressBytes, checks) => {
-    const loop = new Loop();
-    loop.send('slow', limits.uploadsMax, { sentBytes: 3 * CHUNK_BYTES, progressBytes });
-    loop.run();
-    loop.send('slow');
-    loop.send('other');
-    loop.check(checks - 1);
-    loop.run();
-    expect(loop.completed).toEqual(['other']);
-    loop.check(1);
-    loop.run();
-    expect(loop.completed).toEqual(['other', 'slow']);
-  },
-);
+test.for([1, 150])('L2: 150 slow uploads of %i keys delay no fast one', (keys) => {
+  const loop = new Loop();
+  for (let i = 0; i < 150; i++) loop.send(`app${i % keys}`, 1, { sentBytes: 3 * CHUNK_BYTES });
+  loop.run();
+  loop.send('app0');
+  loop.send('other');
+  loop.run(10);
+  expect(loop.completed.toSorted()).toEqual(['app0', 'other']);
+});
 
 test.each([
   [OVERLOAD_CHECKS - 1, [0, 1, 2, 3, 4, 5, 6, 7, 8]],

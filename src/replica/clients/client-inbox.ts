@@ -16,8 +16,10 @@ const LARGE_BYTES = 8_192;
 const SIGNATURE_COST_BYTES = 8_192;
 /** Reading stops at this fraction of a bound, which leaves space for the frames that are nearly read. */
 const HIGH_WATER = 0.75;
-/** What a key queues beyond this stops no upload of another key. A full queue drops those frames first. */
-const KEY_SHARE_BYTES: number = 2 * limits.requestBytesMax;
+/** A frame up to this size can arrive in two reads of a socket, before the network could hold it back as an upload. */
+const UPLOAD_BYTES_MIN = 131_072;
+/** Uploads may always queue this much, which is more than three keys can take. */
+const UPLOADS_RESERVE_BYTES: number = limits.inboxBytesMax / 2;
 
 export interface ReceivedFrame {
   readonly from: ClientConnection;
@@ -46,16 +48,21 @@ export class ClientInbox {
   readonly #held: FairQueue<ClientId, HeldFrame>;
   /** The number of held frames, by `connectionKeyOf`. */
   readonly #heldCounts = new Map<string, number>();
-  /** The few clients that may have more than `KEY_SHARE_BYTES` queued. */
-  readonly #aboveShare = new Set<ClientId>();
+  /** The bytes of the uploads in both queues, by client and in total. */
+  readonly #uploadBytesOf = new Map<ClientId, number>();
+  #uploadBytes = 0;
 
   constructor(deps: ClientInboxDeps) {
     this.#deps = deps;
     const bounds = { laneBytesMax: limits.clientQueueBytesMax, bytesMax: limits.inboxBytesMax };
-    this.#arrived = new FairQueue(bounds, deps.onDropped);
-    this.#held = new FairQueue(bounds, ({ from }) => {
-      this.#countHeld(from, -1);
+    const onDropped = (dropped: ReceivedFrame): void => {
+      this.#countUpload(dropped, -1);
       deps.onDropped();
+    };
+    this.#arrived = new FairQueue(bounds, onDropped);
+    this.#held = new FairQueue(bounds, (dropped) => {
+      this.#countHeld(dropped.from, -1);
+      onDropped(dropped);
     });
   }
 
@@ -79,20 +86,19 @@ export class ClientInbox {
     return this.#bytesOf(client) >= bytesMax;
   }
 
-  /** Whether to read a large frame of the client. Few keys cannot fill the inbox, because each gets space for two. */
+  /**
+   * Whether to read a large frame of the client. Few keys cannot fill the inbox, because each gets space for two.
+   * Smaller frames alone stop no upload: they do not wait their turn with the uploads, and so would starve them.
+   */
   acceptsUpload(client: ClientId): boolean {
-    if (this.#bytesOf(client) >= limits.requestBytesMax) return false;
-    return this.bytes - this.#bytesAboveShares() < HIGH_WATER * limits.inboxBytesMax;
+    if ((this.#uploadBytesOf.get(client) ?? 0) >= limits.requestBytesMax) return false;
+    return !this.#isNearlyFull || this.#uploadBytes < UPLOADS_RESERVE_BYTES;
   }
 
-  #bytesAboveShares(): number {
-    let sum = 0;
-    for (const client of this.#aboveShare) {
-      const excess = this.#bytesOf(client) - KEY_SHARE_BYTES;
-      if (excess > 0) sum += excess;
-      else this.#aboveShare.delete(client);
-    }
-    return sum;
+  #countUpload({ from: { client }, frame }: ReceivedFrame, sign: 1 | -1): void {
+    if (frame.length <= UPLOAD_BYTES_MIN) return;
+    this.#uploadBytes += sign * frame.length;
+    addTo(this.#uploadBytesOf, client, sign * frame.length);
   }
 
   get #isNearlyFull(): boolean {
@@ -104,8 +110,9 @@ export class ClientInbox {
   }
 
   push(from: ClientConnection, frame: Uint8Array): void {
-    this.#arrived.push(from.client, { from, frame }, frame.length);
-    if (this.#bytesOf(from.client) > KEY_SHARE_BYTES) this.#aboveShare.add(from.client);
+    const received = { from, frame };
+    this.#countUpload(received, 1);
+    this.#arrived.push(from.client, received, frame.length);
   }
 
   /** Does one turn's work. Each queue has its own budget, so that neither starves the other. */
@@ -116,6 +123,7 @@ export class ClientInbox {
       if (next === null) break;
       if (this.#holdIfNeeded(next.item)) continue;
       bytes += next.bytes;
+      this.#countUpload(next.item, -1);
       serve(next.item);
     }
     for (let bytes = 0; bytes < limits.turnBytes;) {
@@ -123,6 +131,7 @@ export class ClientInbox {
       if (next === null) break;
       this.#countHeld(next.item.from, -1);
       bytes += next.bytes + SIGNATURE_COST_BYTES;
+      this.#countUpload(next.item, -1);
       serve(next.item);
     }
   }
@@ -150,15 +159,16 @@ export class ClientInbox {
   };
 
   #countHeld(from: ClientConnection, delta: 1 | -1): void {
-    const key = connectionKeyOf(from);
-    const count = (this.#heldCounts.get(key) ?? 0) + delta;
-    if (count === 0) this.#heldCounts.delete(key);
-    else this.#heldCounts.set(key, count);
+    addTo(this.#heldCounts, connectionKeyOf(from), delta);
   }
 
   drop(ended: ClientConnection): void {
     for (const queue of [this.#arrived, this.#held])
-      queue.drop(ended.client, ({ from }) => from.connection === ended.connection);
+      queue.drop(ended.client, (queued) => {
+        const isDropped = queued.from.connection === ended.connection;
+        if (isDropped) this.#countUpload(queued, -1);
+        return isDropped;
+      });
     this.#heldCounts.delete(connectionKeyOf(ended));
   }
 
@@ -166,11 +176,19 @@ export class ClientInbox {
     this.#arrived.clear();
     this.#held.clear();
     this.#heldCounts.clear();
+    this.#uploadBytesOf.clear();
+    this.#uploadBytes = 0;
   }
 }
 
 export function connectionKeyOf({ client, connection }: ClientConnection): string {
   return `${client} ${connection}`;
+}
+
+function addTo<Key>(sums: Map<Key, number>, key: Key, delta: number): void {
+  const sum = (sums.get(key) ?? 0) + delta;
+  if (sum === 0) sums.delete(key);
+  else sums.set(key, sum);
 }
 
 function isLargeRequest(frame: Uint8Array): boolean {

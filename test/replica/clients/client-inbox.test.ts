@@ -67,7 +67,6 @@ test('L2: a turn hashes one large request, so that peers do not wait', () => {
 test('L2: reading stops before a frame is dropped, but not for the small frames of a modest client', () => {
   const { world, inbox, push } = open();
   while (!inbox.isFull(idOf('flood'))) push('flood', 4_000);
-  expect(['flood', 'modest'].map((name) => inbox.acceptsUpload(idOf(name)))).toEqual([false, true]);
   for (let i = 0; inbox.acceptsUpload(idOf(`app${i}`)); i++) push(`app${i}`, LARGE);
   push('modest', 100);
   expect(['app0', 'modest'].map((name) => inbox.isFull(idOf(name)))).toEqual([true, false]);
@@ -82,3 +81,28 @@ test('L2: keys that fill the inbox with small frames give way to the upload of a
   world.space = 1;
   expect(serve()).toContain('modest1 large');
 });
+
+test.for([1, 130])('L2: medium frames of %i keys do not starve an upload', (keys) => {
+  const { inbox, push } = open();
+  for (let i = 0; !inbox.isFull(idOf('app0')); i++) push(`app${i % keys}`, 100_000);
+  expect(inbox.acceptsUpload(idOf('app0'))).toBe(true);
+});
+
+test.for(['served', 'disconnected', 'cleared'])(
+  'L2: a key may upload again once it is %s',
+  (end) => {
+    const { world, inbox, push, serve } = open();
+    // These overflow both queues.
+    for (let i = 0; i < 20; i++) {
+      push('a', LARGE);
+      if (i % 10 === 9) serve();
+    }
+    expect(inbox.acceptsUpload(idOf('a'))).toBe(false);
+    if (end === 'served') world.space = Infinity;
+    else if (end === 'cleared') inbox.clear();
+    else inbox.drop({ client: idOf('a'), connection: 1 as ConnectionId });
+    serve();
+    push('a', LARGE);
+    expect(inbox.acceptsUpload(idOf('a'))).toBe(true);
+  },
+);
