@@ -7,13 +7,14 @@ import { causesOf, errorCodes } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { customStateMachineName } from '../storage/data-directory.ts';
 import { toScratchFailure } from '../storage/disk-error.ts';
-import { DamageError, LostEntriesError } from '../storage/log-errors.ts';
+import { DamageError, HaltedError, LostEntriesError } from '../storage/log-errors.ts';
 import { readWriteCounter, WRITE_COUNTER_FILE } from '../storage/write-counter.ts';
 import { readDurableVoterState } from '../storage/voter-state.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { auditLog, type LogAuditResult } from './audit-log.ts';
 import { auditSnapshot, auditNodeState } from './audit-state.ts';
 import { BackupError } from './backup-error.ts';
+import type { SignedPrefix } from './former-keys.ts';
 import { chooseRecoveryChain } from './recovery-chain.ts';
 import { backupVerifyContextFor, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readStoppedNodeLog, type StoppedNodeLog } from './offline-log.ts';
@@ -27,6 +28,7 @@ export interface NodeAuditResult extends LogAuditResult {
   readonly certified: LogIndex;
   /** The voter-signed snapshot that the node's log refers to; null if there is none. */
   readonly snapshot: StoppedNodeLog['snapshot'];
+  readonly prefixes: readonly SignedPrefix[];
   /**
    * The log index at which the node's state was verified; null if the node has no state. The state of a custom state
    * machine is not verified: this field then holds that state machine's name.
@@ -51,10 +53,12 @@ export async function auditNode(
     await mkdir(scratch, { mode: 0o700 });
     await using node = await openStoppedNode(path, scratch);
     const verifier = backupVerifyContextFor([node]);
-    const log = await readUndamaged(node, verifier);
-    const choice = await chooseRecoveryChain([log], verifier);
-    const { epochs, certified } = choice;
+    const { log, halt } = await readUndamaged(node, verifier);
+    // A forgery may be the cause of the halt, so it is reported first.
     const checked = await auditLog(log, verifier, (...at) => onProgress('checked', ...at));
+    if (halt !== null) throw halt;
+    const choice = await chooseRecoveryChain([log], verifier);
+    const { epochs, certified, prefixes } = choice;
     await auditSnapshot(node, log);
     const { genesis, parts, machine: name } = node;
     const { service = 'key-value' } = genesis.document;
@@ -69,7 +73,8 @@ export async function auditNode(
         onProgress: (...at) => onProgress('executed', ...at),
       }));
     const { epoch } = epochs.configuration;
-    return { ...checked, genesis, node: log.node, epoch, certified, snapshot: log.snapshot, state };
+    const { snapshot } = log;
+    return { ...checked, genesis, node: log.node, epoch, certified, snapshot, prefixes, state };
   } catch (error) {
     throw toScratchFailure(scratch, asDamage(path, error));
   } finally {
@@ -81,7 +86,7 @@ export async function auditNode(
 async function readUndamaged(
   node: StoppedNode,
   verifier: BackupVerifyContext,
-): Promise<StoppedNodeLog> {
+): Promise<{ readonly log: StoppedNodeLog; readonly halt: HaltedError | null }> {
   const { path, database, damage } = node;
   if (damage !== null) throw damagedLog(path, damage.replace(`${join(path, 'log')}/`, ''));
   const log = await readStoppedNodeLog(node, null, verifier);
@@ -91,14 +96,14 @@ async function readUndamaged(
   };
   const { genesis, context } = verifier;
   const { owner, recovered } = log;
-  await readDurableVoterState(database, {
-    genesis,
-    context,
-    owner,
-    mark,
-    applied: recovered.committed,
-  });
-  return log;
+  const { committed: applied } = recovered;
+  try {
+    await readDurableVoterState(database, { genesis, context, owner, mark, applied });
+    return { log, halt: null };
+  } catch (error) {
+    if (error instanceof HaltedError) return { log, halt: error };
+    throw error;
+  }
 }
 
 function asDamage(path: string, error: unknown): unknown {

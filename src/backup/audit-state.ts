@@ -11,9 +11,9 @@ import type { StateRecord } from '../replica/snapshots/parts.ts';
 import { errorCodes } from '../platform/error-code.ts';
 import { SNAPSHOTS_DIRECTORY } from '../storage/data-directory.ts';
 import { openNodeDatabase } from '../storage/databases.ts';
-import { decodeManifest } from '../wire/snapshot.ts';
 import { makeSnapshotPartReader } from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
+import { decodeSignedManifest } from './proven-snapshot.ts';
 import { chainEntryAt, type RecoveryChain } from './recovery-chain.ts';
 import { readSnapshotRecords } from './restore-input.ts';
 import { readStateRecords, replayRecoveryChain, type ChainReplayDeps } from './replay-chain.ts';
@@ -31,7 +31,7 @@ export async function auditSnapshot(
   if (snapshot === null) return;
   const advice = `Delete only the directory ${SNAPSHOTS_DIRECTORY}, and start the node: it rebuilds the state, or fetches it from its peers`;
   const read = makeSnapshotPartReader(path, files, advice);
-  const manifest = decodeManifest(await read(snapshot.snapshot));
+  const manifest = decodeSignedManifest(await read(snapshot.snapshot), snapshot);
   if (!manifest.ok) throw new BackupError('unreadable', path, manifest.reason);
   for await (const _ of readSnapshotRecords(manifest.value, read));
 }

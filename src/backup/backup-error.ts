@@ -7,7 +7,7 @@ export const BACKUP_ERRORS = {
   unreadable: 'a file of the backup or the node is damaged or missing: the message says what to do',
   'other-cluster': 'the directory holds the backup of another cluster',
   'not-proven':
-    'fewer than f+1 voters have signed the state, or a signature in the log of a node is invalid',
+    'fewer than f+1 voters have signed the state, they signed it after their epoch had ended, or a signature in the log of a node is invalid',
   forked:
     'from restore: the logs prove that more nodes have lied than the cluster tolerates, and an operator must decide which one is right. From a node, it may be a false alarm: see "A node reports a fork" in docs/operations.md',
   'backup-too-slow':

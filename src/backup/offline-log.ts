@@ -20,10 +20,12 @@ import {
   type LogIndex,
   type NodeId,
 } from '../consensus/model/ids.ts';
+import type { PeerMessage, TermProof } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { CompactionRecord, RecoveredState } from '../consensus/model/record.ts';
-import { checkCertificate } from '../crypto/certificates.ts';
+import { checkCertificate, checkVoteBundle } from '../crypto/certificates.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
+import type { SignatureChecker } from '../crypto/signatures.ts';
 import type { CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { readLogValue, scanLogRange, type LogDatabase } from '../storage/log-database.ts';
@@ -57,9 +59,9 @@ import {
   decodeTermRecord,
   encodeEntryRecord,
 } from '../wire/record.ts';
-import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
 import {
+  decodeSignedManifest,
   invalidProofError,
   verifyStoredEpochs,
   findProvenSnapshot,
@@ -88,7 +90,7 @@ export interface StoppedNodeLog extends StoppedNodeLogCopy {
   readonly epochs: EpochHistory;
   /**
    * The epochs needed to verify the log. They may go beyond `epochs`, because voters of a later epoch may have signed
-   * the log's snapshot (K6).
+   * the log's snapshot, or the certificate that came with it (K6).
    */
   readonly known: EpochHistory;
   /** K4: the record of the last compaction, after which the log begins; null if the log begins with the genesis. */
@@ -99,8 +101,14 @@ export interface StoppedNodeLog extends StoppedNodeLogCopy {
   readonly certified: ReadonlyMap<LogIndex, Hash>;
   /** E5: the valid certificates that the node stored when it halted. They may be newer than those of the log (D4). */
   readonly haltCertificates: readonly CommitCertificate[];
+  /** E5: whether the node has halted with `forked`. */
+  readonly isForked: boolean;
+  /** Describes invalid votes in the node's term record or halt; null if there are none. */
+  readonly forgedElection: string | null;
   readonly warnings: readonly string[];
 }
+
+export const COPY_EPOCHS_ADVICE = 'Copy it from another node or from the directory of the cluster';
 
 type Decode<T> = (value: Uint8Array, context: WireContext) => DecodeResult<T>;
 
@@ -146,12 +154,13 @@ export async function readStoppedNodeLog(
   const stored = await readEpochsFromLog(database, verifier);
   const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), verifier);
   const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;
+  const { epoch } = epochs.configuration;
   const { proofs } =
-    [copy, ...(others ?? [])].find((each) => each.proofs.length >= signedIn) ?? copy;
-  const known =
-    signedIn > epochs.configuration.epoch ? verifyStoredEpochs(path, proofs, verifier) : epochs;
-  const advice = 'Copy it from another node or from the directory of the cluster';
-  const snapshot = base && findProvenSnapshot(base, known, verifier, { path, advice });
+    [copy, ...(others ?? [])].find((each) => Math.max(each.proofs.length, epoch) >= signedIn) ??
+    copy;
+  const known = proofs.length > epoch ? verifyStoredEpochs(path, proofs, verifier) : epochs;
+  const snapshot =
+    base && findProvenSnapshot(base, known, verifier, { path, advice: COPY_EPOCHS_ADVICE });
   const isProven =
     base === null ? !meta.isCut : snapshot !== null && leadsTo(base, snapshot, verifier);
   if (!isProven)
@@ -161,9 +170,10 @@ export async function readStoppedNodeLog(
       'holds a truncated log, but no signed snapshot of the entries before it',
     );
   const checkerOf = verifiersByEpoch(epochs, verifier);
-  const haltCertificates = commitCertificatesIn(halt?.proof ?? [], context).filter(
-    (one) => checkCertificate(one, checkerOf(epochs.configuration.epoch)) === null,
-  );
+  const haltProofs = decodeHaltProofs(halt?.proof ?? [], context);
+  const haltCertificates = haltProofs
+    .flatMap(({ commit }) => commit ?? [])
+    .filter((one) => checkCertificate(one, checkerOf(epoch)) === null);
   const certified = await verifyCommitCertificates(copy, checkerOf, verifier, others === null);
   const promises: Promises = {
     term: await readRecord(TERM_RECORD, decodeTermRecord),
@@ -202,19 +212,43 @@ export async function readStoppedNodeLog(
       }
   };
   const recovered = await recover(promises);
+  const termProofs = [recovered.term?.proof, ...haltProofs.map(({ term }) => term)];
+  const forgedElection = findForgedElection(termProofs, checkerOf(epoch));
+  if (forgedElection !== null) warnings.push(forgedElection);
   const { owner } = meta;
+  const isForked = halt?.code === 'forked';
   const proven = { epochs, known, base, snapshot, certified, haltCertificates };
-  return { ...copy, ...proven, node: owner.id, owner, recovered, warnings };
+  return {
+    ...copy,
+    ...proven,
+    node: owner.id,
+    owner,
+    recovered,
+    isForked,
+    forgedElection,
+    warnings,
+  };
 }
 
-function commitCertificatesIn(
+function decodeHaltProofs(
   messages: readonly Uint8Array[],
   context: WireContext,
-): readonly CommitCertificate[] {
+): readonly Extract<PeerMessage, { kind: 'proof' }>['body'][] {
   return messages.flatMap((bytes) => {
     const decoded = decodePeerMessage(bytes, context);
-    return decoded.ok && decoded.value.kind === 'proof' ? (decoded.value.body.commit ?? []) : [];
+    return decoded.ok && decoded.value.kind === 'proof' ? decoded.value.body : [];
   });
+}
+
+function findForgedElection(
+  proofs: readonly (TermProof | undefined)[],
+  signatures: SignatureChecker,
+): string | null {
+  for (const proof of proofs) {
+    if (proof?.type !== 'bundle' || checkVoteBundle(proof.bundle, signatures) === null) continue;
+    return `the node accepted a forged election for term ${proof.bundle.votes[0]?.statement.term}`;
+  }
+  return null;
 }
 
 /**
@@ -226,7 +260,9 @@ function leadsTo(
   { index, hash }: CertifiedSnapshot,
   { context }: BackupVerifyContext,
 ): boolean {
-  return header.index < index || hashHeader(header, context.digest) === hash;
+  return (
+    header.index < index || (header.index === index && hashHeader(header, context.digest) === hash)
+  );
 }
 
 /**
@@ -264,12 +300,12 @@ async function verifyCommitCertificates(
 
 /** The header of the snapshot's last entry; null if no directory has the snapshot's manifest. */
 async function readSnapshotHeader(
-  { snapshot }: CertifiedSnapshot,
+  signed: CertifiedSnapshot,
   copies: readonly StoppedNodeLogCopy[],
 ): Promise<EntryHeader | null> {
   for (const { parts } of copies) {
-    const bytes = await parts?.read(snapshot);
-    const manifest = bytes && decodeManifest(bytes);
+    const bytes = await parts?.read(signed.snapshot);
+    const manifest = bytes && decodeSignedManifest(bytes, signed);
     if (manifest?.ok === true) return manifest.value.header;
   }
   return null;

@@ -1,9 +1,13 @@
 /** Verifies a backup or a node's directory: its cluster, its epochs (G5), and the snapshot that voters signed (K6). */
 import { join } from 'node:path';
+import type { Result } from '../base/result.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import { configurationOfEntry, type Entry } from '../consensus/model/entry.ts';
+import { hashHeader } from '../consensus/model/header.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
+import { samePosition, type Position } from '../consensus/model/position.ts';
+import { isBlockingSet } from '../consensus/model/quorum.ts';
 import type { CompactionRecord } from '../consensus/model/record.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
@@ -11,11 +15,12 @@ import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import type { VerificationFailure } from '../crypto/verdict.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
-import { CheckpointTracker, type CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
+import { certifiedSnapshotOf, type CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { createWireContext, type WireContext } from '../wire/context.ts';
 import { firstFingerprint } from '../wire/fingerprint.ts';
 import type { Genesis } from '../wire/genesis.ts';
+import { decodeManifest, type SnapshotManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
 
 export interface BackupVerifyContext {
@@ -60,28 +65,64 @@ export function backupVerifyContextFor(sources: readonly StateDirectory[]): Back
 }
 
 /**
- * Returns the snapshot that the given Checkpoints prove, or null unless f+1 voters of their epoch have signed it. For
- * the error message, `path` is the directory with `epochs.json`, and `advice` says where to get another copy of that
- * file.
+ * Returns the snapshot that the given Checkpoints prove, or null unless f+1 voters of their epoch have signed it.
  * @throws BackupError `unreadable` if the voters of that epoch are unknown
  */
 export function findProvenSnapshot(
   { checkpoints }: Pick<CompactionRecord, 'checkpoints'>,
   known: EpochHistory,
-  { context, ed25519 }: BackupVerifyContext,
-  { path, advice }: { readonly path: string; readonly advice: string },
+  verifier: BackupVerifyContext,
+  source: EpochsFileSource,
 ): CertifiedSnapshot | null {
-  const epoch = checkpoints[0]?.statement.epoch ?? (0 as Epoch);
-  if (epoch > known.configuration.epoch)
-    throw new BackupError(
-      'unreadable',
-      join(path, EPOCHS_FILE),
-      `is missing, or ends before epoch ${epoch}, whose voters have signed the state. ${advice}`,
-    );
-  const collector = new CheckpointTracker({ epochs: known.copy(epoch), ...context, ed25519 });
-  for (const each of checkpoints) collector.add(each);
-  const [proven] = collector.proven;
-  return proven ?? null;
+  const first = checkpoints[0]?.statement;
+  if (first === undefined) return null;
+  requireKnownEpoch(first.epoch, known, source);
+  const signatures = verifiersByEpoch(known, verifier)(first.epoch);
+  const valid = checkpoints.filter(
+    (signed) =>
+      signed.statement.snapshot === first.snapshot &&
+      samePosition(signed.statement, first) &&
+      signatures.relayed(signed) === null,
+  );
+  return isBlockingSet(signatures.keyring.voters, new Set(valid.map(({ signer }) => signer)))
+    ? certifiedSnapshotOf({ checkpoints: valid })
+    : null;
+}
+
+/** The directory with `epochs.json`, and where to get another copy of that file. */
+interface EpochsFileSource {
+  readonly path: string;
+  readonly advice: string;
+}
+
+/** @throws BackupError `unreadable` */
+export function requireKnownEpoch(
+  epoch: Epoch,
+  known: EpochHistory,
+  { path, advice }: EpochsFileSource,
+): void {
+  if (epoch <= known.configuration.epoch) return;
+  throw new BackupError(
+    'unreadable',
+    join(path, EPOCHS_FILE),
+    `is missing, or ends before epoch ${epoch}, whose voters have signed the state. ${advice}`,
+  );
+}
+
+/** B2: decodes the manifest of a snapshot. Readers use its header, so that must be of the entry that the voters named. */
+export function decodeSignedManifest(
+  bytes: Uint8Array,
+  signed: Position,
+): Result<SnapshotManifest> {
+  const manifest = decodeManifest(bytes);
+  if (!manifest.ok) return manifest;
+  const { header } = manifest.value;
+  return header.index === signed.index && hashHeader(header, digest) === signed.hash
+    ? manifest
+    : {
+        ok: false,
+        reason: `the snapshot is not of the entry ${signed.index} that its signatures name`,
+      };
 }
 
 /** G5: checks the proofs of epochs. @throws BackupError `not-proven` if one is invalid */

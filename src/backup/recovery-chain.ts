@@ -33,6 +33,7 @@ import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import { selectEntryChain } from '../storage/log-entries.ts';
 import { BackupError } from './backup-error.ts';
+import { prefixesOfLog, requireWithinEpochs, type SignedPrefix } from './former-keys.ts';
 import { invalidProofError, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries, type StoppedNodeLog } from './offline-log.ts';
 
@@ -56,6 +57,8 @@ export interface RecoveryChain extends VerifiedLogPrefix {
   readonly others: readonly VerifiedLogPrefix[];
   /** The logs of which nothing shows whether the chain contains what they have committed, because they end too early. */
   readonly uncompared: readonly StoppedNodeLog[];
+  /** What voters have signed in all the logs. */
+  readonly prefixes: readonly SignedPrefix[];
 }
 
 /**
@@ -101,13 +104,17 @@ export async function chooseRecoveryChain(
   for (const position of [...committed, ...ofTerm.map(certifiedPosition)])
     if (!(await containsPosition(best, position, verifier))) throw forkError(best, position);
   const certified = maxOf(committed.map(({ index }) => index)) as LogIndex;
+  const uncompared = await compareCommitted({ ...best, certified }, logs, verifier);
+  const prefixes = logs.flatMap(prefixesOfLog);
+  requireWithinEpochs(prefixes);
   const ending = best.tail.findLast(endsEpoch);
   return {
     ...best,
     epochs,
     configuration: ending === undefined ? configuration : configurationOfEntry(ending),
     certified,
-    uncompared: await compareCommitted({ ...best, certified }, logs, verifier),
+    uncompared,
+    prefixes,
     others: others.filter(
       ({ log }, i) => log !== best.log && others.findIndex((each) => each.log === log) === i,
     ),
@@ -196,7 +203,7 @@ function chainsOf(
   const parents = new Set(tail.map(({ header }) => header.parent));
   const heads = tail.filter(({ hash }) => !parents.has(hash));
   const chains = heads.map((head) =>
-    selectEntryChain(stored, positionOf(head), committed.index + 1),
+    truncateAtEpochEnd(selectEntryChain(stored, positionOf(head), committed.index + 1)),
   );
   const latestMs = nowMs + signatures.keyring.configuration.parameters.clockDriftMs;
   return [...chains, []].map((chain) => {
@@ -211,6 +218,13 @@ function chainsOf(
     const valid = ahead === undefined ? acceptable : acceptable.slice(0, acceptable.indexOf(ahead));
     return { log, tail: valid, last: valid.at(-1) ?? below, ahead };
   });
+}
+
+/** G2: after a change of the configuration, voters accept only entries that open terms. */
+function truncateAtEpochEnd(chain: readonly Entry[]): readonly Entry[] {
+  const end = chain.find(endsEpoch)?.header.index ?? Infinity;
+  const beyond = chain.findIndex(({ header }) => header.index > end && header.kind !== 'term');
+  return beyond < 0 ? chain : chain.slice(0, beyond);
 }
 
 /**

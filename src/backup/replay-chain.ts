@@ -3,6 +3,7 @@
  * nodes' own states are not used, because no signature proves them.
  */
 import { assert } from '../base/assert.ts';
+import { checkpointOf } from '../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import { batchesOf } from '../machine/database.ts';
 import { openExecutor } from '../machine/executor.ts';
@@ -16,11 +17,10 @@ import { SNAPSHOT_SCAN_BATCH_BYTES } from '../replica/snapshots/snapshot-builder
 import { dropIncompleteState, restoreState, type StateDatabase } from '../storage/restore-state.ts';
 import { withAutoCompaction } from '../storage/state-database.ts';
 import type { Genesis } from '../wire/genesis.ts';
-import { decodeManifest } from '../wire/snapshot.ts';
 import { BackupError } from './backup-error.ts';
 import type { RecoveryChain } from './recovery-chain.ts';
 import type { RestoreInput } from './restore-input.ts';
-import type { BackupVerifyContext } from './proven-snapshot.ts';
+import { decodeSignedManifest, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries, type StoppedNodeLog } from './offline-log.ts';
 
 export interface ChainReplayDeps {
@@ -76,11 +76,12 @@ export async function replayRecoveryChain(
 }
 
 /**
- * Restores the newest snapshot from which the log continues, and whose parts are available. A log that was never
- * compacted needs no snapshot.
+ * Restores a snapshot from which the log continues, and whose parts are available. Former keys may have signed a
+ * snapshot of an earlier epoch (B2). So that of another directory is the last resort, which a log that was never
+ * compacted does not need.
  */
 async function restoreSnapshot(
-  { log, last }: RecoveryChain,
+  { log, last, epochs }: RecoveryChain,
   logs: readonly StoppedNodeLog[],
   { parts, database }: ChainReplayDeps,
 ): Promise<void> {
@@ -89,11 +90,15 @@ async function restoreSnapshot(
     .flatMap(({ snapshot }) => snapshot ?? [])
     .filter(({ index }) => index >= from && index <= last.header.index)
     .sort((a, b) => b.index - a.index);
-  for (const { snapshot, hash } of states) {
-    const encoded = await parts.read(snapshot);
-    const manifest = encoded && decodeManifest(encoded);
+  const current = states.filter(
+    ({ checkpoints }) => checkpointOf(checkpoints).epoch >= epochs.configuration.epoch,
+  );
+  const earlier = log.snapshot === null ? [] : [log.snapshot, ...states];
+  for (const state of new Set([...current, ...earlier])) {
+    const encoded = await parts.read(state.snapshot);
+    const manifest = encoded && decodeSignedManifest(encoded, state);
     if (manifest?.ok !== true) continue;
-    if (await restoreState(manifest.value, hash, { database, store: parts })) return;
+    if (await restoreState(manifest.value, state.hash, { database, store: parts })) return;
   }
   if (log.base === null) return dropIncompleteState(database);
   throw new BackupError(

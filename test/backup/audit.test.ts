@@ -1,7 +1,14 @@
 /** B5: tests the reports of an audit about unchanged and damaged directories. */
+import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { Point, utils } from '@noble/ed25519';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { openBackup } from '../../src/backup/backup-directory.ts';
+import { signingBytes } from '../../src/consensus/model/signing.ts';
+import { bestNativeEd25519, nativeDigest } from '../../src/platform/native-crypto.ts';
+import { readKeyFile } from '../../src/storage/key-files.ts';
+import { encodeCompactionRecord } from '../../src/wire/record.ts';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
 import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
@@ -57,6 +64,39 @@ test('a correct backup', async () => {
   const out = await stage.do('audit', backup());
   expect(out).toMatch(/^holds: the state after entry \d+, of .* in 1 part\n/u);
   expect(out).toContain('signed by node1, 1 of 1 voters of epoch 0');
+});
+
+/** Adds the point of order 2 to R, so that only the cofactored equation accepts the signature. */
+function signWithTorsion(message: Uint8Array, secretKey: Uint8Array): Uint8Array {
+  const { scalar, pointBytes } = utils.getExtendedPublicKey(secretKey);
+  const r = Point.BASE.add(Point.fromHex(`ec${'ff'.repeat(30)}7f`)).toBytes();
+  const hash = createHash('sha512').update(r).update(pointBytes).update(message).digest();
+  const s = (1n + BigInt(`0x${hash.reverse().toString('hex')}`) * scalar) % Point.CURVE().n;
+  const signature = Buffer.concat([
+    r,
+    Buffer.from(s.toString(16).padStart(64, '0'), 'hex').reverse(),
+  ]);
+  expect(bestNativeEd25519().verify(signature, message, pointBytes)).toBe(false);
+  return signature;
+}
+
+test('L3: an audit accepts every Checkpoint that a node accepts as relayed', async () => {
+  const copy = stage.path('relayed');
+  cpSync(backup(), copy, { recursive: true });
+  const { genesis, last, checkpoints: strict } = await openBackup(copy);
+  const { secretKey } = await readKeyFile(path.join(node(), 'node.key'), 'node');
+  const checkpoints = strict.map(({ signer, statement }) => {
+    const signature = signWithTorsion(
+      signingBytes(genesis.clusterId, signer, statement),
+      secretKey,
+    );
+    return { signer, statement, signature };
+  });
+  writeFileSync(
+    path.join(copy, 'backup'),
+    encodeCompactionRecord({ header: last.header, checkpoints }, nativeDigest),
+  );
+  expect(await stage.do('audit', copy)).toContain('signed by node1');
 });
 
 /** The report about a copy with one flipped bit, in the largest file whose name matches. */

@@ -13,10 +13,12 @@ import type { Epoch, Hash, LogIndex, NodeId } from '../../src/consensus/model/id
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
 import { entryKey } from '../../src/storage/log-records.ts';
 import {
+  batchOf,
   bundleOf,
   certificateOf,
   entryOn,
   itemAt,
+  requestOf,
   termEntryOn,
   testSecretKey,
 } from '../../scripts/lib/fixtures/crypto.ts';
@@ -29,6 +31,7 @@ import {
   stoppedLogOf,
   conflictingEntry,
   preparedRecord,
+  signedChange,
 } from './stopped-logs.ts';
 
 async function choose(...copies: readonly StoppedNodeLogCopy[]): Promise<RecoveryChain> {
@@ -90,6 +93,16 @@ test('entries without the signatures of clients or of a quorum are left out', as
       await stoppedLogOf(3, [...CHAIN, end], termRecord(9)),
     );
     expect(choice.last.hash).toBe(last.hash);
+  }
+});
+
+test('G2: neither a request nor a second change follows an uncertified change', async () => {
+  const change = entryOn(itemAt(CHAIN, -1), signedChange(1));
+  for (const content of [batchOf(requestOf(cluster)), signedChange(2)]) {
+    const choice = await choose(
+      await stoppedLogOf(3, [...CHAIN, change, entryOn(change, content)]),
+    );
+    expect(choice.last.hash).toBe(change.hash);
   }
 });
 

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { checkFormerKeys, type FormerKeysReport } from '../../backup/former-keys.ts';
 import { formatClusterName, requireSameCluster } from '../../backup/proven-snapshot.ts';
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import type { Genesis } from '../../wire/genesis.ts';
@@ -24,17 +25,36 @@ export async function describeClusterIn(directory: string, genesis: Genesis): Pr
   return formatClusterName(await clusterIn(directory, genesis));
 }
 
+interface ClusterComparison extends FormerKeysReport {
+  /** Whether `--cluster` describes the source's cluster. */
+  readonly isCompared: boolean;
+}
+
 /**
- * Checks that `found`, the genesis of the directory `path`, is the genesis of `--cluster`. Returns a warning instead of
+ * Compares the genesis and the epochs of the directory `path` with those of `--cluster`. Returns a warning instead of
  * throwing if the user has named no cluster, or if the named cluster does not exist and `mayBeLost` is true.
  *
- * @throws BackupError `other-cluster`; CliError
+ * @throws BackupError `other-cluster`, `not-proven`, `forked`; CliError
  */
 export async function checkBackupMatchesCluster(
+  cli: CliContext<ClusterFlags>,
+  path: string,
+  source: Parameters<typeof checkFormerKeys>[0],
+  mayBeLost = false,
+): Promise<ClusterComparison> {
+  const unconfirmed = await compareGenesis(cli, path, source.genesis, mayBeLost);
+  const isCompared = unconfirmed.length === 0;
+  const directory = dirname(await findGenesisFile(cli.flags.cluster, cli.cwd));
+  const { replaced, warnings } = await checkFormerKeys(source, isCompared ? directory : null);
+  const all = [...unconfirmed, ...warnings];
+  return { isCompared, replaced, warnings: all.map((text) => `warning: ${text}`) };
+}
+
+async function compareGenesis(
   { flags: { cluster }, cwd }: CliContext<ClusterFlags>,
   path: string,
   found: Genesis,
-  mayBeLost = false,
+  mayBeLost: boolean,
 ): Promise<readonly string[]> {
   const file = await findGenesisFile(cluster, cwd);
   const of = displayPath(file, cwd);
@@ -49,6 +69,6 @@ export async function checkBackupMatchesCluster(
   if (usual?.clusterId === found.clusterId) return [];
   const which = usual === null ? 'the cluster' : `another cluster than ${of}:`;
   return [
-    `warning: the data belongs to ${which} ${await describeClusterIn(path, found)}. To verify that this is your cluster, pass your genesis.json with --cluster`,
+    `the data belongs to ${which} ${await describeClusterIn(path, found)}. To verify that this is your cluster, pass your genesis.json with --cluster`,
   ];
 }

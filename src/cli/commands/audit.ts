@@ -5,6 +5,7 @@ import path from 'node:path';
 import { auditBackup } from '../../backup/audit-log.ts';
 import { auditNode, type NodeAuditResult } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
+import { ForgeryError } from '../../backup/forgeries.ts';
 import { UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { formatBytes, formatList, groupDigits, sanitizeRemoteText } from '../../base/text.ts';
 import { temporaryFileName } from '../../platform/make-directory.ts';
@@ -23,6 +24,7 @@ Checks every signature in a backup, or in the log of a stopped node. For a node,
 the log again, and compares the result with the stored state. It changes nothing, and needs
 neither a key nor another node. It stops at the first fault: exit code 3 if a file is damaged, 9
 if it belongs to another cluster than --cluster, 13 if signatures are missing or forged.
+It lists the requests in a log that their clients did not sign, also if the node has halted.
 
 Examples:
   $ tangaroa audit kv-backup --cluster cluster
@@ -80,6 +82,20 @@ function describeState(state: NodeAuditResult['state']): string {
   return `the node's stored state, after entry ${state}, matches a replay of the log`;
 }
 
+async function printForgedRequests(
+  cli: CliContext<JsonFlags>,
+  { requests, requestCount }: ForgeryError,
+): Promise<void> {
+  const forged = requests.map((request) => ({ ...request, index: `${request.index}` }));
+  const lines = forged.map(({ index, client, leader }) => {
+    const outcome = leader === null ? 'possibly committed' : `committed under the leader ${leader}`;
+    return `forged: entry ${index}, in the name of ${client}, ${outcome}`;
+  });
+  if (requestCount > requests.length)
+    lines.push(`and ${groupDigits(requestCount - requests.length)} more`);
+  await printResult(cli, { forged, forgedCount: requestCount }, joinLines(lines));
+}
+
 /**
  * Chooses a directory for temporary copies. It is next to the data directory if possible, because LevelDB tables can
  * then be hard-linked instead of copied.
@@ -106,13 +122,17 @@ async function audit(cli: CliContext<ClusterFlags & JsonFlags>, directory: strin
           createNodeStateMachine(undefined, genesis.document, { log: () => undefined }),
         onProgress: (action, index, last) =>
           void line.draw(() => `${action} ${groupDigits(index)} of ${groupDigits(last)} entries`),
+      }).catch(async (error: unknown) => {
+        await line.clear();
+        if (error instanceof ForgeryError) await printForgedRequests(cli, error);
+        throw error;
       })
     : await auditBackup(target);
   await line.clear();
   const { genesis } = audited;
-  const warnings = await checkBackupMatchesCluster(cli, target, genesis);
+  const { warnings, replaced, isCompared } = await checkBackupMatchesCluster(cli, target, audited);
   const [fields, texts] = 'node' in audited ? describeNode(audited) : describeBackup(audited);
-  const cluster = { clusterId: genesis.clusterId, clusterCompared: warnings.length === 0 };
+  const cluster = { clusterId: genesis.clusterId, clusterCompared: isCompared, replaced };
   const name = await describeClusterIn(target, genesis);
   const text = joinLines([
     ...texts,

@@ -8,6 +8,7 @@ import {
   writeRestoredCluster,
   type RestoredClusterOptions,
 } from '../../backup/restored-cluster.ts';
+import { checkFormerKeys } from '../../backup/former-keys.ts';
 import { requireSameCluster } from '../../backup/proven-snapshot.ts';
 import { roleHasPrivilege } from '../../base/role.ts';
 import { notSentError } from '../../client/errors.ts';
@@ -49,6 +50,8 @@ export async function restoreCluster(
         of: old,
       },
     );
+  const { warnings } = await checkFormerKeys(source, old);
+  for (const warning of warnings) process.emitWarning(warning, { code: 'TANGAROA_FORMER_KEYS' });
   const known = clientsKeptByRestore(source, []);
   const nodes = votersKeptByRestore(source);
   const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
@@ -108,7 +111,8 @@ export interface RestoreOptions {
   readonly to: string;
   /**
    * The directory that `tangaroa init` made for the old cluster. The keys of its clients are copied, and the key of an
-   * administrator signs for the new cluster.
+   * administrator signs for the new cluster. If its `epochs.json` shows that keys which signed the source were replaced,
+   * the process gets a warning with the code `TANGAROA_FORMER_KEYS`.
    */
   readonly cluster: string;
   /** The new `host:port` of each node that has moved, by name. */

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { openBackup } from '../../backup/backup-directory.ts';
 import { BackupError } from '../../backup/backup-error.ts';
+import type { SignedPrefix } from '../../backup/former-keys.ts';
 import { BACKUP_PROOF_FILE } from '../../backup/special-files.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { openClusterRecovery, type ClusterRecovery } from '../../backup/recovery.ts';
@@ -22,6 +23,7 @@ export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
   readonly ownMachine: string | undefined;
   /** The proven epochs. `configuration` may be one epoch newer. */
   readonly epochs: EpochHistory;
+  readonly prefixes: readonly SignedPrefix[];
   /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
   /** The recovered logs of nodes; null for a backup. */
@@ -81,6 +83,7 @@ export async function openRestoreSource(
     ownMachine: own,
     configuration: choice.configuration,
     epochs: choice.epochs,
+    prefixes: choice.prefixes,
     index: choice.last.header.index,
     recovery,
     origin: (onProgress) => {
