@@ -2,8 +2,8 @@
  * A node's admin port: health, metrics, status, events and the dashboard. It cannot change anything. It listens before
  * the node is open, so that a supervisor does not mistake a slow start for a failure.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import { limits } from '../../base/limits.ts';
 import { errorText } from '../../base/text.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -16,6 +16,8 @@ import {
   type Address,
 } from '../../network/address.ts';
 import { listenOnAllAddresses } from '../../network/listen.ts';
+import { createSerialHttpServer } from '../../network/serial-http-server.ts';
+import { StrangerConnections } from '../../network/stranger-connections.ts';
 import { isLoopback } from '../../network/user-address.ts';
 import type { ServerSentEventHub } from './event-streams.ts';
 import { checkAdminRequest, SECURITY_HEADERS } from './guard.ts';
@@ -58,16 +60,18 @@ export class AdminPort {
     this.#options = options;
     this.#deps = deps;
     this.#monitor = new NodeMonitor(options);
-    this.#server = createServer(
+    this.#server = createSerialHttpServer(
       {
         maxHeaderSize: limits.adminRequestBytesMax,
         headersTimeout: HEAD_MS,
         requestTimeout: HEAD_MS,
         connectionsCheckingInterval: HEAD_MS,
       },
-      (request, response) => void this.#answer(request, response),
+      { answer: (request, response) => void this.#answer(request, response) },
     );
-    this.#server.maxConnections = limits.adminConnectionsMax;
+    // L2: nobody authenticates at this port.
+    const strangers = new StrangerConnections(limits.adminConnectionsMax);
+    this.#server.on('connection', (socket: Socket) => strangers.admit(socket));
     this.#server.setTimeout(IDLE_MS);
   }
 
@@ -180,15 +184,11 @@ export class AdminPort {
         const known = { status: this.#status, samples: history.after(after), events: recent };
         return send(response, 200, JSON_TYPE, `${JSON.stringify(known)}\n`);
       }
-      case '/events':
-        if (events.isFull)
-          return send(
-            response,
-            503,
-            TEXT,
-            `the limit of ${limits.adminStreamsMax} open event streams is reached`,
-          );
-        return events.open(response, request.headers['last-event-id']?.toString() ?? null);
+      case '/events': {
+        if (events.open(response, request.headers['last-event-id']?.toString() ?? null)) return;
+        const text = `the limit of ${limits.adminStreamsMax} open event streams is reached`;
+        return send(response, 503, TEXT, text);
+      }
       default: {
         this.#dashboardFiles ??= await loadDashboardFiles();
         const file = this.#dashboardFiles.get(path);

@@ -4,6 +4,8 @@
  */
 import type { ServerResponse } from 'node:http';
 import { limits } from '../../base/limits.ts';
+import { SharedBudget } from '../../base/shared-budget.ts';
+import { sourceAddressOf } from '../../network/address.ts';
 import type { ClusterEvent, NumberedClusterEvent } from '../health/events.ts';
 import { SECURITY_HEADERS } from './guard.ts';
 
@@ -19,15 +21,15 @@ export class ServerSentEventHub {
   readonly kept: NumberedClusterEvent[] = [];
   #count = 0;
   readonly #streams = new Set<ServerResponse>();
+  /** L2: one address cannot take all streams from the others. */
+  readonly #budget = new SharedBudget<string, ServerResponse>(limits.adminStreamsMax, (stream) =>
+    stream.destroy(),
+  );
   readonly #keepAlive: NodeJS.Timeout;
 
   constructor(startedMs: number) {
     this.#run = startedMs.toString(36);
     this.#keepAlive = setInterval(() => this.#sendAll(':\n\n'), KEEP_ALIVE_MS).unref();
-  }
-
-  get isFull(): boolean {
-    return this.#streams.size >= limits.adminStreamsMax;
   }
 
   publish(clusterEvent: ClusterEvent, timeMs: number): void {
@@ -39,14 +41,23 @@ export class ServerSentEventHub {
 
   /**
    * Starts a stream of events on `response`. `lastId` is the id of the last event that the listener got, or null if it
-   * only wants new events.
+   * only wants new events. Returns false, and sends nothing, if there are too many streams.
    */
-  open(response: ServerResponse, lastId: string | null): void {
+  open(response: ServerResponse, lastId: string | null): boolean {
+    const { socket, method } = response.req;
+    const address = sourceAddressOf(socket.remoteAddress);
+    if (!this.#budget.add(address, response, 1)) return false;
+    response.once('close', () => this.#budget.delete(address, response));
     response.writeHead(200, {
       ...SECURITY_HEADERS,
       'content-type': 'text/event-stream; charset=utf-8',
     });
-    if (response.req.method === 'HEAD') return void response.end();
+    if (method === 'HEAD') response.end();
+    else this.#subscribe(response, lastId);
+    return true;
+  }
+
+  #subscribe(response: ServerResponse, lastId: string | null): void {
     const seen = lastId === null ? this.#count : this.#numberIn(lastId);
     // Sends an id without data, which triggers no event. A listener that reconnects before its first event resumes from
     // this id.
@@ -56,6 +67,10 @@ export class ServerSentEventHub {
     for (const event of missed) response.write(this.#format(event));
     this.#streams.add(response);
     response.once('close', () => this.#streams.delete(response));
+    // A listener that has left looks like one that has half-closed its connection.
+    const { socket } = response.req;
+    if (socket.readableEnded) socket.destroySoon();
+    else socket.once('end', () => socket.destroySoon());
   }
 
   close(): void {

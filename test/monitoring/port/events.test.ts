@@ -84,9 +84,9 @@ test('the number of listeners and their unread data are limited', async () => {
   expect((await stage.get('/events')).status).toBe(503);
   const { events } = stage.admin;
   const text = 'x'.repeat(limits.adminStreamBytesMax);
-  await until(() => {
+  await until(async () => {
     events.publish({ type: 'term', text, detail: {} }, 0);
-    return !events.isFull;
+    return (await fetch(`${stage.url}/events`, { method: 'HEAD' })).ok;
   });
   for (const socket of sockets) socket.destroy();
 });
