@@ -1,6 +1,7 @@
 /** etcd's Watch service. A stream has any number of watches, whose ids the client or the server chooses. */
 import { once } from 'node:events';
 import { compareBytes } from '../../../base/bytes.ts';
+import { limits } from '../../../base/limits.ts';
 import { permitsAccesses, accessToKeys } from '../../machine/permission.ts';
 import { FIRST_REVISION, type KeySelector } from '../../machine/write.ts';
 import { throwIfServerEndedStream } from '../calls.ts';
@@ -8,7 +9,7 @@ import { etcdError } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import { toKeySelector } from '../kv/keys.ts';
 import { toProtoInt64, type Int64 } from '../messages/numbers.ts';
-import type { InboundProto } from '../messages/types.ts';
+import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import { yieldToEventLoop, type ServerClock } from '../state/clock.ts';
 import { NO_WATCH_ID, type WatchHub } from './hub.ts';
@@ -23,6 +24,8 @@ const NOT_ALLOWED = `rpc error: code = PermissionDenied desc = ${etcdError('forb
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 /** W22: a stream yields to the event loop after this many requests. */
 const REQUESTS_PER_TURN = 256;
+/** How many ids of watches that the server has cancelled a stream remembers. */
+const CANCELLED_IDS_MAX = 256;
 
 export interface WatchServiceDeps {
   readonly state: EtcdStateReader;
@@ -40,6 +43,8 @@ class WatchStream {
   readonly #exchange: WatchCallStream;
   readonly #outbox: WatchOutbox;
   readonly #watches = new Map<bigint, EtcdWatch>();
+  /** As in etcd, a client that cancels one of these watches, too, gets a reply. */
+  readonly #cancelledIds = new Set<bigint>();
   #nextId = 0n;
 
   constructor(deps: WatchServiceDeps, exchange: WatchCallStream) {
@@ -57,16 +62,11 @@ class WatchStream {
   }
 
   async #listen(): Promise<void> {
-    let count = 0;
-    for await (const request of this.#exchange.requests) {
-      if (++count % REQUESTS_PER_TURN === 0) await yieldToEventLoop(this.#deps.time);
-      const { create_request, cancel_request, progress_request } = request;
-      if (create_request === null && cancel_request === null && progress_request === null) continue;
-      const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
-      if (create_request !== null) this.#create(create_request, revision);
-      else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
-      // As in etcd, a progress request gets no answer if the stream has no watches.
-      else if (this.#watches.size > 0) this.#deps.hub.requestProgress(this.#outbox, revision);
+    const { state, time } = this.#deps;
+    const requests = this.#exchange.requests[Symbol.asyncIterator]();
+    for (let count = 1; await this.#serveNext(requests); count++) {
+      if (count % REQUESTS_PER_TURN === 0) await yieldToEventLoop(time);
+      await this.#outbox.whenReady(state.pool);
     }
     // A client that sends no more requests still receives events.
     const { signal } = this.#exchange;
@@ -74,18 +74,35 @@ class WatchStream {
     throwIfServerEndedStream(this.#exchange);
   }
 
+  /** Returns false after the last request. A `for await` loop would keep each request in memory until the next one. */
+  async #serveNext(requests: AsyncIterator<InboundProto<'WatchRequest'>>): Promise<boolean> {
+    const next = await requests.next();
+    if (next.done === true) return false;
+    const { create_request, cancel_request, progress_request } = next.value;
+    if (create_request === null && cancel_request === null && progress_request === null)
+      return true;
+    const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
+    if (create_request !== null) this.#create(create_request, revision);
+    else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
+    // As in etcd, a progress request gets no answer if the stream has no watches.
+    else if (this.#watches.size > 0) this.#deps.hub.requestProgress(this.#outbox, revision);
+    return true;
+  }
+
+  #reply(response: OutboundProto<'WatchResponse'>): void {
+    this.#outbox.reply(response, this.#deps.state.pool);
+  }
+
   #create(request: InboundProto<'WatchCreateRequest'>, revision: number): void {
     const { hub, headers, time } = this.#deps;
     const header = headers.of(revision);
-    // The key is copied, because it would otherwise keep the request's whole read buffer in memory while the watch
-    // lasts.
-    const key = request.key.length === 0 ? FIRST_KEY : Uint8Array.from(request.key);
-    const keys = toKeySelector(key, Uint8Array.from(request.range_end));
+    const key = request.key.length === 0 ? FIRST_KEY : copyKey(request.key);
+    const keys = toKeySelector(key, copyKey(request.range_end));
     const requestedId = request.watch_id.toBigInt();
     const cancel_reason = this.#refusalReason(keys, requestedId, request.start_revision);
     if (cancel_reason !== null) {
       const watch_id = toProtoInt64(NO_WATCH_ID);
-      void this.#outbox.send({ header, watch_id, created: true, canceled: true, cancel_reason });
+      this.#reply({ header, watch_id, created: true, canceled: true, cancel_reason });
       return;
     }
     const id = requestedId === 0n ? this.#freeId() : requestedId;
@@ -100,8 +117,9 @@ class WatchStream {
     };
     const start = request.start_revision.toNumber() || revision + 1;
     const watch = new EtcdWatch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
+    watch.onRemoved = this.#forget;
     this.#watches.set(id, watch);
-    void this.#outbox.send({ header, watch_id: toProtoInt64(id), created: true });
+    this.#reply({ header, watch_id: toProtoInt64(id), created: true });
     hub.add(watch, revision);
   }
 
@@ -110,24 +128,41 @@ class WatchStream {
     if (!permitsAccesses(this.#exchange.role, [accessToKeys('read', keys)])) return NOT_ALLOWED;
     if (isEmpty(keys)) return 'mvcc: watcher range is empty';
     if (start.toBigInt() < 0n) return etcdError('compacted').message;
-    if (requestedId !== 0n && this.#watches.has(requestedId))
+    if (requestedId !== 0n && this.#isTaken(requestedId))
       return 'mvcc: duplicate watch ID provided on the WatchStream';
-    return this.#deps.hub.isFull ? etcdError('busy').message : null;
+    return this.#deps.hub.hasSpaceFor(keys) ? null : etcdError('busy').message;
+  }
+
+  readonly #forget = ({ options: { id } }: EtcdWatch): void => {
+    this.#watches.delete(id);
+    const [oldest = id] = this.#cancelledIds.add(id);
+    if (this.#cancelledIds.size > CANCELLED_IDS_MAX) this.#cancelledIds.delete(oldest);
+  };
+
+  #isTaken(id: bigint): boolean {
+    return this.#watches.has(id) || this.#cancelledIds.has(id);
   }
 
   #freeId(): bigint {
-    while (this.#watches.has(this.#nextId)) this.#nextId++;
+    while (this.#isTaken(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
   #cancel(id: bigint, revision: number): void {
     const watch = this.#watches.get(id);
-    if (watch === undefined) return;
-    this.#watches.delete(id);
-    this.#deps.hub.remove(watch);
+    if (watch !== undefined) this.#deps.hub.remove(watch);
+    if (!this.#cancelledIds.delete(id)) return;
     const header = this.#deps.headers.of(revision);
-    void this.#outbox.send({ header, watch_id: toProtoInt64(id), canceled: true });
+    this.#reply({ header, watch_id: toProtoInt64(id), canceled: true });
   }
+}
+
+/**
+ * Copies a key or bound, which would otherwise keep its whole request in memory. One byte beyond the longest key is
+ * enough to select the same keys.
+ */
+function copyKey(key: Uint8Array): Uint8Array {
+  return new Uint8Array(key.subarray(0, limits.keyBytesMax + 1));
 }
 
 function isEmpty(keys: KeySelector): boolean {

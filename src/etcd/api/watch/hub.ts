@@ -4,7 +4,7 @@
  * until it has caught up, together with the others that need the same part (W22).
  */
 import { limits } from '../../../base/limits.ts';
-import type { KeyWrite } from '../../machine/write.ts';
+import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { EtcdError, etcdErrorMessage } from '../errors.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import { GRPC_STATUS } from '../status.ts';
@@ -42,6 +42,10 @@ interface StreamState {
   readonly unsettled: Set<EtcdWatch>;
 }
 
+function keyBytesOf(keys: KeySelector): number {
+  return keys.isRange ? keys.start.length + (keys.end?.length ?? 0) : keys.key.length;
+}
+
 export class WatchHub {
   readonly #deps: WatchHubDeps;
   readonly #watches = new Set<EtcdWatch>();
@@ -60,6 +64,7 @@ export class WatchHub {
   readonly #progressRequests = new Map<WatchOutbox, number>();
   readonly #stop: () => void;
   #stopProgressTimer: (() => void) | null = null;
+  #keyBytes = 0;
   #isDue = false;
   #newLagging = 0;
   #burstTurns = 0;
@@ -82,8 +87,12 @@ export class WatchHub {
     void this.#run();
   }
 
-  get isFull(): boolean {
-    return this.#watches.size >= limits.apiWatchesMax;
+  /** W17: whether there is space for a watch of these keys. */
+  hasSpaceFor(keys: KeySelector): boolean {
+    return (
+      this.#watches.size < limits.apiWatchesMax &&
+      this.#keyBytes + keyBytesOf(keys) <= limits.apiWatchKeysBytesMax
+    );
   }
 
   /** The first revision that the synced watches have not received. */
@@ -98,6 +107,7 @@ export class WatchHub {
       this.#deps.state.follow(true);
     }
     this.#watches.add(watch);
+    this.#keyBytes += keyBytesOf(watch.options.keys);
     if (watch.options.wantsProgress) {
       this.#wantProgress.add(watch);
       this.#stopProgressTimer ??= this.#deps.time.every(PROGRESS_MS / 5, () => this.#notifyIdle());
@@ -130,7 +140,8 @@ export class WatchHub {
   remove(watch: EtcdWatch): void {
     if (watch.isOver) return;
     watch.isOver = true;
-    this.#watches.delete(watch);
+    if (this.#watches.delete(watch)) this.#keyBytes -= keyBytesOf(watch.options.keys);
+    watch.onRemoved?.(watch);
     if (this.#watches.size === 0) this.#deps.state.follow(false);
     watch.group?.delete(watch);
     const { blocked, unsettled } = this.#streamOf(watch.outbox);
@@ -335,10 +346,8 @@ export class WatchHub {
     for (const [outbox, revision] of this.#progressRequests) {
       if (this.#head <= revision || !this.#areAllAtHead(outbox)) continue;
       this.#progressRequests.delete(outbox);
-      void outbox.send({
-        header: this.#deps.headers.of(this.#head - 1),
-        watch_id: toProtoInt64(NO_WATCH_ID),
-      });
+      const header = this.#deps.headers.of(this.#head - 1);
+      outbox.reply({ header, watch_id: toProtoInt64(NO_WATCH_ID) }, this.#deps.state.pool);
     }
   }
 
@@ -346,9 +355,12 @@ export class WatchHub {
     const now = this.#deps.time.now();
     for (const watch of this.#wantProgress) {
       if (now - watch.notifiedMs < PROGRESS_MS || !this.#isAtHead(watch)) continue;
-      watch.notifiedMs = now;
+      // W17: no further notification is due until the caller has taken this one.
+      watch.notifiedMs = Infinity;
       const header = this.#deps.headers.of(this.#head - 1);
-      void watch.outbox.send({ header, watch_id: toProtoInt64(watch.options.id) });
+      void watch.outbox
+        .send({ header, watch_id: toProtoInt64(watch.options.id) })
+        .then(() => (watch.notifiedMs = this.#deps.time.now()));
     }
   }
 

@@ -4,9 +4,12 @@
  */
 import type { CallStream } from '../calls.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
+import type { MemoryPool } from '../pool.ts';
 
 /** A stream with this many queued bytes gets no more events. */
 const WAITING_BYTES_MAX = 1_048_576;
+/** The memory of a reply that waits to be sent. Nearly all of it is promises and callbacks. */
+const REPLY_BYTES = 1_024;
 
 export type WatchCallStream = CallStream<
   InboundProto<'WatchRequest'>,
@@ -16,6 +19,8 @@ export type WatchCallStream = CallStream<
 export class WatchOutbox {
   readonly #send: WatchCallStream['send'];
   #bytes = 0;
+  #replyBytes = 0;
+  #lastReply: Promise<void> = Promise.resolve();
   /** Called when the outbox is no longer full. */
   onDrain: () => void = () => undefined;
 
@@ -29,6 +34,21 @@ export class WatchOutbox {
 
   get isFull(): boolean {
     return this.#bytes >= WAITING_BYTES_MAX;
+  }
+
+  /** Sends the reply to a request of the stream, and charges `pool` until it is sent. */
+  reply(response: OutboundProto<'WatchResponse'>, pool: MemoryPool): void {
+    const charge = (bytes: number): void => {
+      this.#replyBytes += bytes;
+      pool.add(bytes);
+    };
+    charge(REPLY_BYTES);
+    this.#lastReply = this.#send(response).finally(() => charge(-REPLY_BYTES));
+  }
+
+  /** W17: resolves when the stream may read its next request. A caller that takes no replies gets no further ones. */
+  async whenReady(pool: MemoryPool): Promise<void> {
+    if (this.#replyBytes >= WAITING_BYTES_MAX || !pool.hasCapacity) await this.#lastReply;
   }
 
   /** Sends a response after all earlier ones, and resolves when it is sent. `bytes` is its approximate size. */

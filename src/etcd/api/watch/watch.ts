@@ -22,6 +22,8 @@ export class EtcdWatch {
   group: { delete(watch: EtcdWatch): void } | null = null;
   /** Set for a watch of the server itself. It gets the writes up to `revision` here, and not as responses. */
   onWrites: ((writes: readonly KeyWrite[], revision: number) => void) | null = null;
+  /** Called when the hub has stopped serving the watch. */
+  onRemoved: ((watch: EtcdWatch) => void) | null = null;
   /** Whether the watch was cancelled or its stream has ended. */
   isOver = false;
   /** The last revision at which the watch waited for a sealing key. */
