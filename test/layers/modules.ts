@@ -66,7 +66,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
   'etcd/http2': { imports: ['base'], packages: [] },
   'etcd/api': {
-    imports: ['base', 'etcd/http2', 'client', 'etcd/machine', ...MACHINE_API],
+    imports: ['base', 'etcd/http2', 'client', 'etcd/machine', 'network', ...MACHINE_API],
     packages: ['protobufjs', 'ws'],
   },
   platform: { imports: [...HOST, 'replica'], packages: ['pino', 'sodium-native'] },

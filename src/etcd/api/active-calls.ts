@@ -9,6 +9,7 @@ const RENEWAL_CALLS_RESERVE = 256;
 const STREAM_GRACE_MS = 100;
 
 export interface ActiveCall {
+  readonly connection: object;
   /**
    * If the call is a stream, ends it once it has answered the requests that have arrived. A unary call is not affected.
    */
@@ -18,20 +19,27 @@ export interface ActiveCall {
 
 export class ActiveCalls {
   readonly #calls = new Set<ActiveCall>();
+  readonly #countByConnection = new WeakMap<object, number>();
   #isStopping = false;
   #onIdle: () => void = () => undefined;
+
+  countOf(connection: object): number {
+    return this.#countByConnection.get(connection) ?? 0;
+  }
 
   /** @throws EtcdError if there are too many calls */
   enter(call: ActiveCall, method: Pick<RpcMethod, 'call'>): void {
     const reserve = method.call === 'leaseKeepAlive' ? RENEWAL_CALLS_RESERVE : 0;
     if (this.#calls.size >= limits.apiCallsMax + reserve) throw etcdError('busy');
     this.#calls.add(call);
+    this.#countByConnection.set(call.connection, this.countOf(call.connection) + 1);
     if (this.#isStopping) setTimeout(() => call.stop(), STREAM_GRACE_MS);
   }
 
   /** Called when the call's work is done, and the caller has received the response or stopped waiting. */
   leave(call: ActiveCall): void {
     this.#calls.delete(call);
+    this.#countByConnection.set(call.connection, this.countOf(call.connection) - 1);
     if (this.#calls.size === 0) this.#onIdle();
   }
 

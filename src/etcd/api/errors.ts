@@ -164,3 +164,6 @@ export function asEtcdError(error: unknown): EtcdError | null {
       return new EtcdError('INTERNAL', `etcdserver: ${error.message}`);
   }
 }
+
+/** How much of a request an error text repeats. The text stays in memory until the caller reads it. */
+export const QUOTED_CHARACTERS_MAX = 256;

@@ -101,16 +101,18 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   });
   const webSockets = new WebSocketApi({ services, access, guard, pools, calls, log, jsonApi });
   const grpc = new GrpcDispatcher(methods, { services, access, guard, pools, calls, log });
-  const http1 = new Http1Server(jsonApi, webSockets);
+  const http1 = new Http1Server(jsonApi, webSockets, access);
   const http2 = new Http2Server({ grpc, jsonApi, log });
-  const enter = (socket: Socket): void => {
-    if (access.enter(socket) !== null || hasAuthority) return;
+  const enter = (socket: Socket): boolean => {
+    const hasRole = access.enter(socket) !== null;
+    if (hasRole || hasAuthority) return hasRole;
     // The connection stays open briefly, and its calls are denied. If it closed at once, clients would retry and report
     // a timeout.
     const timer = setTimeout(() => socket.destroy(), UNAUTHENTICATED_LINGER_MS);
     socket.once('close', () => clearTimeout(timer));
     const text = `refused an etcd client at ${socket.remoteAddress}: its certificate is not signed by a client key of this cluster`;
     log('info', 'etcd-program-refused', text);
+    return false;
   };
   try {
     const listener = await openEtcdListener(

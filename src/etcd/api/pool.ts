@@ -155,6 +155,10 @@ export class MemoryPool {
     this.time = time;
   }
 
+  get usedBytes(): number {
+    return this.#used;
+  }
+
   get hasCapacity(): boolean {
     return this.#used < this.bytesMax;
   }

@@ -15,7 +15,7 @@ function open(...places: readonly Omit<Endpoint, 'isSecure'>[]): Promise<EtcdLis
     {
       http1: protocol,
       http2: protocol,
-      enter: () => undefined,
+      enter: () => true,
       log: () => undefined,
       resolve: () => Promise.resolve(found),
     },
@@ -68,7 +68,12 @@ test('W20: a client that is asked to leave and connects again is refused, and no
   const http = { ...protocol, leave };
   const listener = await openEtcdListener(
     { endpoints: places, secure: null },
-    { http1: http, http2: http, enter: (socket) => void socket.destroy(), log: () => undefined },
+    {
+      http1: http,
+      http2: http,
+      enter: (socket) => socket.destroy().readable,
+      log: () => undefined,
+    },
   );
   await listener.leave();
   expect(await Promise.all(again)).toEqual([false, false]);

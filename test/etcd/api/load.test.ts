@@ -168,7 +168,7 @@ test('W23: the renewals of a stream run concurrently for a program with a certif
 test('W23: a renewal is accepted when other calls have reached the limit', () => {
   const calls = new ActiveCalls();
   const enter = (call: string): void =>
-    calls.enter({ stop: () => undefined, end: () => undefined }, { call });
+    calls.enter({ connection: {}, stop: () => undefined, end: () => undefined }, { call });
   for (let at = 0; at < limits.apiCallsMax; at++) enter('put');
   expect(() => enter('put')).toThrow('too many requests');
   expect(() => enter('leaseKeepAlive')).not.toThrow();

@@ -1,7 +1,6 @@
 /** One gRPC call: from its headers to its status. */
 import type { Socket } from 'node:net';
 import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
-import type { Http2Headers } from '../../http2/request.ts';
 import type { Http2StreamListener, Http2Stream } from '../../http2/stream.ts';
 import {
   retryOnLostRevisionView,
@@ -128,15 +127,16 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
     );
   }
 
-  async run(method: RpcMethod, headers: Http2Headers): Promise<void> {
-    const { guard, calls, log } = this.#deps;
+  async run(method: RpcMethod, timeout: string | undefined, isGuarded: boolean): Promise<void> {
+    const { access, guard, calls, log } = this.#deps;
     try {
       if (method.responseStream) this.#streaming = new AbortController();
+      // W14: a caller without a role is denied before it holds a call or memory.
+      access.roleOf(this.connection);
       calls.enter(this, method);
       this.#isCounted = true;
-      const timeoutMs = parseGrpcTimeout(headers.get('grpc-timeout'));
+      const timeoutMs = parseGrpcTimeout(timeout);
       if (timeoutMs !== null) this.#deadline = setTimeout(() => this.#expire(), timeoutMs);
-      const isGuarded = headers.get('hasleader') === 'true';
       if (!method.responseStream) {
         if (isGuarded) guard.require();
         await this.#answer(method);
@@ -252,16 +252,18 @@ function decode({ request }: RpcMethod, bytes: Buffer): ProtoMessage {
   }
 }
 
-async function* messagesOf(
+/** Not a generator, which would keep the last message in memory after the pool has released it. */
+function messagesOf(
   method: RpcMethod,
   requests: GrpcRequestReader,
   check: (request: ProtoMessage) => Promise<void>,
-): AsyncGenerator<ProtoMessage, void> {
-  for (;;) {
+): AsyncIterable<ProtoMessage> {
+  const next = async (): Promise<IteratorResult<ProtoMessage>> => {
     const bytes = await requests.next();
-    if (bytes === null) return;
+    if (bytes === null) return { done: true, value: undefined };
     const request = decode(method, bytes);
     await check(request);
-    yield request;
-  }
+    return { done: false, value: request };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next }) };
 }

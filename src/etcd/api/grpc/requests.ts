@@ -95,8 +95,8 @@ export class GrpcRequestReader {
     if (this.#length === 0 && this.#bytes >= GRPC_PREFIX_BYTES) this.#begin();
     if (this.#length > 0 && this.#bytes >= this.#length) {
       const all = this.#joined();
-      this.#chunks = this.#bytes > this.#length ? [all.subarray(this.#length)] : [];
       this.#bytes -= this.#length;
+      this.#chunks = this.#bytes > 0 ? [restOf(all, this.#length)] : [];
       return all.subarray(GRPC_PREFIX_BYTES, this.#length);
     }
     if (!this.#hasEnded) {
@@ -143,4 +143,10 @@ export class GrpcRequestReader {
     this.#chunks = [all];
     return all;
   }
+}
+
+/** The bytes from `start` on. A short rest is copied, because it would otherwise keep a long message in memory. */
+function restOf(bytes: Buffer, start: number): Buffer {
+  const rest = bytes.subarray(start);
+  return rest.length < start ? Buffer.from(rest) : rest;
 }

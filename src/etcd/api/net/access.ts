@@ -64,6 +64,10 @@ export class AccessControl {
       if (this.#currentRole(certificate) !== role) socket.destroy();
   }
 
+  hasRole(socket: Socket): boolean {
+    return (this.#identities.get(socket)?.role ?? null) !== null;
+  }
+
   /** Returns the role of the caller on this connection. @throws EtcdError if it has none */
   roleOf(socket: Socket): Role {
     const entered = this.#identities.get(socket);

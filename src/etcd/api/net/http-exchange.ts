@@ -15,7 +15,10 @@ export interface HttpExchange {
   readonly hasBegun: boolean;
   /** Whether the client has stopped waiting for the response. */
   readonly isGone: boolean;
-  /** Sets the status and headers, which are sent with the first part of the body. */
+  /**
+   * Sets the status and headers, which are sent with the first part of the body. It may discard the request's `url` and
+   * `headers`.
+   */
   begin(status: number, headers: Readonly<Record<string, string>>): void;
   write(text: string, onFlushed: () => void): void;
   end(text: string): void;

@@ -1,7 +1,10 @@
 /** Serves HTTP/1 connections: requests and WebSockets (W15). */
-import { createServer, IncomingMessage, type ServerResponse } from 'node:http';
+import { IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Duplex, Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
+import { createSerialHttpServer } from '../../../network/serial-http-server.ts';
+import type { AccessControl } from './access.ts';
 import type { JsonApi } from './json-api.ts';
 import type { HttpProtocolServer } from './listener.ts';
 import type { HttpExchange } from './http-exchange.ts';
@@ -24,12 +27,19 @@ class Message extends IncomingMessage {
 
 class Http1Request implements HttpExchange {
   readonly isAlone = true;
+  readonly body: Readable;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   /** Whether the connection ends with this answer. */
   readonly #isLast: () => boolean;
 
-  constructor(request: IncomingMessage, response: ServerResponse, isLast: () => boolean) {
+  constructor(
+    request: IncomingMessage,
+    response: ServerResponse,
+    body: Readable,
+    isLast: () => boolean,
+  ) {
+    this.body = body;
     this.#request = request;
     this.#response = response;
     this.#isLast = isLast;
@@ -49,10 +59,6 @@ class Http1Request implements HttpExchange {
 
   get headers(): IncomingMessage['headers'] {
     return this.#request.headers;
-  }
-
-  get body(): IncomingMessage {
-    return this.#request;
   }
 
   get hasBegun(): boolean {
@@ -94,33 +100,44 @@ class Http1Request implements HttpExchange {
 
 export class Http1Server implements HttpProtocolServer {
   readonly #jsonApi: JsonApi;
-  readonly #server = createServer(
-    { IncomingMessage: Message, maxHeaderSize: limits.http2HeadersBytesMax },
-    (request, response) => this.#answer(request, response),
-  );
+  readonly #access: AccessControl;
+  readonly #server = this.#createServer();
+  /** L2: pipelined requests of callers without a role have their own budget. */
+  readonly #strangersServer = this.#createServer();
   readonly #webSockets: WebSocketApi;
   readonly #unansweredCounts = new Map<Socket, number>();
   #isLeaving = false;
   #isClosing = false;
 
-  constructor(jsonApi: JsonApi, webSockets: WebSocketApi) {
+  constructor(jsonApi: JsonApi, webSockets: WebSocketApi, access: AccessControl) {
     this.#jsonApi = jsonApi;
     this.#webSockets = webSockets;
+    this.#access = access;
+  }
+
+  #createServer(): Server {
+    const server = createSerialHttpServer(
+      { IncomingMessage: Message, maxHeaderSize: limits.http2HeadersBytesMax },
+      {
+        onArrival: ({ socket }, response) => {
+          this.#count(socket, 1);
+          response.once('close', () => this.#count(socket, -1));
+        },
+        answer: (request, response, body) => this.#answer(request, response, body),
+      },
+    );
     // Keeps connections open, as etcd does, because programs reuse them. If this server closed a connection, the next
     // request on it would fail.
-    this.#server.keepAliveTimeout = 0;
-    // Some clients half-close the connection once they have sent a request.
-    Object.assign(this.#server, { httpAllowHalfOpen: true });
-    this.#server.on('upgrade', (request, socket, head) =>
-      this.#upgrade(request, socket as Socket, head),
-    );
+    server.keepAliveTimeout = 0;
+    return server.on('upgrade', (request, stream, head) => this.#upgrade(request, stream, head));
   }
 
   accept(connection: Socket): void {
     connection.allowHalfOpen = true;
     this.#unansweredCounts.set(connection, 0);
     connection.once('close', () => this.#unansweredCounts.delete(connection));
-    this.#server.emit('connection', connection);
+    const server = this.#access.hasRole(connection) ? this.#server : this.#strangersServer;
+    server.emit('connection', connection);
   }
 
   leave(): void {
@@ -139,17 +156,19 @@ export class Http1Server implements HttpProtocolServer {
     if (this.#isClosing && unanswered + change === 0) connection.destroySoon();
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #answer(request: IncomingMessage, response: ServerResponse, body: Readable): void {
     const { socket } = request;
-    this.#count(socket, 1);
-    response.once('close', () => this.#count(socket, -1));
     // While the server drains, only the last unanswered request closes the connection, so that pipelined requests are
     // answered, too.
     const isLast = (): boolean => this.#isLeaving && this.#unansweredCounts.get(socket) === 1;
-    void this.#jsonApi.answer(new Http1Request(request, response, isLast));
+    void this.#jsonApi.answer(new Http1Request(request, response, body, isLast));
   }
 
-  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+  #upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    const { socket } = request;
+    // A WebSocket cannot share its connection with an earlier answer. Nor may its request have a body, for which newer
+    // versions of Node.js wrap the socket.
+    if (stream !== socket || this.#unansweredCounts.get(socket) !== 0) return void stream.destroy();
     this.#count(socket, 1);
     this.#webSockets.accept(request, socket, head);
   }

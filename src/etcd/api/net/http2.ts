@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
 import { serveHttp2 } from '../../http2/accept.ts';
-import type { Http2Connection } from '../../http2/connection.ts';
+import type { Http2Connection, Http2ConnectionOptions } from '../../http2/connection.ts';
 import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import { encodeHpackHeaders } from '../../http2/hpack.ts';
 import type { Http2Headers } from '../../http2/request.ts';
@@ -22,8 +22,8 @@ class Http2Request implements HttpExchange, Http2StreamListener {
   readonly isAlone = false;
   readonly socket: Socket;
   readonly method: string;
-  readonly url: string;
-  readonly headers: IncomingHttpHeaders;
+  url: string;
+  headers: IncomingHttpHeaders;
   readonly body: Readable;
   hasBegun = false;
   #head: Readonly<Record<string, string>> = {};
@@ -65,6 +65,9 @@ class Http2Request implements HttpExchange, Http2StreamListener {
 
   begin(status: number, headers: Readonly<Record<string, string>>): void {
     this.#head = { ':status': String(status), date: new Date().toUTCString(), ...headers };
+    // W17: no pool counts these, and the stream may stay open for long.
+    this.url = '';
+    this.headers = {};
   }
 
   #send(more: Readonly<Record<string, string>> = {}): void {
@@ -106,17 +109,25 @@ export class Http2Server implements HttpProtocolServer {
 
   accept(socket: Socket): void {
     const { grpc, jsonApi, log } = this.#deps;
+    // W17: calls have their own limit. This one is for status pages, and for refusals that the client does not read.
+    const ifWithinLimit =
+      (begin: Http2ConnectionOptions['serve']): Http2ConnectionOptions['serve'] =>
+      (stream, headers) => {
+        if (connection.openStreams - grpc.callsOf(socket) > limits.http2OtherStreamsMax)
+          stream.reset(HTTP2_ERROR_CODE.refusedStream);
+        else begin(stream, headers);
+      };
     const connection = serveHttp2(socket, {
       streamsMax: limits.apiCallsMax,
-      serve: (stream, headers) => {
+      serve: ifWithinLimit((stream, headers) => {
         if (isGrpc(headers)) grpc.begin(stream, headers, socket);
         else void jsonApi.answer(new Http2Request(stream, headers, socket));
-      },
-      refuse: (stream, headers) => {
+      }),
+      refuse: ifWithinLimit((stream, headers) => {
         if (isGrpc(headers)) return grpc.refuse(stream, socket);
         stream.respond(TOO_LONG);
         stream.end();
-      },
+      }),
       onFailure: ({ message }) => log('debug', 'etcd-connection-failed', message),
     });
     this.#connections.add(connection);

@@ -5,8 +5,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { EtcdError } from '../errors.ts';
+import { EtcdError, etcdError, QUOTED_CHARACTERS_MAX } from '../errors.ts';
 import { TIMER_DELAY_MS_MAX } from '../../../base/durations.ts';
+import { limits } from '../../../base/limits.ts';
 import { MS_BY_GRPC_TIMEOUT_UNIT } from '../grpc/metadata.ts';
 import type { RpcMethod } from '../messages/schema.ts';
 import type { EtcdLogger } from '../ports.ts';
@@ -36,7 +37,7 @@ export interface HttpRequestHead {
  */
 function refuseCrossOrigin({ headers: { origin, host }, socket }: HttpRequestHead): void {
   if (origin === undefined || isOwnOrigin(origin, host, socket instanceof TLSSocket)) return;
-  const text = `requests from web pages are not allowed (Origin: ${origin})`;
+  const text = `requests from web pages are not allowed (Origin: ${origin.slice(0, QUOTED_CHARACTERS_MAX)})`;
   throw new EtcdError('PERMISSION_DENIED', `etcdserver: ${text}`);
 }
 
@@ -90,6 +91,7 @@ export function jsonErrorBody({ code, message }: EtcdError): object {
 export class JsonApi {
   readonly #deps: JsonApiDeps;
   readonly #routes: ReadonlyMap<string, RpcMethod>;
+  #pagesInProgress = 0;
 
   constructor(methods: readonly RpcMethod[], deps: JsonApiDeps) {
     this.#deps = deps;
@@ -121,7 +123,7 @@ export class JsonApi {
         // W14: without a certificate authority, unauthenticated peers pass the TLS handshake, so their role is checked
         // here.
         if (this.#deps.hasAuthority === false) this.#deps.access.roleOf(request.socket);
-        const { status, body } = await page(new URLSearchParams(query));
+        const { status, body } = await this.#buildPage(page, query);
         reply(request, status, body);
       } else if (method === undefined) {
         if (VERSIONS.includes(path.slice(0, path.indexOf('/', 1))))
@@ -143,9 +145,19 @@ export class JsonApi {
     }
   }
 
+  /** Pages do not count as calls, so that a busy server passes its probes. A cancelled one counts while it runs. */
+  async #buildPage(page: StatusPageHandler, query: string): ReturnType<StatusPageHandler> {
+    if (this.#pagesInProgress >= limits.apiPagesMax) throw etcdError('busy');
+    this.#pagesInProgress++;
+    try {
+      return await page(new URLSearchParams(query));
+    } finally {
+      this.#pagesInProgress--;
+    }
+  }
+
   async #call(method: RpcMethod, request: HttpExchange): Promise<void> {
     const controller = new AbortController();
-    request.whenClosed(() => controller.abort());
     const peer = {
       socket: request.socket,
       isAlone: request.isAlone,
@@ -157,6 +169,7 @@ export class JsonApi {
       write: (text: string, onFlushed: () => void): void => request.write(text, onFlushed),
       end: (text: string): void => request.end(text),
       abort: () => request.abort(),
+      whenClosed: (callback: () => void): void => request.whenClosed(callback),
     };
     request.begin(200, { 'content-type': 'application/json' });
     await runJsonCall(method, peer, this.#deps);

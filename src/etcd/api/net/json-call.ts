@@ -33,6 +33,8 @@ export interface JsonCallTransport extends JsonRequestSource {
   write(text: string, onFlushed: () => void): void;
   end(text: string): void;
   abort(): void;
+  /** Calls back when the whole response is sent, or the client is gone. */
+  whenClosed(callback: () => void): void;
 }
 
 /** What a call needs. A gRPC call needs the same. */
@@ -75,6 +77,8 @@ class JsonCall implements EtcdCaller, ActiveCall {
   readonly #waiting = new AbortController();
   /** Ends the call if it streams its responses. */
   readonly #streaming = new AbortController();
+  /** Resolves the pending writes. Node.js drops the callback of a write to a destroyed connection. */
+  readonly #unflushed = new Set<() => void>();
   #deadline: NodeJS.Timeout | undefined;
   readonly #failed: Promise<never>;
   #fail: (error: EtcdError) => void = () => undefined;
@@ -120,7 +124,17 @@ class JsonCall implements EtcdCaller, ActiveCall {
       this.#waiting.abort();
       this.#streaming.abort();
     };
+    const closed = new Promise<void>((resolve) => {
+      this.#peer.whenClosed(() => {
+        controller.abort();
+        this.#sent.close();
+        for (const onFlushed of this.#unflushed) onFlushed();
+        resolve();
+      });
+    });
     if (isAlone) socket.once('end', leave);
+    // A pipelined call may begin after the half-close.
+    if (isAlone && socket.readableEnded) leave();
     controller.signal.addEventListener('abort', leave);
     if (timeoutMs !== null)
       this.#deadline = setTimeout(() => this.end(deadlineExceededError()), timeoutMs);
@@ -144,9 +158,10 @@ class JsonCall implements EtcdCaller, ActiveCall {
       socket.off('end', leave);
       controller.abort();
       this.#received.close();
-      this.#sent.close();
-      // The call counts against the limit until its remaining work, such as leaving a lock's queue, is done.
-      answered.catch(() => undefined).finally(() => calls.leave(this));
+      this.#sent.awaitCaller();
+      // The call counts against the limit until its response is sent, and its remaining work, such as leaving a lock's
+      // queue, is done.
+      void Promise.allSettled([answered, closed]).then(() => calls.leave(this));
     }
   }
 
@@ -194,16 +209,22 @@ class JsonCall implements EtcdCaller, ActiveCall {
     return new Promise((resolve) => {
       this.#sent.add(text.length);
       this.#sent.awaitCaller();
-      this.#peer.write(text, () => {
+      const onFlushed = (): void => {
+        this.#unflushed.delete(onFlushed);
         this.#sent.give(text.length);
-        this.#sent.proceed();
+        if (this.#unflushed.size > 0 || this.isOver) this.#sent.awaitCaller();
+        else this.#sent.proceed();
         resolve();
-      });
+      };
+      this.#unflushed.add(onFlushed);
+      this.#peer.write(text, onFlushed);
     });
   }
 
   #finish(text: string): void {
-    if (!this.isOver) this.#peer.end(text);
+    if (this.isOver) return;
+    this.#sent.add(text.length);
+    this.#peer.end(text);
   }
 
   /**

@@ -8,7 +8,7 @@ import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
 import type { MemoryReservation } from '../pool.ts';
 
 /** Requests up to this size are not charged to the memory pool. Most requests are this small. */
-const SMALL_BYTES = 65_536;
+export const SMALL_REQUEST_BYTES = 65_536;
 /**
  * The memory to reserve for a large request: twice the maximum size, because it is held both as text and as a decoded
  * message.
@@ -44,27 +44,36 @@ export class JsonRequestReader {
 
   /** Yields each request once it is complete and `check` has accepted it. */
   async *read(
-    { request: type }: RpcMethod,
+    { request: type, requestStream }: RpcMethod,
     check: (request: ProtoMessage) => Promise<void>,
   ): AsyncGenerator<ProtoMessage, void, undefined> {
     const tooLarge = (): Error => etcdError('too-large');
+    let only: ProtoMessage | undefined;
     for await (const text of splitJsonValues(this.#counted(), GRPC_MESSAGE_BYTES_MAX, tooLarge)) {
       const request = messageFromJson(type, text);
       await check(request);
+      if (!requestStream) {
+        only = request;
+        break;
+      }
       yield request;
     }
+    if (only === undefined) return;
+    // Discards what follows, because a paused socket does not notice that its connection has ended.
+    this.#source.requests.resume();
+    yield only;
   }
 
   /**
-   * Yields the chunks. Once they exceed `SMALL_BYTES`, it waits until it has reserved memory for the largest allowed
+   * Yields the chunks. Once they exceed `SMALL_REQUEST_BYTES`, it waits until it has reserved memory for the largest allowed
    * request.
    */
   async *#counted(): AsyncGenerator<Buffer, void> {
     let bytes = 0;
     for await (const chunk of this.#chunks()) {
-      const wasSmall = bytes <= SMALL_BYTES;
+      const wasSmall = bytes <= SMALL_REQUEST_BYTES;
       bytes += chunk.length;
-      if (wasSmall && bytes > SMALL_BYTES) await this.#memory.take(REQUEST_BYTES);
+      if (wasSmall && bytes > SMALL_REQUEST_BYTES) await this.#memory.take(REQUEST_BYTES);
       this.#memory.awaitCaller();
       yield chunk;
     }

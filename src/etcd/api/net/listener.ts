@@ -5,6 +5,7 @@ import { createServer, isIP, isIPv6, type AddressInfo, type Server, type Socket 
 import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
 import { pushAll } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
+import { StrangerConnections } from '../../../network/stranger-connections.ts';
 import type { EtcdLogger, Endpoint } from '../ports.ts';
 
 /** Every HTTP/2 connection begins with these bytes, and no request of HTTP/1 does. */
@@ -18,6 +19,8 @@ const OVER_TLS: TlsOptions = {
   // HTTP/2 comes first, so that clients that offer both protocols can use gRPC.
   ALPNProtocols: ['h2', 'http/1.1'],
   requestCert: true,
+  // Long enough for a slow computer to which all programs reconnect. Waiting strangers keep nobody out (L2).
+  handshakeTimeout: limits.slowHandshakeMs,
 };
 
 export interface HttpProtocolServer {
@@ -32,8 +35,8 @@ export interface HttpProtocolServer {
 export interface EtcdListenerDeps {
   readonly http1: HttpProtocolServer;
   readonly http2: HttpProtocolServer;
-  /** Called with each connection, before anything is read from it. */
-  readonly enter: (connection: Socket) => void;
+  /** Called with each connection, before anything is read from it. Returns whether its caller has a role. */
+  readonly enter: (connection: Socket) => boolean;
   readonly log: EtcdLogger;
   /** Default: the system's resolver. */
   readonly resolve?: typeof resolveName | undefined;
@@ -62,6 +65,11 @@ export function localEndpointOf(socket: Socket): Endpoint {
   return { host, port: localPort, isSecure: socket instanceof TLSSocket };
 }
 
+/** Identifies a connection. Node.js has no public link from a TLS socket to the TCP socket beneath it. */
+function addressPairOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`;
+}
+
 /** @throws the operating system's error, with the address that could not be opened in the property `place` */
 export async function openEtcdListener(
   { endpoints, secure, hasAuthority = true }: EtcdListenOptions,
@@ -71,33 +79,28 @@ export async function openEtcdListener(
   const open = new Set<Socket>();
   /** Connections on which nothing was sent yet. */
   const silent = new Set<Socket>();
-  const refuse = (): void => {
-    const text = `refused a connection: the limit of ${limits.apiConnectionsMax} open connections is reached`;
-    deps.log('info', 'etcd-program-refused', text);
-  };
+  const connections = new ConnectionLimits(deps.log);
   let entered = 0;
   const enter = (socket: Socket): void => {
     entered++;
     open.add(socket);
     socket.once('close', () => open.delete(socket));
+    connections.admit(socket);
   };
   const accept = (socket: Socket): void => {
-    // Applies the limit to all endpoints together, because Node's `maxConnections` counts each listening socket
-    // separately.
-    if (open.size > limits.apiConnectionsMax) {
-      refuse();
-      socket.destroy();
-      return;
-    }
     socket.on('error', ({ message }) => deps.log('debug', 'etcd-connection-failed', message));
     socket.setNoDelay(true);
     // Detects dead peers, as etcd does.
     socket.setKeepAlive(true, KEEPALIVE_MS);
-    deps.enter(socket);
+    const hasRole = deps.enter(socket);
     silent.add(socket);
     detectProtocol(socket, (protocol) => {
       silent.delete(socket);
-      if (protocol !== null) deps[protocol].accept(socket);
+      if (protocol === null) return;
+      if (hasRole && !connections.authenticate(socket)) return void socket.destroy();
+      deps[protocol].accept(socket);
+      // With an authority, TLS has verified the caller, which may be a monitor that keeps its connection for days.
+      if (!hasRole && !hasAuthority && protocol === 'http2') limitStrangerInput(socket);
     });
   };
   const makeServer = (isSecure: boolean): Server => {
@@ -116,10 +119,10 @@ export async function openEtcdListener(
         const where = socket.remoteAddress === undefined ? '' : ` at ${socket.remoteAddress}`;
         const text = `refused an etcd client${where}: ${why}`;
         deps.log('info', 'etcd-program-refused', text);
+        // Node.js leaves a socket open whose handshake has timed out.
+        socket.destroy();
       });
     }
-    server.maxConnections = limits.apiConnectionsMax;
-    server.on('drop', refuse);
     return server;
   };
   const servers: Server[] = [];
@@ -170,6 +173,54 @@ export async function openEtcdListener(
     throw error;
   }
   return { addresses, leave, close };
+}
+
+/**
+ * L2: the limits on the connections of all endpoints together. A connection counts as a stranger's until it has a role
+ * and has begun a request.
+ */
+class ConnectionLimits {
+  readonly #log: EtcdLogger;
+  readonly #strangers = new StrangerConnections(limits.apiStrangersMax);
+  readonly #releaseByPair = new Map<string, () => void>();
+  #authenticated = 0;
+
+  constructor(log: EtcdLogger) {
+    this.#log = log;
+  }
+
+  admit(socket: Socket): void {
+    const pair = addressPairOf(socket);
+    const release = this.#strangers.admit(socket);
+    this.#releaseByPair.set(pair, release);
+    socket.once('close', () => {
+      // After a reset, a new connection may have the same addresses already.
+      if (this.#releaseByPair.get(pair) === release) this.#releaseByPair.delete(pair);
+    });
+  }
+
+  /** Returns false if there are too many authenticated connections. */
+  authenticate(socket: Socket): boolean {
+    if (this.#authenticated >= limits.apiConnectionsMax) {
+      const text = `refused a connection: the limit of ${limits.apiConnectionsMax} open connections is reached`;
+      this.#log('info', 'etcd-program-refused', text);
+      return false;
+    }
+    this.#releaseByPair.get(addressPairOf(socket))?.();
+    this.#authenticated++;
+    socket.once('close', () => this.#authenticated--);
+    return true;
+  }
+}
+
+/** HTTP/1 needs no such limit, because it serves one request at a time. */
+function limitStrangerInput(socket: Socket): void {
+  let bytes = 0;
+  socket.on('data', ({ length }: Buffer) => {
+    bytes += length;
+    // The connection has a deadline. Closing it now could discard the denial before the caller has read it.
+    if (bytes > limits.apiStrangerBytesMax) socket.pause();
+  });
 }
 
 function formatEndpoint({ host, port }: Omit<Endpoint, 'isSecure'>): string {

@@ -4,16 +4,20 @@ import type { Socket } from 'node:net';
 import { createWebSocketStream, WebSocketServer, type WebSocket } from 'ws';
 import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
 import type { RpcMethod } from '../messages/schema.ts';
+import type { MemoryPool, MemoryReservation } from '../pool.ts';
 import type { EtcdLogger } from '../ports.ts';
 import { toCallError } from './failure.ts';
 import { jsonErrorBody, streamErrorLine, type JsonApi } from './json-api.ts';
 import { runJsonCall, type CallDeps } from './json-call.ts';
+import { SMALL_REQUEST_BYTES } from './json-requests.ts';
 
 /**
  * Limits the fragments of a message, because each one keeps its whole read buffer in memory until the message is
  * complete. Go clients send fragments of 4 KiB, so their longest message stays below the limit.
  */
 const FRAGMENTS_MAX = GRPC_MESSAGE_BYTES_MAX / 2_048;
+/** RFC 6455, section 5.2: the header and mask of a client's ping or pong. */
+const CONTROL_HEADER_BYTES = 6;
 
 export interface WebSocketDeps extends CallDeps {
   readonly jsonApi: JsonApi;
@@ -24,6 +28,7 @@ export class WebSocketApi {
   readonly #deps: WebSocketDeps;
   readonly #server = new WebSocketServer({
     noServer: true,
+    autoPong: false,
     maxPayload: GRPC_MESSAGE_BYTES_MAX,
     maxFragments: FRAGMENTS_MAX,
   });
@@ -34,9 +39,11 @@ export class WebSocketApi {
 
   /** Accepts or refuses a WebSocket upgrade. `head` holds the bytes that arrived after the upgrade request. */
   accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    const { jsonApi, log } = this.#deps;
+    const { jsonApi, access, log } = this.#deps;
     try {
       const method = jsonApi.methodOf(request);
+      // W14: a caller without a role is denied before it can send messages.
+      access.roleOf(socket);
       this.#server.handleUpgrade(request, socket, head, (webSocket) =>
         this.#call(method, socket, webSocket),
       );
@@ -50,15 +57,21 @@ export class WebSocketApi {
         'connection: close',
       ];
       socket.end(`${lines.join('\r\n')}\r\n\r\n${text}`);
+      // Nothing reads this socket any more, so it would not notice that the client closes it.
+      socket.destroySoon();
     }
   }
 
   #call(method: RpcMethod, socket: Socket, webSocket: WebSocket): void {
-    const { log } = this.#deps;
+    const { log, pools } = this.#deps;
     // Strings are not converted to Buffers, so each write becomes one text message.
     const stream = createWebSocketStream(webSocket, { decodeStrings: false });
     const controller = new AbortController();
-    webSocket.once('close', () => controller.abort());
+    chargeIncompleteMessages(socket, webSocket, pools.requests);
+    webSocket.on('ping', (data) => {
+      // A client that does not read gets no pong, so that its pings cannot fill the memory.
+      if (!socket.writableNeedDrain) webSocket.pong(data);
+    });
     stream.on('error', ({ message }) => log('debug', 'etcd-connection-failed', message));
     const peer = {
       socket,
@@ -73,13 +86,46 @@ export class WebSocketApi {
         void stream.write(text.trim(), onFlushed),
       end: (text: string): void => void (text === '' ? stream.end() : stream.end(text)),
       abort: () => void socket.destroy(),
+      whenClosed: (callback: () => void): void => void socket.once('close', callback),
     };
-    runJsonCall(method, peer, this.#deps).catch((error: unknown) => {
-      if (webSocket.readyState !== webSocket.OPEN) return;
-      const failure = toCallError(error, method.name, log);
-      stream.end(
-        method.responseStream ? streamErrorLine(failure) : JSON.stringify(jsonErrorBody(failure)),
-      );
-    });
+    runJsonCall(method, peer, this.#deps)
+      .catch((error: unknown) => {
+        if (webSocket.readyState !== webSocket.OPEN) return;
+        const failure = toCallError(error, method.name, log);
+        stream.end(
+          method.responseStream ? streamErrorLine(failure) : JSON.stringify(jsonErrorBody(failure)),
+        );
+      })
+      // Discards further messages, so that the client's Close frame is read.
+      .finally(() => stream.resume());
   }
+}
+
+/** W17: `ws` buffers a message until it is complete. So a large one is read only once memory is reserved for it. */
+function chargeIncompleteMessages(socket: Socket, webSocket: WebSocket, pool: MemoryPool): void {
+  const abort = (): void => void socket.destroy();
+  let memory: MemoryReservation | null = null;
+  let bytes = 0;
+  const release = (): void => {
+    memory?.close();
+    memory = null;
+    bytes = 0;
+  };
+  const discount = ({ length }: Buffer): void => void (bytes -= CONTROL_HEADER_BYTES + length);
+  webSocket.on('message', release).on('ping', discount).on('pong', discount);
+  socket.once('close', release);
+  // These listeners run before and after the parser of `ws`.
+  socket.prependListener('data', ({ length }: Buffer) => (bytes += length));
+  socket.on('data', () => {
+    if (bytes <= SMALL_REQUEST_BYTES || socket.destroyed) return;
+    if (memory === null) {
+      memory = pool.open(abort);
+      memory.take(GRPC_MESSAGE_BYTES_MAX)?.then(() => {
+        memory?.awaitCaller();
+        webSocket.resume();
+      }, abort);
+    }
+    if (memory.bytes === 0) webSocket.pause();
+    else memory.awaitCaller();
+  });
 }
