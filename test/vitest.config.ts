@@ -23,6 +23,13 @@ export default defineConfig(({ mode }) => ({
         ? []
         : [new ResultsFileReporter(resultsFile, { runsLongTests: mode === 'long', requiredTest })]),
     ],
+    coverage: {
+      provider: 'v8',
+      include: ['src/**/*.ts'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportsDirectory: 'dist/coverage',
+      reportOnFailure: true,
+    },
     expect: { poll: { timeout: WAIT_MS_MAX, interval: 10 } },
     // Ends a test that hangs outside a wait with a deadline of its own. It is long enough for slow machines.
     testTimeout: 300_000,
