@@ -1,5 +1,5 @@
 /**
- * Does to old clusters what an operator does. They are five years old, or fifty at the full size, which prints the CPU
+ * Does to old clusters what an operator does. They are one year old, or fifty at the full size, which prints the CPU
  * time, peak memory and duration of each process. `TANGAROA_AGE_PERCENT` sets another share of the fifty years, which
  * shows whether costs grow faster than the data. `TANGAROA_AGE_KEEP=DIRECTORY` keeps the clusters there, so that `-t`
  * can repeat a late phase alone.
@@ -37,12 +37,12 @@ const FULL: Age = {
   sessions: 100_000,
   sealingKeys: 2_600,
   recentRounds: 10,
-  recentTerms: sized(2_000, 10_000),
-  recentWrites: sized(10_000, 130_000),
+  recentTerms: 10_000,
+  recentWrites: sized(25_000, 130_000),
 };
 
 const KEEP = process.env['TANGAROA_AGE_KEEP'];
-const PERCENT = Number(process.env['TANGAROA_AGE_PERCENT'] ?? sized(10, 100));
+const PERCENT = Number(process.env['TANGAROA_AGE_PERCENT'] ?? sized(2, 100));
 const shrunk = <T extends Partial<Age>>(age: T): T =>
   Object.fromEntries(
     Object.entries(age).map(([name, count]) => [name, Math.ceil((count * PERCENT) / 100)]),
