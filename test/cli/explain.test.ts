@@ -64,7 +64,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'src/client/admin',
     'src/client/reads',
   );
-  const others = ['tls-exporter', 'tangaroa-encryption', 'make-mirror', 'not-equal', 'not-applied'];
+  const others = ['tls-exporter', 'tangaroa-encryption', 'not-equal', 'not-applied'];
   const left = named
     .map(([, word = '']) => word)
     .filter((word) => !others.includes(word) && !names.includes(`'${word}'`));

@@ -1,0 +1,121 @@
+/** The three calls of etcd's gRPC API that the move needs. Both etcd and Tangaroa serve them. */
+/// <reference types="node" />
+import { Buffer } from 'node:buffer';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
+import protobuf from 'protobufjs';
+
+/** @typedef {{ key: Buffer, value: Buffer, lease: number, modRevision: number }} KeyValue */
+
+const { root } = protobuf.parse(`syntax = "proto3";
+  message Header { int64 revision = 3; }
+  message KeyValue { bytes key = 1; int64 mod_revision = 3; bytes value = 5; int64 lease = 6; }
+  message RangeRequest { bytes key = 1; bytes range_end = 2; int64 limit = 3; int64 revision = 4; }
+  message RangeResponse { Header header = 1; repeated KeyValue kvs = 2; bool more = 3; }
+  message Put { bytes key = 1; bytes value = 2; }
+  message Operation { Put put = 2; }
+  message TxnRequest { repeated Operation success = 2; }
+  message TxnResponse {}
+  message AuthenticateRequest { string name = 1; string password = 2; }
+  message AuthenticateResponse { string token = 2; }`);
+
+/** The lowest key. As the end of a range, it means that there is no end. */
+const ZERO = Buffer.of(0);
+/** A page of the largest values must fit into memory. */
+const PAGE_KEYS = 256;
+const TIMEOUT_MS = 60_000;
+/** A gRPC message follows a flag for compression, and its length. */
+const PREFIX_BYTES = 5;
+
+export class Etcd {
+  #url;
+  #session;
+  /** @type {{ token?: string }} */
+  #metadata = {};
+
+  /** @param {string} url @param {(string | undefined)[]} tlsFiles the authority, the certificate and its key */
+  constructor(url, tlsFiles) {
+    const [ca, cert, key] = tlsFiles.map((file) => file && readFileSync(file));
+    this.#url = url;
+    // Each call reports the error of its connection.
+    this.#session = connect(url, { ca, cert, key }).on('error', () => undefined);
+  }
+
+  /** @param {string} user `NAME:PASSWORD` */
+  async authenticate(user) {
+    const [name, ...rest] = user.split(':');
+    this.#metadata = await this.#call('Auth', 'Authenticate', { name, password: rest.join(':') });
+  }
+
+  /** @returns {Promise<{ revision: number, isEmpty: boolean }>} */
+  async status() {
+    const { header, kvs } = await this.#call('KV', 'Range', {
+      key: ZERO,
+      rangeEnd: ZERO,
+      limit: 1,
+    });
+    return { revision: header.revision, isEmpty: kvs.length === 0 };
+  }
+
+  /** All keys in order. Without a revision, each page is current. @returns {AsyncGenerator<KeyValue, undefined>} */
+  async *list(revision = 0) {
+    for (let key = ZERO; ;) {
+      const { kvs, more } = await this.#call('KV', 'Range', {
+        key,
+        rangeEnd: ZERO,
+        limit: PAGE_KEYS,
+        revision,
+      });
+      yield* kvs;
+      if (!more) return;
+      key = Buffer.concat([kvs[kvs.length - 1].key, ZERO]);
+    }
+  }
+
+  /** Writes in one transaction. @param {readonly KeyValue[]} records */
+  async put(records) {
+    await this.#call('KV', 'Txn', { success: records.map((put) => ({ put })) });
+  }
+
+  /** @param {string} service @param {string} method @param {object} request */
+  async #call(service, method, request) {
+    const message = root.lookupType(`${method}Request`).encode(request).finish();
+    const frame = Buffer.concat([Buffer.alloc(PREFIX_BYTES), message]);
+    frame.writeUInt32BE(message.length, 1);
+    const answer = await this.#post(`/etcdserverpb.${service}/${method}`, frame).catch(
+      (/** @type {Error} */ error) => {
+        const { message: reason } = error.cause instanceof Error ? error.cause : error;
+        throw new Error(`${method} failed at ${this.#url}: ${reason}`);
+      },
+    );
+    const type = root.lookupType(`${method}Response`);
+    return type.toObject(type.decode(answer.subarray(PREFIX_BYTES)), {
+      longs: Number,
+      defaults: true,
+    });
+  }
+
+  /** @param {string} path @param {Buffer} frame */
+  async #post(path, frame) {
+    const headers = {
+      ':method': 'POST',
+      ':path': path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    };
+    const stream = this.#session.request({ ...headers, ...this.#metadata });
+    stream.setTimeout(TIMEOUT_MS, () => stream.destroy(new Error('no answer for a minute')));
+    const result = {
+      'grpc-status': '',
+      'grpc-message': 'no answer; check the URL and the certificates',
+    };
+    for (const event of ['response', 'trailers'])
+      stream.on(event, (fields) => Object.assign(result, fields));
+    // The connection keeps the process alive only during a call.
+    this.#session.ref();
+    const answer = await buffer(stream.end(frame)).finally(() => this.#session.unref());
+    if (result['grpc-status'] !== '0') throw new Error(result['grpc-message']);
+    return answer;
+  }
+}
