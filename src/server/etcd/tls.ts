@@ -141,7 +141,7 @@ export async function openEtcdTls(
     } = await ensureEtcdNodeCert(directory, name, owner().host ?? '', hosts);
     if (missingHosts.length > 0) {
       const text = `etcd clients that dial ${missingHosts.join(' or ')} cannot verify this node, because its certificate lacks that address. For a new one, delete ${join(directory, 'tls', 'etcd.pem')}, restart the node, and copy its etcd.crt to all programs`;
-      log('warn', 'etcd-address-uncertified', text);
+      log('warn', 'etcd-address-missing', text);
     }
     const context = secureContext({ cert, key, ca: [], ...ETCD_TLS_OPTIONS });
     return { secure: (server) => setSecureContext(server, context), ...byListedKeys(current) };
