@@ -56,24 +56,6 @@ export function fuzzClusterOf(protocol: ProtocolName): FuzzCluster {
   return ground;
 }
 
-/**
- * Another cluster with the same nodes and keys. The recorded traffic must not belong to it, because the recorded
- * statements would convict honest nodes.
- */
-export function otherClusterPlan(): SimPlan {
-  const plan = planOf('tangaroa', []);
-  // The node with the lowest id leads first. A leader's messages have the most variety.
-  const traitors = plan.traitors.map((traitor) => ({ ...traitor, node: 0 }));
-  return { ...plan, clients: 3, thinkMsMax: 200, traitors };
-}
-
-let other: FuzzCluster | null = null;
-
-export function otherFuzzCluster(): FuzzCluster {
-  other ??= makeFuzzCluster(otherClusterPlan());
-  return other;
-}
-
 /** A few values of an arbitrary, the same ones each time. */
 export function samples<T>(arbitrary: Arbitrary<T>, count: number): readonly T[] {
   return fc.sample(arbitrary, { seed: 5, numRuns: count });

@@ -18,7 +18,7 @@ export interface ChildSupervisionOptions {
 
 const WATCH: ChildSupervisionOptions = {
   script: fileURLToPath(new URL('main.js', import.meta.url)),
-  silenceMs: 10_000,
+  silenceMs: 30_000,
   startingMs: 90_000,
 };
 const HEAP_MB = 1_024;

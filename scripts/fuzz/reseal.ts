@@ -22,8 +22,6 @@ export interface SigningKeys {
   readonly sign: (message: Uint8Array, secret: Uint8Array) => Signature;
   /** The secret key of a node or client; null if the fuzzer does not have it. */
   readonly secretOf: (signer: string) => Uint8Array | null;
-  /** Called with the digest of each request that `semanticMutation` signs with a client's key. */
-  readonly onRequestSigned?: (digest: string) => void;
 }
 
 /** The field with the digest of the content after the signature; `bodyDigest` for all others. */

@@ -1,4 +1,5 @@
 /** All mutants. */
+import { MESSAGE_MUTANTS } from './by-messages.ts';
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS, UNDETECTED_MUTANTS } from './by-seeds.ts';
 import { TEST_MUTANTS } from './by-tests.ts';
@@ -8,5 +9,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCENARIO_MUTANTS,
   ...SEED_MUTANTS,
   ...TEST_MUTANTS,
+  ...MESSAGE_MUTANTS,
   ...UNDETECTED_MUTANTS,
 ];

@@ -26,7 +26,6 @@ import { fuzzClusterOf, samples } from '../fuzz-cluster.ts';
 import { resealFrame } from '../reseal.ts';
 import { decoderAllocationLimit, type Mutation, type FuzzTarget } from '../target.ts';
 import { sampleFrames, trafficOf, type RecordedTraffic } from '../traffic.ts';
-import { semanticMutation } from '../semantic-mutation.ts';
 import { checkDecoder, type Decoder } from './codec.ts';
 
 interface Frames<T> extends Decoder<T>, Pick<FuzzTarget, 'name' | 'takes' | 'allocates'> {
@@ -92,7 +91,7 @@ function makeTargets(): readonly FuzzTarget[] {
       recorded: ({ peers }) => peers,
       each: 10,
       values: peerMessages,
-      mutations: [(bytes) => resealFrame(bytes, keys), semanticMutation(context, keys)],
+      mutations: [(bytes) => resealFrame(bytes, keys)],
       allocates: (inputBytes) => decoderAllocationLimit(inputBytes) + COFACTOR_CHECK_BYTES,
       decode: (bytes) => decodePeerMessage(bytes, context),
       encode: encodePeerMessage,

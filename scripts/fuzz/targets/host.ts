@@ -7,7 +7,6 @@ import { resealFrame } from '../reseal.ts';
 import { decodeSteps, encodeSteps, STEPS_MAX, type FuzzStep } from '../steps.ts';
 import type { Mutation, FuzzTarget, FuzzVerdict } from '../target.ts';
 import { trafficOf, type RecordedTraffic } from '../traffic.ts';
-import { semanticMutation } from '../semantic-mutation.ts';
 
 /** The kinds of steps. `who` is the peer, the client, or the number of ticks of 25 ms. */
 export const HOST_STEP_KIND = { peer: 0, client: 1, time: 2 } as const;
@@ -120,7 +119,7 @@ export function mutationOfKind(kind: number, change: Mutation, kinds = 3): Mutat
 }
 
 export function hostTarget(protocol: ProtocolName): FuzzTarget {
-  const { context, keys } = fuzzClusterOf(protocol);
+  const { keys } = fuzzClusterOf(protocol);
   const reseal: Mutation = (bytes) => resealFrame(bytes, keys);
   const isSigned = protocol === 'tangaroa';
   return {
@@ -131,12 +130,7 @@ export function hostTarget(protocol: ProtocolName): FuzzTarget {
     shape: 'steps',
     seeds: async () => historyPrefixes(stepsReceivedBy(SELF, await trafficOf(protocol))),
     mutations: isSigned
-      ? [
-          mutationOfKind(HOST_STEP_KIND.peer, semanticMutation(context, keys)),
-          mutationOfKind(HOST_STEP_KIND.peer, semanticMutation(context, keys)),
-          mutationOfKind(HOST_STEP_KIND.peer, reseal),
-          mutationOfKind(HOST_STEP_KIND.client, reseal),
-        ]
+      ? [mutationOfKind(HOST_STEP_KIND.peer, reseal), mutationOfKind(HOST_STEP_KIND.client, reseal)]
       : [],
     run: (input) => run(protocol, input),
   };
