@@ -4,6 +4,21 @@
  * calls wait in the client, where giving up costs the cluster nothing.
  *
  * Only accepted answers and the clock change the window, so a node gains nothing by trickling bytes.
+ *
+ * 1. The _base_ is the latency without this client's queue (`#base`). Any answer can lower it. Only an answer under a
+ *    light load or a small window can raise it.
+ * 2. The _target_ is one and a half times the base, plus `QUEUEING_MS`. Short timeouts lower it, and pauses of the
+ *    program (`#tickedMs`) raise it. An answer is _late_ if it misses the target, unless the load was light.
+ * 3. Any other answer **grows** the window to what gets answered within the target. That follows from the throughput
+ *    (`#answeredBytes`), or from the bandwidth that the last two batches prove (`#lastAnswered`).
+ * 4. Late answers **shrink** it by the ratio of the target to their latency, once they have lasted for a base latency
+ *    (`#lateSinceMs`) or missed a deadline. A lost batch counts as very late. The window shrinks once in a round trip
+ *    (`#shrunkMs`), and below `SMALL_WINDOW_BYTES` only if a full small window has missed its deadline.
+ * 5. After `IDLE_MS` without calls (`#freedMs`), it **returns** to at least its first size.
+ *
+ * A call takes room for its bytes and its expected result (`#resultBytes`). If more calls wait than the window holds,
+ * the client skips those with less than twice the expected latency left (`#latencyMs`). Once calls expire unsent although
+ * answers arrive (`#answeredMs`), it also limits how many may wait (`#overload`).
  */
 import { maxOf } from '../base/collections.ts';
 import { limits } from '../base/limits.ts';
@@ -215,7 +230,8 @@ export class AdmissionWindow {
     const skipped: C[] = [];
     for (const call of waiting) {
       const { deadlineMs } = call.caller;
-      if (deadlineMs - nowMs > neededMs) {
+      // Without an answer since the call began, the latency is that of an outage, and predicts nothing.
+      if (deadlineMs - nowMs > (this.hasAnsweredDuring(call.caller) ? neededMs : 0)) {
         isIdle = false;
         yield call;
       } else if (isIdle && deadlineMs > nowMs) skipped.push(call);

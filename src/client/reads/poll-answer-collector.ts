@@ -71,8 +71,13 @@ export class PollAnswerCollector {
   }
 
   add(answer: VoterPollAnswer): void {
+    this.#answers.set(answer.signed.signer, answer);
+    this.notePrepared(answer);
+  }
+
+  /** An answer to any round counts for the bound, because the voter gave it after the poll had begun. */
+  notePrepared(answer: VoterPollAnswer): void {
     const { signer, statement } = answer.signed;
-    this.#answers.set(signer, answer);
     if (statement.prepared < this.#preparedBy(signer, Infinity)) this.#lowest.set(signer, answer);
   }
 

@@ -248,6 +248,8 @@ export class QuorumPoller {
   #mayBegin(nowMs: number): boolean {
     const { eager, max, paceMs } = IN_FLIGHT;
     if (this.#window.size < eager) return true;
+    // After an overflow, each round may bring a full answer, whatever size the window expects.
+    if (this.#batchSize < POLLS_PER_ROUND_MAX) return false;
     const agesMs = [...this.#rounds].flatMap(({ batch }) => (batch ? [nowMs - batch.sentMs] : []));
     const spreadMs = this.#waiting.size < POLLS_PER_ROUND_MAX ? maxOf(agesMs) / eager : 0;
     return agesMs.length < max && minOf(agesMs) >= Math.max(paceMs, spreadMs);
@@ -323,10 +325,25 @@ export class QuorumPoller {
 
   #answered(pollRound: QuorumPollRound, link: ClientLink, reply: PairedAnswer): void {
     const { answers, polls } = pollRound.options;
+    const retry = pollRound.open.size === 0 ? this.#roundsOf(answers).at(-1) : pollRound;
+    if (retry !== undefined && retry !== pollRound) {
+      answers.notePrepared({ signed: reply.signed, results: [] });
+      return this.#settle(retry);
+    }
     const results = answers.resultsIn(reply, polls.length);
     if (results.length === 0 && pollRound.since > 0) this.#cannotWait.add(link);
     answers.add({ signed: reply.signed, results });
     pollRound.onResponse(link.id, this.#deps.clock.monotonicMs());
+    this.#settle(pollRound);
+  }
+
+  /** The rounds in flight that share a collector: the first one, and its latest retry. */
+  #roundsOf(answers: PollAnswerCollector): readonly QuorumPollRound[] {
+    return [...this.#rounds].filter(({ options }) => options.answers === answers);
+  }
+
+  #settle(pollRound: QuorumPollRound): void {
+    const { answers, polls } = pollRound.options;
     if (pollRound.open.size === 0) return answers.isQuorum ? this.#end(pollRound) : undefined;
     if (answers.isQuorum && !pollRound.lacksQuorum) this.#failedRounds = 0;
     const overflowed = pollRound.settle();
@@ -347,7 +364,7 @@ export class QuorumPoller {
 
   /** Carries out the route of each open poll of a round. */
   #advance(pollRound: QuorumPollRound): void {
-    const { options, open } = pollRound;
+    const { open } = pollRound;
     const facts = this.#facts();
     const openBefore = open.size;
     let isRetryDue = false;
@@ -359,12 +376,20 @@ export class QuorumPoller {
       poll.caller.resolve(null);
       this.#backOff(poll, pollRound);
     }
-    if (isRetryDue) {
-      this.#end(pollRound);
-      options.answers.startNextRound();
-      this.#send({ ...options, polls: [...open], round: options.round + 1 });
-    } else if (facts.nowMs >= pollRound.endMs) this.#end(pollRound);
+    if (isRetryDue) this.#retry(pollRound);
+    else if (facts.nowMs >= pollRound.endMs) this.#end(pollRound);
     else if (openBefore > 0 && open.size === 0) this.#abandon(pollRound);
+  }
+
+  /** C5: the first round stays in flight, because a distant voter's answer may lower a bound that a traitor has raised. */
+  #retry(pollRound: QuorumPollRound): void {
+    const { options, open } = pollRound;
+    const polls = [...open];
+    open.clear();
+    this.#freeRoom(pollRound);
+    if (options.round > 1 || pollRound.isLongPoll) this.#forget(pollRound);
+    options.answers.startNextRound();
+    this.#send({ ...options, polls, round: options.round + 1 });
   }
 
   /** Called when a read leaves its round without a result. Failures during one backoff count as one. */
@@ -382,11 +407,21 @@ export class QuorumPoller {
   }
 
   #end(pollRound: QuorumPollRound): void {
-    this.#flushSoon();
+    const { answers, round } = pollRound.options;
+    for (const each of round > 1 ? this.#roundsOf(answers) : [pollRound]) this.#forget(each);
+    this.#freeRoom(pollRound);
+  }
+
+  #forget(pollRound: QuorumPollRound): void {
     this.#rounds.delete(pollRound);
     pollRound.close();
+  }
+
+  #freeRoom(pollRound: QuorumPollRound): void {
+    this.#flushSoon();
     const { batch } = pollRound;
     if (batch === null) return;
+    pollRound.batch = null;
     this.#previousMs = this.#deps.clock.monotonicMs() - batch.sentMs;
     const results = pollRound.typicalResults;
     if (results.length > 0) this.#window.onAnswer(batch, results);

@@ -1,0 +1,71 @@
+/** C5, C14: a client adapts to an outage, a longer route, larger values and a traitor. */
+import { expect, test, vi } from 'vitest';
+import { AdmissionWindow } from '../../../src/client/admission.ts';
+import { TimedCluster } from '../timed-cluster.ts';
+import { get, LoadedCluster, put } from './open-loop.ts';
+
+test('C14: puts that outlast an outage succeed', { tags: 'long' }, async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { timed } = cluster;
+  const clients = new Set<string>(timed.clientIds);
+  const backMs = timed.nowMs + 45_000;
+  timed.delay = ({ from, to, sentMs }) =>
+    clients.has(from) || clients.has(to) ? 1 : Math.max(1, backMs - sentMs);
+  await cluster.offer(put(2_000), 20, 45_000, 30_000);
+  await timed.run(31_000);
+  const failed = cluster.ended.filter(({ error }) => error !== null);
+  expect(failed.filter(({ endedMs }) => endedMs > backMs + 1_000).length).toBe(0);
+});
+
+test('C14: puts take one round trip once a distant voter is needed', { tags: 'long' }, async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { timed } = cluster;
+  const [near, distant] = timed.world.nodeIds.filter((id) => id !== timed.leader);
+  timed.delay = ({ from, to }) => (from === distant || to === distant ? 85 : 1);
+  await cluster.offer(put(200), 20, 1_000, 250);
+  timed.kill(near!);
+  await cluster.offer(put(200), 20, 10_000, 250);
+  cluster.ended.length = 0;
+  await cluster.offer(put(200), 20, 3_000, 250);
+  expect(cluster.ended.filter(({ error }) => error !== null).length).toBe(0);
+});
+
+test(
+  'C14: gets that overflow their answers keep four rounds in flight',
+  { tags: 'long' },
+  async () => {
+    const cluster = await LoadedCluster.start({ valueBytes: 600_000, distanceMs: 150 });
+    await cluster.failuresOf((client, _, ms) => get(client, 'ready', ms), 500);
+    const { onSend } = AdmissionWindow.prototype as { onSend: AdmissionWindow['onSend'] };
+    let most = 0;
+    vi.spyOn(AdmissionWindow.prototype, 'onSend').mockImplementation(function (
+      this: AdmissionWindow,
+      calls,
+    ) {
+      most = Math.max(most, this.size + 1);
+      return onSend.call(this, calls);
+    });
+    expect(await cluster.failuresOf(get, 12)).toEqual([]);
+    expect(most).toBe(4);
+  },
+);
+
+test('C5: a traitor that claims high indexes delays a get only until a distant voter answers', async () => {
+  const attacks = [{ name: 'read-high', trigger: { type: 'always' } }] as const;
+  const timed = new TimedCluster({
+    traitors: [{ node: 3, attacks, twin: false, rollsBack: false }],
+  });
+  const client = (await timed.open())[0]!;
+  timed.delay = ({ from, to }) => (from === 'n3' || to === 'n3' ? 100 : 1);
+  const tookMs: number[] = [];
+  const reading = client.put('key', 'value').then(async () => {
+    while (tookMs.length < 5) {
+      const beganMs = timed.nowMs;
+      expect((await client.get('key')).text()).toBe('value');
+      tookMs.push(timed.nowMs - beganMs);
+    }
+  });
+  await timed.run(10_000, () => tookMs.length === 5);
+  await reading;
+  expect(Math.max(...tookMs)).toBeLessThan(250);
+});
