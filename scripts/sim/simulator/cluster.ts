@@ -1,7 +1,13 @@
 /** A simulated cluster: keys, genesis, nodes, traitors, clients, and the checkers that observe everything. */
 import { toHex } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
-import type { ClientRecord, Configuration } from '../../../src/consensus/model/configuration.ts';
+import {
+  DEFAULT_PARAMETERS,
+  genesisParameters,
+  type ClientRecord,
+  type Configuration,
+  type ProtocolParameters,
+} from '../../../src/consensus/model/configuration.ts';
 import type { ClientId, HashFunction, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import type { RawMachine } from '../../../src/machine/raw.ts';
@@ -253,6 +259,12 @@ export class SimCluster implements SimClientEnvironment {
   }
 }
 
+function parametersOf(plan: SimPlan): ProtocolParameters {
+  // The accomplices of a censor need shares that hold several of the largest requests.
+  if (plan.censorship !== undefined) return DEFAULT_PARAMETERS;
+  return (plan.calm ?? plan.load ?? SIM_SETTINGS_BY_PROTOCOL[plan.protocol]).parameters;
+}
+
 function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFunction): Genesis {
   const hexOf = (secretKey: Uint8Array): string => toHex(fakeEd25519.publicKey(secretKey));
   return makeGenesis(
@@ -270,7 +282,7 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
       clients: all
         .filter(({ kind }) => kind !== 'guest')
         .map(({ name, role, publicKey }) => ({ name, role, publicKey: toHex(publicKey) })),
-      parameters: (plan.calm ?? plan.load ?? SIM_SETTINGS_BY_PROTOCOL[plan.protocol]).parameters,
+      parameters: genesisParameters(parametersOf(plan), plan.nodes),
     },
     digest,
   );

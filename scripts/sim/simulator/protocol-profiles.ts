@@ -4,6 +4,7 @@
  */
 import {
   DEFAULT_PARAMETERS,
+  NEW_CLUSTER_PARAMETERS,
   type ProtocolParameters,
 } from '../../../src/consensus/model/configuration.ts';
 import {
@@ -46,7 +47,7 @@ export const SIM_SETTINGS_BY_PROTOCOL: Readonly<Record<ProtocolName, SimProtocol
   tangaroa: {
     title: 'Tangaroa',
     sizes: [4, 4, 4, 4, 5, 7, 3, 1],
-    parameters: DEFAULT_PARAMETERS,
+    parameters: NEW_CLUSTER_PARAMETERS,
     // Most fault phases are short, because bugs usually appear early and short runs allow more seeds.
     storms: [2, 2, 4, 4, 6, 6, 10, 10, 20],
     thinksMsMax: [60, 500, 1_500],

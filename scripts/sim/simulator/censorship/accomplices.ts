@@ -6,7 +6,7 @@ import type { FaultyClient } from '../../../adversary/faulty-client.ts';
 /** Neither is a valid command, so they leave the state small. */
 const SMALL_COMMAND: Uint8Array = new Uint8Array(1);
 const LARGE_COMMAND: Uint8Array = new Uint8Array(limits.requestBytesMax - 1_024);
-/** With the default capacity, a client may keep so many of the largest requests in a voter's share. */
+/** With a capacity of 32 MiB, a client may keep so many of the largest requests in a voter's share. */
 const LARGE_REQUESTS = 3;
 /** C2: after `supersedeNumbers`, requests with lower sequence numbers are void. */
 const FIRST_VALID_NUMBER = 1_000_000n;
