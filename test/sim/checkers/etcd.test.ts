@@ -184,7 +184,7 @@ test('W25: the key of a program that has left the queue is reported until it goe
   const run = new Run();
   const locks = new EtcdLockChecker(run.history);
   run.execute({ type: 'grant', lease: 1n, ttl: 60 });
-  locks.left(1n, 'p has released it');
+  locks.expectNoKey(1n, 'p has released it');
   run.execute(txn([put('l/1', '', 1n)]));
   expect(locks.leftovers).toEqual(['l/1 is left, although p has released it']);
   run.execute({ type: 'delete-some', keys: singleKey('l/1') });

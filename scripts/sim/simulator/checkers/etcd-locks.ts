@@ -32,7 +32,7 @@ export class EtcdLockChecker {
   }
 
   /** A program has left the queue, and keeps its lease. */
-  left(lease: bigint, how: string): void {
+  expectNoKey(lease: bigint, how: string): void {
     this.#left.set(lease, how);
   }
 

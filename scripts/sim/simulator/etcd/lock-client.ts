@@ -71,7 +71,7 @@ export class EtcdLockClient {
     const hasFailedOnce = outcome === 'failed' && servers.length === 1;
     if (outcome !== 'released' && !hasFailedOnce) return this.#revoke(lease);
     const how = hasFailedOnce ? 'has failed in its only call' : 'has released it';
-    this.#checker.left(lease, `${this.name} ${how}`);
+    this.#checker.expectNoKey(lease, `${this.name} ${how}`);
     // A server that crashes removes no key.
     void Promise.race(servers.map(({ closed }) => closed)).then(() => this.#revoke(lease));
   }
