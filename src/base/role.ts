@@ -85,17 +85,41 @@ export function roleProblem(text: string): string | null {
     : `${quoteValue(part)} is not ${ROLE_SYNTAX}`;
 }
 
+/** A role with its prefixes as intervals, sorted by their starts. */
+interface ParsedRole extends Readonly<Record<AccessMode, readonly KeyInterval[]>> {
+  readonly isValid: boolean;
+}
+
+/** A cache, because one request can name 100,000 keys, and parsing a role takes far longer than checking a key. */
+const parsedRoles = new Map<string, ParsedRole>();
+
+function parseRole(role: string): ParsedRole {
+  const cached = parsedRoles.get(role);
+  if (cached !== undefined) return cached;
+  const intervals = (access: AccessMode): readonly KeyInterval[] =>
+    permittedPrefixes(role, access)
+      .map(prefixInterval)
+      .toSorted((a, b) => compareBytes(a.start, b.start));
+  const parsed = {
+    isValid: roleProblem(role) === null,
+    read: intervals('read'),
+    write: intervals('write'),
+  };
+  if (parsedRoles.size >= limits.clientsMax) parsedRoles.clear();
+  if (parsed.isValid) parsedRoles.set(role, parsed);
+  return parsed;
+}
+
 export function isRole(text: string): text is Role {
-  return isBasicClientRole(text) || roleProblem(text) === null;
+  return isBasicClientRole(text) || (text.length <= limits.roleBytesMax && parseRole(text).isValid);
 }
 
 /** P2: whether a role permits this access to every key of a range. The whole range must lie within one prefix. */
 export function mayAccess(role: string, access: AccessMode, { start, end }: KeyInterval): boolean {
   if (role === 'writer' || role === 'admin' || (role === 'reader' && access === 'read'))
     return true;
-  return permittedPrefixes(role, access).some((prefix) => {
-    if (prefix === '') return true;
-    const own = prefixInterval(prefix);
+  return parseRole(role)[access].some((own) => {
+    if (own.start.length === 0) return true;
     // No prefix covers a range without an end.
     return (
       end !== null &&
@@ -106,6 +130,19 @@ export function mayAccess(role: string, access: AccessMode, { start, end }: KeyI
   });
 }
 
+/** The keys that a role may not read, in ascending order. */
+export function unreadableIntervals(role: string): readonly KeyInterval[] {
+  if (isBasicClientRole(role)) return [];
+  const gaps: KeyInterval[] = [];
+  let start: Uint8Array = new Uint8Array();
+  for (const own of parseRole(role).read) {
+    if (compareBytes(start, own.start) < 0) gaps.push({ start, end: own.start });
+    if (own.end === null) return gaps;
+    if (compareBytes(start, own.end) < 0) start = own.end;
+  }
+  return [...gaps, { start, end: null }];
+}
+
 export function permittedPrefixes(role: string, access: AccessMode): readonly string[] {
   return grantsIn(role).flatMap((grant) =>
     grant === null || (access === 'write' && grant.access === 'read') ? [] : [grant.prefix],
@@ -114,7 +151,7 @@ export function permittedPrefixes(role: string, access: AccessMode): readonly st
 
 export function mayWrite(role: string): boolean {
   if (isBasicClientRole(role)) return role !== 'reader';
-  return permittedPrefixes(role, 'write').length > 0;
+  return parseRole(role).write.length > 0;
 }
 
 /** Whether no request of a client with this role can change anything. */

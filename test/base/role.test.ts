@@ -10,6 +10,7 @@ import {
   permittedPrefixes,
   roleProblem,
   mayWrite,
+  unreadableIntervals,
 } from '../../src/base/role.ts';
 
 describe('texts of roles', () => {
@@ -81,4 +82,19 @@ test('P1: a role with an operational privilege gives no access to keys, and no o
   expect(permittedPrefixes('compactor,writer:acme/', 'write')).toEqual(['acme/']);
   for (const role of ['writer:acme/,compactor', 'signer,backup'])
     expect(roleProblem(role)).toContain('must begin the role');
+});
+
+test('P2: a key lies in one unreadable interval exactly if it has none of the prefixes', () => {
+  const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
+  fc.assert(
+    fc.property(fc.array(word, { maxLength: 4 }), word, (prefixes, key) => {
+      const parts = prefixes.map((prefix) => (prefix === '' ? 'reader' : `writer:${prefix}`));
+      const holding = unreadableIntervals(['signer', ...parts].join()).filter(
+        ({ start, end }) =>
+          compareBytes(start, utf8(key)) <= 0 && (end === null || compareBytes(utf8(key), end) < 0),
+      );
+      expect(holding).toHaveLength(prefixes.some((prefix) => key.startsWith(prefix)) ? 0 : 1);
+    }),
+    { numRuns: 500 },
+  );
 });

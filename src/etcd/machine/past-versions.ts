@@ -7,6 +7,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { ByteWriter } from '../../base/writer.ts';
 import type { RawQueryContext, RawStore } from '../../machine/raw.ts';
 import type { PageBudget } from './page-budget.ts';
+import { readableKeyFilter } from './permission.ts';
 import { parseHistoryRecordKey, historyRecordKey, type NewestWrite } from './records.ts';
 import { findWriteInHistory } from './stored-writes.ts';
 import { isEarlierWrite, type KeyWrite, type WriteId } from './write.ts';
@@ -70,10 +71,12 @@ export function findVersionBefore(
   if (isEarlierWrite(newest, at))
     return newest.isDeleted ? { type: 'none' } : { type: 'found', write: null };
   const from = resume ?? newest;
-  if (context.findMark === null) return goBack(at, from, Infinity, search);
-  const past = goBack(at, from, STEPS, search);
+  if (context.findMark === null) return goBack(at, key, from, Infinity, search);
+  const past = goBack(at, key, from, STEPS, search);
   if (past.type !== 'more' || budget.isExhausted) return past;
-  return nearest(at, key, past.from, search).then((near) => goBack(at, near, Infinity, search));
+  return nearest(at, key, past.from, search).then((near) =>
+    goBack(at, key, near, Infinity, search),
+  );
 }
 
 /**
@@ -103,6 +106,7 @@ async function nearest(
  */
 function goBack(
   at: WriteId,
+  key: Uint8Array,
   from: WriteId,
   steps: number,
   { context, budget }: Search,
@@ -112,10 +116,24 @@ function goBack(
     if (budget.isExhausted || step === steps) return { type: 'more', from: id };
     const write = findWriteInHistory(context.state, id);
     budget.lookUp(write?.value?.length ?? 0);
-    if (write === null) return { type: 'none' };
+    if (write === null || !mayFollow(write, key, context)) return { type: 'none' };
     if (isEarlierWrite(write, at))
       return write.value === null ? { type: 'none' } : { type: 'found', write };
     id = write.previous;
   }
   return { type: 'none' };
+}
+
+/**
+ * P2: the client chooses `resume`, so a write to another key counts as missing. Releases before 0.10.0 follow it. In the
+ * log, that result stays wherever it reveals nothing, because another one would make the states diverge (W7).
+ */
+function mayFollow(
+  write: KeyWrite,
+  key: Uint8Array,
+  { client, findMark }: RawQueryContext,
+): boolean {
+  if (equalBytes(write.key, key)) return true;
+  const isOrdered = findMark === null;
+  return isOrdered && readableKeyFilter(client.role)(write.key);
 }

@@ -48,6 +48,9 @@ export type EtcdQuery =
   /** Asks for a lease, and for its keys starting at `from`. */
   | { readonly type: 'lease'; readonly lease: bigint; readonly from: Uint8Array | null };
 
+/** A start key after all keys of a lease, for queries that need only the lease itself. */
+export const NO_LEASE_KEYS: Uint8Array = new Uint8Array(limits.keyBytesMax).fill(0xff);
+
 export interface RangeQuery {
   readonly type: 'range';
   readonly keys: KeySelector;

@@ -1,14 +1,22 @@
 /**
  * Answers queries from the keys and their history. Long answers are paginated, so that other clients do not wait long.
  */
-import { mayAccess, singleKeyRange } from '../../base/role.ts';
+import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import { mayAccess, singleKeyRange, unreadableIntervals } from '../../base/role.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
 import { RangePageBuilder } from './range-page.ts';
 import { checkLeaseAccess, mayUseLease, readableKeyFilter } from './permission.ts';
 import { PageBudget, ANSWER_OVERHEAD_PER_WRITE } from './page-budget.ts';
-import type { EtcdQuery, RangeQuery, RevisionCounters, EtcdAnswerOfType } from './query.ts';
 import {
+  NO_LEASE_KEYS,
+  type EtcdQuery,
+  type RangeQuery,
+  type RevisionCounters,
+  type EtcdAnswerOfType,
+} from './query.ts';
+import {
+  leaseAttachmentKey,
   leaseAttachmentRange,
   findEtcdRecord,
   parseHistoryRecordKey,
@@ -124,6 +132,7 @@ export async function answerLeaseQuery(
   const found = stored && { lease, ...stored };
   const { role } = context.client;
   if (found !== null) checkLeaseAccess(role, 'read', found);
+  if (found !== null && from !== null) await checkSkippedKeys(lease, from, context);
   const budget = new PageBudget(context);
   const keys: Uint8Array[] = [];
   const { start, end } = leaseAttachmentRange(lease, from ?? undefined);
@@ -136,4 +145,22 @@ export async function answerLeaseQuery(
     keys.push(key);
   }
   return { type: 'lease', ...state, found, keys, next: null };
+}
+
+/**
+ * P2: refuses a cursor that skips a key which the role may not read, as an earlier page would have. Otherwise a client
+ * could find that key's name by bisection. For a permitted cursor these scans find no row, and so use no budget (W7).
+ */
+async function checkSkippedKeys(
+  lease: bigint,
+  from: Uint8Array,
+  { state, client }: RawQueryContext,
+): Promise<void> {
+  if (equalBytes(from, NO_LEASE_KEYS)) return;
+  for (const { start, end } of unreadableIntervals(client.role)) {
+    if (compareBytes(start, from) >= 0) return;
+    const until = end !== null && compareBytes(end, from) < 0 ? end : from;
+    const rows = state.scan(leaseAttachmentKey(lease, start), leaseAttachmentKey(lease, until));
+    for await (const _row of rows) throw new Rejected('forbidden');
+  }
 }

@@ -5,11 +5,11 @@
  */
 import type { UnsplitEtcdCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
-import type { EtcdLease, EtcdAnswerOfType } from '../../machine/query.ts';
+import { NO_LEASE_KEYS, type EtcdLease, type EtcdAnswerOfType } from '../../machine/query.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdErrorMessage } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
-import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';

@@ -3,11 +3,11 @@ import { permittedPrefixes, type AccessMode } from '../../../base/role.ts';
 import { TangaroaError } from '../../../client/errors.ts';
 import type { EtcdCommandResult, LeaseGrantCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
-import type { EtcdAnswerOfType } from '../../machine/query.ts';
+import { NO_LEASE_KEYS, type EtcdAnswerOfType } from '../../machine/query.ts';
 import type { EtcdCaller, WaitingEtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
-import { NO_LEASE_KEYS, type EtcdStateReader } from '../state/state-reader.ts';
+import type { EtcdStateReader } from '../state/state-reader.ts';
 
 /**
  * Returns the first prefix that the role may write, or undefined if it may write all keys. @throws EtcdError if it may

@@ -4,7 +4,7 @@
  */
 import { limits } from '../../../base/limits.ts';
 import type { EtcdTransaction } from '../../machine/transaction-layout.ts';
-import type { EtcdDataQuery, EtcdAnswerOfType } from '../../machine/query.ts';
+import { NO_LEASE_KEYS, type EtcdDataQuery, type EtcdAnswerOfType } from '../../machine/query.ts';
 import { transactionRanges } from '../../machine/ranges.ts';
 import type { KeyWrite } from '../../machine/write.ts';
 import { Rejected } from '../../../machine/api.ts';
@@ -47,8 +47,6 @@ const KEY_QUERIES_MAX = 32;
 const LIST_QUERIES_MAX = { node: 2, gateway: 8 } as const;
 /** The pool has space for a value of this size for each call. */
 const SMALL_VALUE_BYTES = limits.apiAnswersBytesMax / limits.apiCallsMax;
-/** A start key after all keys of a lease, for queries that need only the lease itself. */
-export const NO_LEASE_KEYS: Uint8Array = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
 /** Whether a query may read many records. */
 function isListQuery(query: EtcdDataQuery): boolean {
