@@ -71,11 +71,13 @@ export class CrossThreadStateReader {
     try {
       const answer = query(this.#contextOf(access), position);
       if (!(answer instanceof Promise)) return isSame() ? answer : this.#askSnapshot(query, index);
+      // Nobody awaits the query if the state has changed, or if the database throws below.
+      answer.catch(() => undefined);
       snapshot.take();
       this.#access = this.#newAccess();
       const closed = snapshot.closeAfter(answer, this.#limit);
-      if (isSame()) return closed;
       closed.catch(() => undefined);
+      if (isSame()) return closed;
     } catch (error) {
       if (isSame()) throw error;
     }

@@ -73,6 +73,8 @@ export class NodeSupervisor {
       mkdirSync(path.resolve(this.#runtime.cwd, logDirectory), { recursive: true });
       for (const node of nodes) listening.push(this.#spawn(node));
     } catch (error) {
+      // The caller stops the nodes that have started, which rejects their promises.
+      void Promise.allSettled(listening);
       throw wrapSystemError(`start the nodes`, error);
     }
     await Promise.all(listening);

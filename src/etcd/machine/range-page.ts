@@ -103,6 +103,8 @@ export class RangePageBuilder {
     const search = { context: this.#context, budget: this.#budget };
     const past = findVersionBefore(this.#at, key, newest, this.#resume, search);
     this.#resume = null;
+    // The search may fail while the scan waits for the disk. `#addAll` throws its error later.
+    if (past instanceof Promise) past.catch(() => undefined);
     return past;
   }
 
