@@ -166,3 +166,10 @@ export function decodeCommand(
 ): DecodeResult<KeyValueCommand> {
   return decode(bytes, (reader) => command.read(reader, version));
 }
+
+/** Decodes a get or a scan. Returns null for anything else, without decoding it. */
+export function decodeReadCommand(bytes: Uint8Array): GetCommand | ScanCommand | null {
+  if (bytes[0] !== KEY_VALUE_OPCODES.get && bytes[0] !== KEY_VALUE_OPCODES.scan) return null;
+  const decoded = decodeCommand(bytes);
+  return decoded.ok ? (decoded.value as GetCommand | ScanCommand) : null;
+}

@@ -18,6 +18,7 @@ import {
 } from '../machine/raw.ts';
 import {
   decodeCommand,
+  decodeReadCommand,
   type KeyValueCommand,
   type GetCommand,
   type ScanCommand,
@@ -120,12 +121,12 @@ class KeyValueMachine implements RawMachine {
   }
 
   query(bytes: Uint8Array, context: RawQueryContext): Uint8Array | Promise<Uint8Array> {
-    const query = decodeCommand(bytes);
-    if (!query.ok || !isRead(query.value)) return encodeError('invalid-query');
-    const refusal = begin(query.value, context);
+    const query = decodeReadCommand(bytes);
+    if (query === null) return encodeError('invalid-query');
+    const refusal = begin(query, context);
     if (refusal !== null) return encodeError(refusal);
     // Only `apply` replaces the arena, so an answer in it would stay until the next write.
-    const answer = read(query.value, context);
+    const answer = read(query, context);
     return answer instanceof Promise ? answer.then(encodeResult) : encodeResult(answer);
   }
 
@@ -141,10 +142,6 @@ class KeyValueMachine implements RawMachine {
     resultCodec.write(this.#arena, answer);
     return this.#arena.since(start);
   }
-}
-
-function isRead(command: KeyValueCommand): command is GetCommand | ScanCommand {
-  return command.type === 'get' || command.type === 'scan';
 }
 
 /** Creates the key-value state machine. Clusters that earlier releases created must pass format version 1. */

@@ -2,7 +2,13 @@
  * P2: the keys that a command names, and whether its client may use them. The state machine refuses commands by these
  * rules, and clients use the same rules to explain a refusal.
  */
-import { isRole, mayAccess, singleKeyRange, type KeyRangeAccess } from '../base/role.ts';
+import {
+  isRole,
+  mayAccess,
+  singleKeyRange,
+  type AccessMode,
+  type KeyRangeAccess,
+} from '../base/role.ts';
 import type { WrittenValue } from '../base/sealed-prefixes.ts';
 import type { KeyValueCommand, KeyValueOperation } from './command.ts';
 
@@ -28,7 +34,7 @@ function touchedBy(command: KeyValueCommand): readonly KeyRangeAccess[] {
       return [{ access: 'read', start: command.start, end: command.end }];
     case 'transaction':
       return [
-        ...command.compares.map(({ key }) => ({ access: 'read', ...singleKeyRange(key) }) as const),
+        ...command.compares.map(({ key }) => accessToKey('read', key)),
         ...command.then.map(touchedByOne),
         ...command.else.map(touchedByOne),
       ];
@@ -59,5 +65,9 @@ export function valuesWrittenBy(command: KeyValueCommand): readonly WrittenValue
 }
 
 function touchedByOne({ type, key }: KeyValueOperation): KeyRangeAccess {
-  return { access: type === 'get' ? 'read' : 'write', ...singleKeyRange(key) };
+  return accessToKey(type === 'get' ? 'read' : 'write', key);
+}
+
+function accessToKey(access: AccessMode, key: Uint8Array): KeyRangeAccess {
+  return { access, start: key, end: singleKeyRange(key).end };
 }

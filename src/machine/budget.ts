@@ -10,6 +10,8 @@ import { ReadBytesExceeded, type Budget } from './raw.ts';
 export const SMALL_RESULT_BYTES_MAX = 32;
 /** L2: reading this many bytes takes as long as one operation. */
 const BYTES_PER_OPERATION = 16_384;
+/** L2: so does decoding this many bytes of a transaction with short keys, and checking them against a role. */
+const DECODED_BYTES_PER_OPERATION = 128;
 
 /** What is left of each resource. A figure below zero is an overdraft. */
 type Resources = Record<'reads' | 'readBytes' | 'resultBytes', number>;
@@ -106,6 +108,14 @@ export class RequestBudget implements Budget {
     this.#chargeReads(reads);
     this.#work += Math.max(operations, reads);
     return null;
+  }
+
+  /**
+   * L2: counts the work of decoding and checking a command or query that has ended in an error, and so may have reserved
+   * nothing. This changes no result.
+   */
+  countRefusal(commandBytes: number): void {
+    this.#work += 1 + commandBytes / DECODED_BYTES_PER_OPERATION;
   }
 
   /** Counts another read of a scan. Returns false if the entry has none left. */

@@ -4,7 +4,7 @@ import { limits } from '../base/limits.ts';
 import type { RequestBudget } from './budget.ts';
 import { CommandContext } from './context.ts';
 import type { MachineDatabase } from './database.ts';
-import { encodeError, type ResultCode } from './error-result.ts';
+import { encodeError, ERROR_RESULT_TAG, type ResultCode } from './error-result.ts';
 import { EntryExecutionState, queryExecutionOptions } from './execution.ts';
 import { QueryExpiryClock } from './expiry.ts';
 import { encodeBuiltInQueryResult } from './built-in-query.ts';
@@ -28,6 +28,8 @@ export interface QueryResult {
 
 /** The bytes of a batch's answer without its results, and those that each result adds. */
 const [BATCH_BYTES, RESULT_BYTES] = [16, 4];
+/** Refused queries use no budget, but decoding them takes time. So a batch ends after this many bytes of them. */
+const REFUSED_BYTES_MAX = 65_536;
 const TOO_LARGE = encodeError('result-too-large');
 const NOTHING_EXPIRED: QueryResult['time'] = { hasHidden: false, holdsMs: Infinity };
 
@@ -60,7 +62,7 @@ export class QueryRunner {
       bytes += result.length + RESULT_BYTES;
       return bytes > limits.resultBytesMax ? TOO_LARGE : result;
     });
-    return encodeBuiltInQueryResult({ type: 'all', results });
+    return encodeBatchAnswer(results);
   }
 
   async ask(
@@ -72,8 +74,8 @@ export class QueryRunner {
   }
 
   /**
-   * A7: answers queries from one state, one after another, until their results exceed the size of an answer or the time
-   * runs out (A6). So there may be fewer results than queries, but there is at least one.
+   * A7: answers queries from one state, one after another, until their results exceed the size of an answer, too many are
+   * refused, or the time runs out (A6). So there may be fewer results than queries, but there is at least one.
    */
   async #answer(
     queries: readonly Uint8Array[],
@@ -87,8 +89,10 @@ export class QueryRunner {
     let hasTimedOut = false;
     const runAll = async (): Promise<void> => {
       let bytes = 0;
+      let refusedBytes = 0;
       for (const query of queries) {
-        if (bytes > limits.resultBytesMax || hasTimedOut) return;
+        if (bytes > limits.resultBytesMax || refusedBytes > REFUSED_BYTES_MAX || hasTimedOut)
+          return;
         const time = new QueryExpiryClock(snapshot, nowMs);
         const execution = new EntryExecutionState(snapshot, queryExecutionOptions(time.isPast));
         const context = new CommandContext(execution, client, budget, snapshot);
@@ -99,6 +103,10 @@ export class QueryRunner {
           result = 'then' in answer ? await answer : answer;
         } catch (error) {
           result = encodeError(this.#contain(error, snapshot, client));
+        }
+        if (result[0] === ERROR_RESULT_TAG) {
+          budget.countRefusal(query.length);
+          refusedBytes += query.length;
         }
         budget.endReads();
         const refusal = budget.refuses(result.length);
@@ -128,4 +136,20 @@ export class QueryRunner {
     reportBug(this.#deps.log, `a query of client ${client.id}`, error);
     return 'command-failed';
   }
+}
+
+/**
+ * The errors of the queries that did not fit take space, too. If clients would refuse the answer for that, it gives up
+ * its last results. Any other answer has the same bytes in all releases.
+ */
+function encodeBatchAnswer(results: readonly Uint8Array[]): Uint8Array {
+  const answer = encodeBuiltInQueryResult({ type: 'all', results });
+  let excess = answer.length - limits.answerBytesMax;
+  if (excess <= 0) return answer;
+  const fitting = [...results];
+  for (let at = results.length - 1; excess > 0; at--) {
+    excess -= (results[at] as Uint8Array).length - TOO_LARGE.length;
+    fitting[at] = TOO_LARGE;
+  }
+  return encodeBuiltInQueryResult({ type: 'all', results: fitting });
 }

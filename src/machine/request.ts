@@ -6,7 +6,7 @@ import { assert } from '../base/assert.ts';
 import { RequestBudget } from './budget.ts';
 import { hasValidSequenceNumbers, type ClientSessions } from './client-sessions.ts';
 import { CommandContext } from './context.ts';
-import { encodeError, type ResultCode } from './error-result.ts';
+import { encodeError, ERROR_RESULT_TAG, type ResultCode } from './error-result.ts';
 import type { EntryExecutionState } from './execution.ts';
 import { isSnapshotCommand } from './built-in-query.ts';
 import type { ExecutedRequest } from './layout.ts';
@@ -40,6 +40,7 @@ async function runCommands(
       context.undo();
       result = encodeError(error.code);
     }
+    if (result[0] === ERROR_RESULT_TAG) budget.countRefusal(command.length);
     const refusal = budget.refuses(result.length) ?? context.charge();
     if (refusal !== null) {
       context.undo();

@@ -24,10 +24,15 @@ import { RevisionWriter } from './revision-writer.ts';
 import {
   decodeEtcdCommand,
   commandResultWriter,
+  ETCD_COMMAND_CODE,
   type EtcdCommand,
   type EtcdCommandResult,
 } from './command.ts';
-import type { EtcdTransaction, EtcdFormatVersion } from './transaction-layout.ts';
+import {
+  isOversizedTransaction,
+  type EtcdTransaction,
+  type EtcdFormatVersion,
+} from './transaction-layout.ts';
 import { compactHistory, sweepCompactedWrites } from './compaction.ts';
 import { endLease, applyLeaseGrant, applyLeaseRenewal } from './leases.ts';
 import { writesKeyTwice } from './overlap.ts';
@@ -35,6 +40,7 @@ import { writesUnsealedValue, permitsQuery, permitsCommand } from './permission.
 import {
   decodeEtcdQuery,
   etcdAnswerWriter,
+  ETCD_QUERY_CODE,
   type EtcdAnswer,
   type EtcdDataQuery,
   type RevisionCounters,
@@ -111,9 +117,18 @@ class EtcdMachine implements RawMachine {
 
   query(bytes: Uint8Array, context: RawQueryContext): Result<Uint8Array> {
     const framed = decodeCustomMachineCommand(bytes);
-    const query = framed.ok ? decodeEtcdQuery(framed.value.body, this.#format) : framed;
-    if (!query.ok) return encodeError('invalid-query');
+    if (!framed.ok) return encodeError('invalid-query');
+    const { body } = framed.value;
     const isOrdered = context.findMark === null;
+    // W7: in the log the size is checked last, because all releases must choose the same error.
+    if (
+      !isOrdered &&
+      body[0] === ETCD_QUERY_CODE.judge &&
+      isOversizedTransaction(body.subarray(1), this.#format)
+    )
+      return encodeError('too-many-operations');
+    const query = decodeEtcdQuery(body, this.#format);
+    if (!query.ok) return encodeError('invalid-query');
     if (!permitsQuery(context.client.role, query.value, isOrdered)) return encodeError('forbidden');
     const refusal = chargeQueryBudget(query.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
@@ -330,7 +345,11 @@ function assembleTransaction(
     parts.push(piece.bytes);
     state.delete(at);
   }
-  const whole = decodeEtcdCommand(joinBytes(parts), 2);
+  const joined = joinBytes(parts);
+  // The size comes first, because a rejection keeps the pieces, and so a command of a few bytes can repeat this work.
+  if (joined[0] === ETCD_COMMAND_CODE.transaction && isOversizedTransaction(joined.subarray(1), 2))
+    throw new Rejected('too-many-operations');
+  const whole = decodeEtcdCommand(joined, 2);
   if (!whole.ok || whole.value.type !== 'transaction') throw new Rejected('no-transaction');
   return whole.value;
 }

@@ -16,7 +16,7 @@ import {
 import { findUnsealedValue, type WrittenValue } from '../../base/sealed-prefixes.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { EtcdCommand } from './command.ts';
-import type { EtcdOperation, EtcdTransaction } from './transaction-layout.ts';
+import type { EtcdTransaction } from './transaction-layout.ts';
 import type { StoredLease } from './lease.ts';
 import type { EtcdQuery } from './query.ts';
 import type { KeySelector } from './write.ts';
@@ -27,20 +27,25 @@ export function accessToAllKeys(access: AccessMode): KeyRangeAccess {
 }
 
 export function accessToKeys(access: AccessMode, keys: KeySelector): KeyRangeAccess {
-  return keys.isRange
-    ? { access, start: keys.start, end: keys.end }
-    : { access, ...singleKeyRange(keys.key) };
+  const { start, end } = keys.isRange ? keys : singleKeyRange(keys.key);
+  return { access, start, end };
 }
 
 /**
  * Lists the accesses of both branches, including nested transactions, because a client's rights must not depend on
  * which branch runs.
  */
-export function transactionAccesses(transaction: EtcdTransaction): readonly KeyRangeAccess[] {
-  return [
-    ...transaction.compares.map(({ keys }) => accessToKeys('read', keys)),
-    ...[...transaction.then, ...transaction.else].flatMap(touchedByOne),
-  ];
+export function transactionAccesses(
+  transaction: EtcdTransaction,
+  found: KeyRangeAccess[] = [],
+): readonly KeyRangeAccess[] {
+  for (const { keys } of transaction.compares) found.push(accessToKeys('read', keys));
+  for (const branch of [transaction.then, transaction.else])
+    for (const operation of branch)
+      if (operation.type === 'transaction') transactionAccesses(operation, found);
+      else if (operation.type === 'delete') found.push(accessToKeys('write', operation.keys));
+      else found.push(accessToKeys('write', { isRange: false, key: operation.key }));
+  return found;
 }
 
 /** Q4: whether a transaction may write a plaintext value below a sealed prefix. */
@@ -58,12 +63,6 @@ function writtenBy({ then, else: otherwise }: EtcdTransaction): readonly Written
     const { key, value } = operation.type === 'put' ? operation : { key: null, value: null };
     return key === null || value === null ? [] : [{ key, value }];
   });
-}
-
-function touchedByOne(operation: EtcdOperation): readonly KeyRangeAccess[] {
-  if (operation.type === 'transaction') return transactionAccesses(operation);
-  if (operation.type === 'delete') return [accessToKeys('write', operation.keys)];
-  return [{ access: 'write', ...singleKeyRange(operation.key) }];
 }
 
 export function permitsAccesses(role: string, touched: readonly KeyRangeAccess[]): boolean {

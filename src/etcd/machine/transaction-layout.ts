@@ -1,5 +1,5 @@
 /** Transactions and their encoding, in commands and in queries. */
-import { DecodeError } from '../../base/binary.ts';
+import { decode, DecodeError } from '../../base/binary.ts';
 import { constant, i64, oneOf, optional, struct, union, type Codec } from '../../base/codec.ts';
 import { limits } from '../../base/limits.ts';
 import { transactionList, type OrderRelation } from '../../base/transaction.ts';
@@ -88,42 +88,72 @@ const compare: Codec<EtcdCompare> = union(
   'unknown compare',
 );
 
-/** The codec's context is the number of nesting levels that are still allowed. */
-const transaction: Codec<EtcdTransaction, number> = {
+interface DecodeBounds {
+  /** The nesting levels that are still allowed. */
+  readonly depth: number;
+  /** The compares and operations that all levels together may still have. */
+  readonly items: { left: number };
+}
+
+function counted<T>(item: Codec<T, DecodeBounds>): Codec<T, DecodeBounds> {
+  return {
+    write: item.write,
+    read: (reader, bounds) => {
+      if (--bounds.items.left < 0) throw new DecodeError('a transaction has too many operations');
+      return item.read(reader, bounds);
+    },
+  };
+}
+
+const transaction: Codec<EtcdTransaction, DecodeBounds> = {
   write: (writer, one) => body.write(writer, one),
-  read: (reader, depth) => {
+  read: (reader, { depth, items }) => {
     if (depth < 0) throw new DecodeError('transactions are nested too deeply');
-    return body.read(reader, depth - 1);
+    return body.read(reader, { depth: depth - 1, items });
   },
 };
 
-const operations: Codec<readonly EtcdOperation[], number> = transactionList(
-  union<EtcdOperation, 'type', number>(
-    'type',
-    { put: 1, delete: 2, transaction: 3 },
-    {
-      put: struct({
-        type: constant('put'),
-        key: etcdKeyCodec,
-        value: optional(etcdValueCodec),
-        lease: optional(i64),
-      }),
-      delete: struct({ type: constant('delete'), keys: keySelectorCodec }),
-      transaction,
-    },
-    'unknown operation',
+const operations: Codec<readonly EtcdOperation[], DecodeBounds> = transactionList(
+  counted(
+    union<EtcdOperation, 'type', DecodeBounds>(
+      'type',
+      { put: 1, delete: 2, transaction: 3 },
+      {
+        put: struct({
+          type: constant('put'),
+          key: etcdKeyCodec,
+          value: optional(etcdValueCodec),
+          lease: optional(i64),
+        }),
+        delete: struct({ type: constant('delete'), keys: keySelectorCodec }),
+        transaction,
+      },
+      'unknown operation',
+    ),
   ),
   'operations',
 );
 
-const body: Codec<EtcdTransaction, number> = struct<EtcdTransaction, number>({
+const body: Codec<EtcdTransaction, DecodeBounds> = struct<EtcdTransaction, DecodeBounds>({
   type: constant('transaction'),
-  compares: transactionList(compare, 'compares'),
+  compares: transactionList(counted(compare), 'compares'),
   then: operations,
   else: operations,
 });
 
 export const transactionCodec: Codec<EtcdTransaction, EtcdFormatVersion> = {
   write: (writer, one) => transaction.write(writer, one),
-  read: (reader, format) => transaction.read(reader, DEPTH_MAX[format]),
+  read: (reader, format) =>
+    transaction.read(reader, { depth: DEPTH_MAX[format], items: { left: Infinity } }),
 };
+
+/**
+ * Whether an encoded transaction exceeds `TRANSACTION_OPERATIONS_MAX`, in which it counts itself. This decodes no more
+ * than that, although a request has space for 60 times as many.
+ */
+export function isOversizedTransaction(encoded: Uint8Array, format: EtcdFormatVersion): boolean {
+  if (encoded.length < TRANSACTION_OPERATIONS_MAX) return false;
+  const items = { left: TRANSACTION_OPERATIONS_MAX - 1 };
+  decode(encoded, (reader) => transaction.read(reader, { depth: DEPTH_MAX[format], items }));
+  return items.left < 0;
+}
