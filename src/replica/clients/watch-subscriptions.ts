@@ -4,8 +4,15 @@
  */
 import { fromBinaryString, toBinaryString } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
+import {
+  isBasicClientRole,
+  prefixInterval,
+  singleKeyRange,
+  type KeyInterval,
+} from '../../base/role.ts';
 import { SharedBudget } from '../../base/shared-budget.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
+import { decodeReadCommand } from '../../key-value/command.ts';
 import {
   encodeWatchNotification,
   resultDigestPrefix,
@@ -157,12 +164,13 @@ export class WatchSubscriptions {
   }
 
   #register(subscription: Subscription, queryIndex: number, watched: WatchedRead): void {
+    const role = this.#deps.roleOf(subscription.read.from.client) ?? '';
     const watcher: Watcher = {
       subscription,
       queryIndex,
       query: toBinaryString(watched.query),
       seen: BigInt(`0x${watched.seen}`),
-      hash: this.#index.hashOf(watched),
+      hash: this.#index.hashOf(watchedKeys(watched, role)),
       newer: undefined,
       older: undefined,
     };
@@ -232,7 +240,10 @@ export class WatchSubscriptions {
       const query = fromBinaryString(watcher.query);
       const requester = { id: client, role: roleOf(client) ?? '' };
       const { result, work, holdsMs = Infinity } = await machine.query(query, requester);
-      const us = work * WORK_COST_US.operation + result.length * WORK_COST_US.byteAnswered;
+      const us =
+        work * WORK_COST_US.operation +
+        query.length * WORK_COST_US.byteRead +
+        result.length * WORK_COST_US.byteAnswered;
       charge(client, us);
       spentUs += us;
       subscription.expiries.delete(watcher);
@@ -252,6 +263,17 @@ export class WatchSubscriptions {
     const { machine, responder } = this.#deps;
     responder.readReply(read, machine.applied.index as LogIndex, encodeWatchNotification(changed));
   }
+}
+
+/**
+ * P2: the keys whose writes make a query due. Only a client that may read all keys chooses them. Another could pair a
+ * changed result with any prefix, and the notification would show that a key with this prefix was written.
+ */
+function watchedKeys(watched: WatchedRead, role: string): KeyInterval {
+  if (isBasicClientRole(role)) return watched;
+  const read = decodeReadCommand(watched.query);
+  if (read === null) return prefixInterval('');
+  return read.type === 'get' ? singleKeyRange(read.key) : read;
 }
 
 function costOf(watched: readonly WatchedRead[]): number {

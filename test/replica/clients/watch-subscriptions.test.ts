@@ -20,6 +20,8 @@ import {
   resultDigestPrefix,
 } from '../../../src/wire/watch-query.ts';
 import { SOLE_CONNECTION, type ClientConnection } from '../../../src/replica/ports.ts';
+import { encodeCommand } from '../../../src/key-value/command.ts';
+import { scan } from '../../../scripts/lib/fixtures/machine.ts';
 import { FakeMachine } from '../fake-machine.ts';
 
 const connectionOf = (client: string): ClientConnection => ({
@@ -32,6 +34,7 @@ class Voter {
   readonly told: (readonly number[])[] = [];
   readonly queries: string[] = [];
   readonly values = new Map([['a', '1']]);
+  role = 'reader';
   nowMs = 0;
   chargedUs = 0;
   hasRoom = true;
@@ -56,7 +59,7 @@ class Voter {
     const deps = {
       machine: this.machine,
       context: { digest: portableDigest },
-      roleOf: () => 'reader',
+      roleOf: () => this.role,
       nowMs: () => this.nowMs,
       charge: (_: unknown, us: number) => void (this.chargedUs += us),
       responder: {
@@ -397,3 +400,32 @@ test('C9, L2: a client is charged for a bounded number of comparisons with older
   expect(charges[2_000]).toBeGreaterThan(charges[1_000]!);
   expect(charges[2_999]).toBe(charges[2_500]);
 });
+
+test.for([
+  ['a get', encodeCommand({ type: 'get', key: utf8('p/a') }), ['p/a']],
+  ['a scan', encodeCommand(scan('p/', 'p0', 1)), ['p/a', 'p/b']],
+  ['any other query', utf8('x'), ['bank/a', 'cash/a', 'p/a', 'p/b']],
+] as const)(
+  'P2: a role with prefixes does not choose which writes make %s due',
+  async ([, query, expected]) => {
+    const voter = new Voter();
+    voter.role = 'reader:p/';
+    const read = {
+      statement: { client: 'c', nonce: 'n' },
+      from: connectionOf('c'),
+    } as ReceivedRead;
+    const seen = resultDigestPrefix(portableDigest(utf8('')));
+    voter.watched.subscribe(read, {
+      since: 0,
+      watched: [{ query, seen, ...prefixRange(utf8('bank/')) }],
+    });
+    await settled();
+    const causes: string[] = [];
+    for (const key of ['bank/a', 'cash/a', 'p/a', 'p/b']) {
+      voter.queries.length = 0;
+      await voter.write(key, '1');
+      if (voter.queries.length > 0) causes.push(key);
+    }
+    expect(causes).toEqual(expected);
+  },
+);
