@@ -1,5 +1,6 @@
 /** Answers a client's verified read from the source that its query names: the state machine, the disk or the status. */
 import { unreachable } from '../../base/assert.ts';
+import { reportBug } from '../../base/bug.ts';
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, LogIndex, Epoch } from '../../consensus/model/ids.ts';
 import type { RefusalCode } from '../../consensus/model/message.ts';
@@ -12,6 +13,7 @@ import { answerIdOf, type ClientResponder, type ReceivedRead } from './client-re
 import { DeferredReads } from './deferred-reads.ts';
 import { MinIndexReadQueue } from './min-index-reads.ts';
 import type { ClientFairScheduler } from './client-scheduler.ts';
+import { ReplicaHostFailure } from '../failure.ts';
 import { countRejectedCommands } from '../node-metrics.ts';
 import type { ClientConnection, DiskQueryResult } from '../ports.ts';
 import { ReadIndexQueue } from './read-index-queue.ts';
@@ -128,14 +130,12 @@ export class ReadDispatcher {
 
   dispatch(read: ReceivedRead, query: ReadQuery): void {
     const { context, status, replyModes, receipts, answerSnapshot, answerNextKey } = this.#deps;
-    const { client, nonce } = read.statement;
+    const { nonce } = read.statement;
     switch (query.type) {
       case 'status':
-        this.#charge(client, WORK_COST_US.statusReport);
-        return this.#reply(read, answerStatusQuery(status(), context));
+        return this.#report(read, () => answerStatusQuery(status(), context));
       case 'evidence':
-        this.#charge(client, WORK_COST_US.statusReport);
-        return this.#reply(read, answerEvidenceQuery(query.id, status(), context));
+        return this.#report(read, () => answerEvidenceQuery(query.id, status(), context));
       case 'reply-mode':
         replyModes.set(read.from, nonce.slice(0, nonce.length / 2), query.mode);
         return this.#reply(read, new Uint8Array());
@@ -205,7 +205,9 @@ export class ReadDispatcher {
       const requester = { id: client, role: roleOf(client) ?? '' };
       const fromDisk = readDisk?.(requester);
       if (fromDisk !== undefined) {
-        const { result, digest } = await fromDisk;
+        const { result, digest } = await fromDisk.catch((error: unknown): DiskQueryResult => ({
+          result: this.#contain(read, error),
+        }));
         return this.#reply(read, result, digest);
       }
       const { applied, result, work } = await machine.query(read.query, requester);
@@ -216,6 +218,25 @@ export class ReadDispatcher {
     const refuse = (): void => this.#refuse(read, 'overloaded', MANY_READS);
     const answerId = answerIdOf(read, this.#deps.epoch);
     this.#reads.add({ from: read.from, answerId, queryBytes: read.query.length, run, refuse });
+  }
+
+  /** Answers a query from the node's status. */
+  #report(read: ReceivedRead, answer: () => Uint8Array): void {
+    this.#charge(read.statement.client, WORK_COST_US.statusReport);
+    let result: Uint8Array;
+    try {
+      result = answer();
+    } catch (error) {
+      result = this.#contain(read, error);
+    }
+    this.#reply(read, result);
+  }
+
+  /** A2: the result of a query that has thrown. @throws ReplicaHostFailure if the log or the state is unreadable */
+  #contain({ statement }: ReceivedRead, error: unknown): Uint8Array {
+    if (error instanceof ReplicaHostFailure) throw error;
+    reportBug(this.#deps.log, `a query of client ${statement.client}`, error);
+    return encodeError('command-failed');
   }
 
   #reply(read: ReceivedRead, result: Uint8Array, digest?: Hash): void {

@@ -85,7 +85,7 @@ export class ReceiptHandler {
     const found = await this.#find(request, nonce.slice(0, 2 * SESSION_ID_BYTES));
     if (found === null) return { result: encodeExecutionRecord(null) };
     const header = await this.#headerAt(found.index as LogIndex, client);
-    const results = found.results();
+    const results = storedResultsOf(found);
     const execution = header === null || results === null ? null : { header, results };
     return { result: encodeExecutionRecord(execution) };
   }
@@ -100,7 +100,9 @@ export class ReceiptHandler {
     const { client, first, count } = request;
     for (const session of [process, undefined]) {
       const digest = requestDigest({ ...request, session }, context);
-      const found = await machine.lookup({ client, session, first, count, digest });
+      const found = await machine
+        .lookup({ client, session, first, count, digest })
+        .catch(rethrowAsReplicaFailure('machine-failed'));
       if (found.type === 'known' && found.index > 0) return found;
     }
     return null;
@@ -116,5 +118,13 @@ export class ReceiptHandler {
     if (entry === undefined) return null;
     charge(client, WORK_COST_US.recordServed + entry.payload.length * WORK_COST_US.byteRead);
     return entry.header;
+  }
+}
+
+function storedResultsOf(request: KnownRequest): readonly Uint8Array[] | null {
+  try {
+    return request.results();
+  } catch (error) {
+    return rethrowAsReplicaFailure('machine-failed')(error);
   }
 }
