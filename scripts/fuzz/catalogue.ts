@@ -1,4 +1,5 @@
 /** All targets. A target records traffic, listens or writes files only when it gets its first input. */
+import { QUERY_TARGETS } from './queries/targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { clientTarget } from './targets/client.ts';
 import { clusterTarget } from './targets/cluster.ts';
@@ -13,6 +14,7 @@ import { stateRecordsTarget } from './targets/state.ts';
 export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   ...FRAME_TARGETS,
   etcdMachineTarget,
+  ...QUERY_TARGETS,
   journalsTarget,
   databasesTarget,
   stateRecordsTarget,
