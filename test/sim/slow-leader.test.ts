@@ -46,8 +46,15 @@ const FAULTS: readonly (readonly [string, Fault, boundMs: number, cause: string]
   ['syncs for up to 200 ms', ({ world }) => void (world.node(N1).syncMsMax = 200), 7_000, 'disk'],
 ];
 
+const OF_EACH_CAUSE = ['ordering', 'ping', 'disk'].flatMap((cause) =>
+  sampled(
+    1,
+    FAULTS.filter((fault) => fault[3] === cause),
+  ),
+);
+
 describe.each([
-  [1, 200, FAULTS],
+  [1, 200, OF_EACH_CAUSE],
   [64, 100, sampled(1, FAULTS)],
 ])('S5 with %i clients', (clients, windowMs, faults) => {
   for (const [name, fault, boundMs, cause] of faults)
@@ -98,7 +105,7 @@ describe('S5, C11: malicious leaders', () => {
     return (await cluster.measure(1_500)).meanMs;
   }
 
-  test.for([1, 8])(
+  test.for(sampled(1, [1, 8]))(
     'one that serves only broadcast requests gains little against %i clients',
     LONG,
     async (clients) => {

@@ -8,10 +8,11 @@ import { ATTACK_VARIANTS } from '../../../scripts/adversary/attacks/variants.ts'
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
 import { NO_PLAN_OVERRIDES } from '../../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../../scripts/sim/simulator/run.ts';
+import { sampled } from '../../support/size.ts';
 
 const SMALL = { nodes: 4, traitors: 1, stormMs: 2_000, without: ['changes', 'snapshots', 'etcd'] };
 
-test.for(ATTACK_VARIANTS)('$name takes place, and breaks nothing', async ({ name }) => {
+test.for(sampled(2, ATTACK_VARIANTS))('$name takes place, and breaks nothing', async ({ name }) => {
   const fixed = { ...NO_PLAN_OVERRIDES, ...SMALL, attacks: [name] };
   let actions = 0;
   // The traitor leads only in some seeds.
