@@ -16,6 +16,7 @@ import {
 } from '../machine/query.ts';
 import {
   endOfRevision,
+  FIRST_REVISION,
   isEarlierWrite,
   minRevisionForWriteId,
   type WriteId,
@@ -217,7 +218,11 @@ export function agreedHistory(
   const claims = decodeVoterAnswers(results);
   const isEnough = claims.length > 2 * faults;
   const answers = claims.flatMap(({ answer }) => (answer?.type === 'history' ? [answer] : []));
-  const ends = answers.map(historyPageEnd).sort((a, b) => (isEarlierWrite(a, b) ? 1 : -1));
+  // A page that ends before the first revision describes no state.
+  const ends = answers
+    .map(historyPageEnd)
+    .filter((end) => minRevisionForWriteId(end) >= FIRST_REVISION)
+    .sort((a, b) => (isEarlierWrite(a, b) ? 1 : -1));
   const history = longestAgreedPrefix(answers, faults, ends, truncateHistory);
   if (history === null) return null;
   const { revision } = history;

@@ -164,17 +164,23 @@ export class QuorumStateReader {
         ? await this.poll({ type: 'state' }, since, this.#notOlder(agreedRevision))
         : await this.poll(query, since, this.#notOlder(agreedKeyOrState));
       if (found === null) break;
-      if ('type' in found) return found;
       const { revision } = found;
+      if ('type' in found) return { ...found, ...this.#countersAt(revision) };
       try {
         const answer = await this.#at({ ...query, at: endOfRevision(revision) }, this.#known.index);
-        return { ...answer, revision };
+        return { ...answer, ...this.#countersAt(revision) };
       } catch (error) {
         // The client did not choose this revision, so its compaction causes a retry and not an error.
         if (!isCompacted(error)) throw error;
       }
     }
     return this.#ordered(query);
+  }
+
+  /** Answers agree on their content only, so the counters in an agreed one may be those of a faulty node. */
+  #countersAt(revision: number): RevisionCounters {
+    const { compacted, swept } = this.#known;
+    return { revision, compacted: Math.min(compacted, revision), swept: Math.min(swept, revision) };
   }
 
   async #at(query: PinnedQuery, since: number | null): Promise<EtcdAnswerOfType<'range'>> {

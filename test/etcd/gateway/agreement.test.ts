@@ -291,3 +291,10 @@ test.for([
     expect(agreedHistory(results, FAULTS)?.history.writes).toHaveLength(length);
   },
 );
+
+test('W19: a page of history that ends before the first revision proves nothing', () => {
+  const page = { type: 'history', ...state, writes: [], next: null } as const;
+  const lie = say({ ...page, next: { revision: 0, place: 0 } });
+  expect(agreedHistory([lie, say(page)], FAULTS)).toBeNull();
+  expect(agreedHistory([lie, say(page), say(page)], FAULTS)?.history).toEqual(page);
+});
