@@ -5,7 +5,7 @@
  * C7: a voter that has only prepared an entry does not know whether it is committed. But an entry that a quorum has
  * prepared in one term is committed. Voters that know the entry to be committed count towards this quorum, too.
  */
-import type { HashFunction, LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
+import type { Hash, HashFunction, LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { ClientReply, ReadReply, SharedReply } from '../../consensus/model/message.ts';
 import { isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
@@ -124,7 +124,7 @@ function termNamedIn({ preparedIn, answer }: NormalizedReply): Term | undefined 
 }
 
 /**
- * Whether equal replies prove that their entry is committed. This takes f+1 voters that say so, or a quorum if some
+ * Whether replies prove that their entry is committed. This takes f+1 voters that say so, or a quorum if some
  * have only prepared it.
  */
 function provesCommit(
@@ -144,8 +144,8 @@ function provesCommit(
 }
 
 /**
- * Voters that executed the request at the same index with different results. Returns an empty list if they are fewer
- * than f+1, because then all of them may be faulty.
+ * C3: voters that executed the request in one committed entry, with different results. The list is empty unless honest
+ * voters differ, that is, unless more than f voters contradict each result.
  */
 export function findDisagreeingVoters(
   tally: ReplyTally,
@@ -154,15 +154,24 @@ export function findDisagreeingVoters(
 ): readonly NodeId[] {
   const valid = [...tally.values()]
     .filter(({ reply, verified }) => verified || check(reply.answer ?? reply) === 'valid')
-    .map(({ reply }) => reply.signed);
-  const differing = valid.filter(({ statement: a }) =>
-    valid.some(
-      ({ statement: b }) =>
-        a.epoch === b.epoch && a.index === b.index && a.resultsDigest !== b.resultsDigest,
-    ),
+    .map(({ reply }) => reply);
+  for (const one of valid) {
+    const replies = valid.filter((other) => isOfSameEntry(one, other));
+    const digests = replies.map(({ signed }) => signed.statement.resultsDigest);
+    const isContradicted = (digest: Hash): boolean =>
+      digests.filter((other) => other !== digest).length > faults(voters.length);
+    if (digests.every(isContradicted) && provesCommit(replies, voters, faults))
+      return replies.map(({ signed }) => signed.signer).sort();
+  }
+  return [];
+}
+
+/** A void request names no entry (C2), and each term may prepare another entry at an index (C7). */
+function isOfSameEntry(one: NormalizedReply, other: NormalizedReply): boolean {
+  const [a, b] = [one.signed.statement, other.signed.statement];
+  return (
+    a.index > 0 && a.index === b.index && a.epoch === b.epoch && one.preparedIn === other.preparedIn
   );
-  const nodes = differing.map(({ signer }) => signer).sort();
-  return isBlockingSet(voters, new Set(nodes), faults) ? nodes : [];
 }
 
 function agreeing(tally: ReplyTally, statement: ReplyStatement): readonly NormalizedReply[] {

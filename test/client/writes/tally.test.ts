@@ -191,14 +191,32 @@ describe('the list of nodes that answer differently', () => {
     check: (reply: ClientReply | ReadReply | SharedReply) => Check = good,
   ) => findDisagreeingVoters(tally, FOUR, { check, faults: faultsTolerated });
 
-  test('C3: has f+1 voters whose answers differ at the same index', () => {
+  test('C3: is empty unless more than f voters contradict each answer', () => {
     expect(named(answers('1'))).toEqual([]);
+    expect(named(answers('1', '2'))).toEqual([]);
     expect(named(answers('1', '2', '3'))).toEqual(['n1', 'n2', 'n3']);
   });
+
+  test.each([
+    ['a quorum has prepared one entry', 7, [1, 1, 1], 3],
+    ['they were prepared in different terms', 7, [1, 2, 2], 0],
+    ['one was only prepared', 7, [1, undefined, undefined], 0],
+    ['the request was void', 0, [undefined, undefined, undefined], 0],
+  ])(
+    'C7: three results prove an execution only in a committed entry: %s',
+    (_, index, terms, length) => {
+      const tally: ReplyTally = new Map();
+      for (const [at, term] of terms.entries()) {
+        const sent = reply(FOUR[at]!, { index: index as LogIndex, resultsDigest: `${at}` as Hash });
+        tally.set(FOUR[at]!, { reply: { ...sent, preparedIn: term as Term }, verified: true });
+      }
+      expect(named(tally)).toHaveLength(length);
+    },
+  );
 
   test('C3: ignores answers with forged signatures', () => {
     const isForged = ({ signed }: ClientReply | ReadReply | SharedReply): Check =>
       signed.signer === 'n1' ? { invalid: 'bad signature' } : 'valid';
-    expect(named(answers('1', '2'), isForged)).toEqual([]);
+    expect(named(answers('1', '2', '3'), isForged)).toEqual([]);
   });
 });
