@@ -332,9 +332,11 @@ export function confirmedLeaderAndTerm(view: ClusterView): LeaderAndTerm {
  */
 export function highestConfirmedValue(
   view: ClusterView,
-  valueOf: (report: StatusReport) => number,
+  valueOf: (report: StatusReport, node: NodeId) => number,
 ): number {
-  const values = [...countedReports(view).values()].map(valueOf).sort((a, b) => b - a);
+  const values = [...countedReports(view)]
+    .map(([node, report]) => valueOf(report, node))
+    .sort((a, b) => b - a);
   return values[confirmationsNeeded(view, values.length) - 1] ?? 0;
 }
 

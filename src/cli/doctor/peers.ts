@@ -21,6 +21,7 @@ import { findClaimedCertOwner } from '../../network/tls/owner.ts';
 import { secureRandomBytes, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { compareClocks, describeClockSkew, type ClockOffsetBounds } from '../../replica/clocks.ts';
 import { WRITE_COUNTER_FILE } from '../../storage/write-counter.ts';
+import { faultModelOf } from '../../wire/protocol.ts';
 import { checkLogClockSkew, type NodeUnderDiagnosis } from './files.ts';
 import { describeFingerprint } from '../cluster/files.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
@@ -101,7 +102,7 @@ export async function checkPeers(
       ...peers.map((peer) => judgePeer(peer, closed === null ? inbound : null)),
       judgeGenesis(peers, otherClusterAdvice(node)),
       judgeClock(node, peers),
-      ...dialed.flatMap(({ id, logTimeMs }) => checkLogClockSkew(node, id, logTimeMs)).slice(0, 1),
+      ...judgeLogTime(node, dialed),
     ];
   } finally {
     server.close();
@@ -212,6 +213,22 @@ function judgeGenesis(peers: readonly ProbedPeer[], other: string): DoctorFindin
   return same.length > 0
     ? okFinding('genesis', `the same on ${idsOf(same)}`)
     : warningFinding('genesis', 'not compared, since no peer answers', LATER);
+}
+
+/** N1: the advice is a restore, so the log's time must come from this node itself, or f+1 voters must reach it. */
+export function judgeLogTime(
+  node: NodeUnderDiagnosis,
+  dialed: readonly Pick<ProbedPeer, 'id' | 'logTimeMs'>[],
+): readonly DoctorFinding[] {
+  const { voters } = node.known.configuration;
+  const faults = faultModelOf(node.genesis.document.protocol)(voters.length);
+  const confirmed = dialed
+    .filter(({ id }) => voters.includes(id))
+    .sort((a, b) => b.logTimeMs - a.logTimeMs)[faults];
+  return dialed
+    .filter(({ id, logTimeMs }) => id === node.self || logTimeMs === confirmed?.logTimeMs)
+    .flatMap(({ id, logTimeMs }) => checkLogClockSkew(node, id, logTimeMs))
+    .slice(0, 1);
 }
 
 function judgeClock(

@@ -1,5 +1,4 @@
 /** Explains why requests take long: which nodes spent the time between two views, and on what. */
-import { maxOf, minOf } from '../../base/collections.ts';
 import { histogramDelta, meanMs, sampleCount, type HistogramCounts } from '../../base/durations.ts';
 import { groupDigits, formatList } from '../../base/text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -8,6 +7,7 @@ import { describeSlowLeader } from '../../consensus/model/slowness.ts';
 import type { ClusterDiagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
 import {
   describeNodeFaults,
+  highestConfirmedValue,
   isNodeUp,
   confirmedLeaderAndTerm,
   observedQuorumSize,
@@ -34,6 +34,11 @@ interface NodeLoad {
   readonly load: number;
 }
 
+interface NodeMeasurement {
+  readonly pace: NodeLoad;
+  readonly commits: HistogramCounts;
+}
+
 /** Returns null if nothing is slow. */
 export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): ClusterDiagnosis | null {
   const { epoch, term, leader } = confirmedLeaderAndTerm(view);
@@ -45,12 +50,8 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Clust
     return { code: 'elections', text, detail: { term } };
   }
   const all = measureNodes(view, earlier);
-  const means = all.flatMap(({ commits }) => meanMs(commits) ?? []);
-  // The mean time to commit, as the leader measured it. If the leader does not answer, this is the shortest mean that
-  // any node reports.
-  const led = all.find(({ pace }) => pace.node === leader);
-  const commitMs = (led && meanMs(led.commits)) ?? minOf(means);
-  if (means.length === 0 || commitMs < FAST_MS) return null;
+  const commitMs = meanCommitMs(view, all, leader);
+  if (commitMs < FAST_MS) return null;
   const loads = all.map(({ pace }) => pace);
   const because = (code: keyof typeof DIAGNOSIS_CODES, why: string): ClusterDiagnosis => ({
     code,
@@ -64,7 +65,7 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Clust
     return because('busy', `: leader ${leader}'s main thread is busy ${share} of the time`);
   }
   const loaded = loads.filter(({ load }) => load >= HIGH_LOAD);
-  if (loaded.length > 0) {
+  if (loaded.some(({ node }) => node === leader) || delaysEveryQuorum(view, loaded)) {
     const who = loaded.map(({ node, load }) => `${node} (load ${Math.round(load)} per core)`);
     return because('load', `: too many programs compete for the processors of ${formatList(who)}`);
   }
@@ -74,7 +75,7 @@ export function diagnoseSlowness(view: ClusterView, earlier: ClusterView): Clust
     const spare = spareText(view);
     return because('disk', `: it waits for two disk syncs of a quorum, and ${each}${spare}`);
   }
-  if (busy.length > 0) {
+  if (delaysEveryQuorum(view, busy)) {
     const who = busy.map(({ node, busy: share }) => `${node} (${percent(share)})`);
     return because('busy', `: the main thread is saturated on ${formatList(who)}`);
   }
@@ -108,10 +109,7 @@ export function lastSlowLeader({
 }
 
 /** Measures each node's load and commit times between two views. Nodes that are missing in either view are skipped. */
-function measureNodes(
-  view: ClusterView,
-  earlier: ClusterView,
-): readonly { readonly pace: NodeLoad; readonly commits: HistogramCounts }[] {
+function measureNodes(view: ClusterView, earlier: ClusterView): readonly NodeMeasurement[] {
   return [...view.reports].flatMap(([node, { timings, thread }]) => {
     const before = earlier.reports.get(node);
     if (before === undefined) return [];
@@ -125,10 +123,34 @@ function measureNodes(
 }
 
 export function requestsExecutedBetween(view: ClusterView, earlier: ClusterView): number {
-  return maxOf(
-    measureNodes(view, earlier).map(({ commits }) => sampleCount(commits)),
-    0,
+  const counts = new Map(
+    measureNodes(view, earlier).map(({ pace, commits }) => [pace.node, sampleCount(commits)]),
   );
+  return highestConfirmedValue(view, (_, node) => counts.get(node) ?? 0);
+}
+
+/**
+ * The mean time to commit. Nodes measure it from the leader's timestamp, so only the leader's mean is free of clock
+ * offsets. That mean counts if f+1 nodes reach it, and if such offsets can explain why theirs are higher.
+ */
+function meanCommitMs(
+  view: ClusterView,
+  all: readonly NodeMeasurement[],
+  leader: NodeId | null,
+): number {
+  const means = new Map(all.map(({ pace, commits }) => [pace.node, meanMs(commits)]));
+  const confirmedMs = highestConfirmedValue(view, (_, node) => means.get(node) ?? 0);
+  const leaderMs = (leader === null ? null : means.get(leader)) ?? confirmedMs;
+  const isPlausible =
+    leaderMs <= confirmedMs && confirmedMs - leaderMs <= view.configuration.parameters.clockDriftMs;
+  return isPlausible ? leaderMs : confirmedMs;
+}
+
+/** Whether some of these nodes vote, and the other running voters are too few to commit without them. */
+function delaysEveryQuorum(view: ClusterView, slow: readonly NodeLoad[]): boolean {
+  const running = view.configuration.voters.filter((id) => isNodeUp(view, id));
+  const others = running.filter((id) => !slow.some(({ node }) => node === id));
+  return others.length < Math.min(running.length, observedQuorumSize(view));
 }
 
 /** The slowest disk that a commit must wait for: that of the q-th fastest running voter, where q is the quorum size. */

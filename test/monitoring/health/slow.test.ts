@@ -6,7 +6,11 @@ import {
   meanMs,
   quantileMs,
 } from '../../../src/base/durations.ts';
-import { lastSlowLeader, diagnoseSlowness } from '../../../src/monitoring/health/slow.ts';
+import {
+  lastSlowLeader,
+  diagnoseSlowness,
+  requestsExecutedBetween,
+} from '../../../src/monitoring/health/slow.ts';
 import { viewOf, type ReportOverrides } from './reports.ts';
 
 interface Pace {
@@ -76,10 +80,34 @@ test('a leader whose process is busy', () => {
 });
 
 test('a host that other programs keep busy', () => {
-  const cause = why({ node1: {}, node2: {}, node3: { load: 9.6 }, node4: {} });
+  const cause = why({ node1: {}, node2: {}, node3: { load: 9.6 }, node4: null });
   expect(cause?.text).toBe(
     'a request takes 200 ms: too many programs compete for the processors of node3 (load 10 per core)',
   );
+});
+
+test("one follower's load neither hides a cause, nor is one", () => {
+  const [node4, slow] = [{ load: 99, busyMs: 1_000 }, { syncMs: 90 }];
+  expect(why({ node1: slow, node2: slow, node3: slow, node4 })?.code).toBe('disk');
+  expect(why({ node1: {}, node2: {}, node3: {}, node4 })?.code).toBe('network');
+  expect(why({ node1: { load: 9 }, node2: {}, node3: {}, node4: {} })?.code).toBe('load');
+});
+
+test('no single node decides how long requests take', () => {
+  const [fast, slow] = [{ commitMs: 5 }, { commitMs: 60_000 }];
+  expect(why({ node1: slow, node2: fast, node3: fast, node4: fast })).toBeNull();
+  for (const node1 of [fast, null])
+    expect(why({ node1, node2: slow, node3: slow, node4: node1 ? slow : fast })?.text).toContain(
+      '60000 ms',
+    );
+});
+
+test('requests count as executed if f+1 nodes report them', () => {
+  const [idle, active] = second({});
+  const earlier = viewOf({ node1: idle, node2: idle, node3: idle });
+  const executed = (node2: ReportOverrides) =>
+    requestsExecutedBetween(viewOf({ node1: active, node2, node3: idle }), earlier);
+  expect([executed(idle), executed(active)]).toEqual([0, 10]);
 });
 
 test('a leader that changes often', () => {
