@@ -4,11 +4,7 @@ import { limits } from '../../base/limits.ts';
 import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import {
-  confirmedLeaderAndTerm,
-  highestConfirmedValue,
-  type ClusterView,
-} from '../cluster-view.ts';
+import { highestConfirmedValue, type ClusterView } from '../cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
 
@@ -32,6 +28,19 @@ export function progressOfJoiningNodes(
     .filter(({ node, lacks }) => joins.includes(node) || lacks !== null);
 }
 
+/** Whether the leader can complete the change. It needs all joining nodes, but only a quorum of the new voters. */
+export function isTargetReady(
+  { configuration, faults }: ClusterView,
+  progress: readonly Joining[],
+): boolean {
+  const target = configuration.target ?? [];
+  const ready = new Set(target);
+  for (const { node, lacks } of progress) if (lacks !== null) ready.delete(node);
+  return (
+    joiningMembers(configuration).every((id) => ready.has(id)) && isQuorum(target, ready, faults)
+  );
+}
+
 function progressOf(node: NodeId, view: ClusterView, run: Invocation): Joining {
   const { reports, unanswered } = view;
   const report = reports.get(node);
@@ -49,7 +58,7 @@ function progressOf(node: NodeId, view: ClusterView, run: Invocation): Joining {
   const lacks =
     behind > limits.readyLagMax
       ? `it is ${behind} log entries behind`
-      : (keyFault(report, run) ?? linkFault(node, report, view) ?? clockFault(report, view));
+      : (keyFault(report, run) ?? linkFault(node, report, view) ?? clockFault(node, report, view));
   return { node, caughtUp: Math.floor((100 * (entries - behind)) / entries), lacks };
 }
 
@@ -71,16 +80,21 @@ function linkFault(
 }
 
 /**
- * The entry that promotes the joining nodes has the leader's timestamp, so their clocks must agree with the leader's.
+ * The entry that promotes the joining nodes has a timestamp, which must fit their clocks and those of the voters. A
+ * clock counts as wrong if it differs from those of most other voters, and of more than f.
  */
-function clockFault({ clockMs }: StatusReport, view: ClusterView): string | null {
-  const { leader } = confirmedLeaderAndTerm(view);
-  const leaderMs = leader === null ? 0 : (view.reports.get(leader)?.clockMs ?? 0);
+function clockFault(node: NodeId, { clockMs }: StatusReport, view: ClusterView): string | null {
   // A node of an earlier version does not report its time.
-  if (clockMs === 0 || leaderMs === 0) return null;
-  const apartMs = Math.abs(clockMs - leaderMs);
+  if (clockMs === 0) return null;
+  const { voters } = view.configuration;
+  const offsetsMs = [...view.reports]
+    .filter(([id, other]) => id !== node && voters.includes(id) && other.clockMs > 0)
+    .map(([, other]) => Math.abs(other.clockMs - clockMs))
+    .sort((a, b) => b - a);
+  const outliers = Math.max(view.faults(voters.length), Math.floor(offsetsMs.length / 2));
+  const apartMs = offsetsMs[outliers] ?? 0;
   // The tolerance includes the status timeout, because the two nodes read their clocks at different moments.
   return apartMs <= view.configuration.parameters.clockDriftMs + STATUS_TIMEOUT_MS
     ? null
-    : `its clock differs from the leader's by ${Math.round(apartMs / 1_000)} s`;
+    : `its clock differs from the voters' by ${Math.round(apartMs / 1_000)} s`;
 }

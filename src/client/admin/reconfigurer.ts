@@ -18,7 +18,7 @@ import { EPOCH_PROBE_COMMAND } from './epoch-probe.ts';
 import { findErasedKeyOwner } from './erased-keys.ts';
 import { TangaroaError } from '../errors.ts';
 import { clientError, commandNotExecutedError, unconfirmedChangeError } from '../error-messages.ts';
-import { progressOfJoiningNodes, type Joining } from './joining.ts';
+import { isTargetReady, progressOfJoiningNodes, type Joining } from './joining.ts';
 import { movedOnlyVoter, requireWorkingLinks, type LinkCheckDeps } from './link-check.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
@@ -329,11 +329,12 @@ export class Reconfigurer {
         const options = { signal: until.signal, timeoutMs };
         const reports = await fetchAllStatuses(this.#deps.reads, ids, options, true);
         if (this.#outcomeOf(joint) !== null) break;
-        const nodes = progressOfJoiningNodes(buildClusterView(identity, reports));
+        const view = buildClusterView(identity, reports);
+        const nodes = progressOfJoiningNodes(view);
         const text = JSON.stringify(nodes);
         if (text !== shown) yield { type: 'joining', nodes };
         shown = text;
-        if (nodes.some(({ lacks }) => lacks !== null)) unreadyMs = nowMs;
+        if (!isTargetReady(view, nodes)) unreadyMs = nowMs;
         if (nowMs - unreadyMs > READY_MS_MAX && this.#mayReplaceLeader) {
           unreadyMs = nowMs;
           await this.#apply({ type: 'lead', id: null }, {}, until);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { progressOfJoiningNodes } from '../../../src/client/admin/joining.ts';
+import { isTargetReady, progressOfJoiningNodes } from '../../../src/client/admin/joining.ts';
 import { CONFIGURATION, NODES, viewOf } from '../../monitoring/health/reports.ts';
 
 const OLD = 2 ** 32;
@@ -28,3 +28,29 @@ test.for([
     ]);
   },
 );
+
+/** The fourth node joins. The first one leads. */
+function withWrongClocks(wrong: readonly string[]) {
+  const reports = NODES.map(
+    (id) => [id, { rest: { clockMs: wrong.includes(id) ? 61_000 : 1_000 } }] as const,
+  );
+  const configuration = { ...CONFIGURATION, voters: NODES.slice(0, 3), target: NODES };
+  return { ...viewOf(Object.fromEntries(reports)), configuration };
+}
+
+test.each(NODES)(
+  'G7: a false time of %s blames only that node, and delays the change only if it joins',
+  (id) => {
+    const view = withWrongClocks([id]);
+    const progress = progressOfJoiningNodes(view);
+    expect(progress.filter(({ lacks }) => lacks !== null)).toMatchObject([
+      { node: id, lacks: "its clock differs from the voters' by 60 s" },
+    ]);
+    expect(isTargetReady(view, progress)).toBe(id !== 'node4');
+  },
+);
+
+test('G7: the new voters are not ready without a quorum', () => {
+  const silent = NODES.slice(0, 2).map((node) => ({ node, caughtUp: null, lacks: 'silent' }));
+  expect(isTargetReady(withWrongClocks([]), silent)).toBe(false);
+});
