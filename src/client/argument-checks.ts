@@ -160,7 +160,7 @@ const CALL_ARGUMENTS: Readonly<Record<string, FieldShapes>> = {
   propose: { command: is.bytes, 'options?': PROVABLE },
   read: { query: is.bytes, 'options?': { ...READ, ...RECEIPT } },
   status: { node: is.text, 'options?': CALL },
-  statusAll: { 'options?': { ...CALL, waitForAll: is.nullable(is.flag) } },
+  statusAll: { 'options?': { ...CALL, waitForAll: is.nullable(is.flag), 'graceMs?': is.callable } },
   evidence: { 'options?': CALL },
   configuration: { 'options?': CALL },
   change: CHANGE,

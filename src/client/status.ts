@@ -1,12 +1,11 @@
 /** The report of a node about itself. No other node confirms it. */
-import { fromUtf8 } from '../base/bytes.ts';
-import { toJsonFields, type JsonFields } from '../base/json.ts';
+import type { JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { ClusterView, ClusterMembership } from './cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
-import { toReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
+import { decodeReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';
-import { incompatibleVersionError } from './error-messages.ts';
+import { clientError } from './error-messages.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
 import { withToJsonMethod } from './readable.ts';
@@ -14,6 +13,8 @@ import type { LocalReadOptions, NodeQuerySender, MultiNodeQuery } from './reads/
 
 /** Nodes answer status queries at once, so a short timeout suffices. */
 export const STATUS_TIMEOUT_MS = 2_000;
+/** How long the other voters get if a quorum's reports are inconclusive. A faulty voter may never answer. */
+export const STATUS_GRACE_MS = 100;
 
 /** The client returns `NodeStatus<ReportedFields>`. With the default, a program can build one with any fields. */
 export interface NodeStatus<Fields = JsonFields> {
@@ -42,27 +43,32 @@ export async function fetchStatus(
 ): Promise<NodeStatus<ReportedFields>> {
   const soon = { ...options, timeoutMs: options?.timeoutMs ?? STATUS_TIMEOUT_MS };
   const { index, result } = await reads.ask(node, Uint8Array.of(STATUS_OPCODE), soon, readOptions);
-  const json = parseStatusJson(result);
-  if (json === null) throw incompatibleVersionError('not-applied');
-  return withToJsonMethod({ node, appliedIndex: BigInt(index), report: toReportedFields(json) });
+  const report = decodeReportedFields(result);
+  if (report === null)
+    throw clientError(
+      'incompatible',
+      `${node} sent a malformed or oversized status report: it is faulty, or of a release that this client cannot read`,
+    );
+  return withToJsonMethod({ node, appliedIndex: BigInt(index), report });
 }
 
 /** Returns the results in the order of `nodes`. */
 export function fetchAllStatuses(
   reads: NodeQuerySender,
   nodes: readonly NodeId[],
-  { waitForAll = true, ...options }: StatusOptions = {},
+  { waitForAll = true, graceMs, ...options }: StatusOptions = {},
   isOwn = false,
 ): Promise<readonly NodeReport<ReportedFields>[]> {
   const round: MultiNodeQuery | null = waitForAll ? null : { waiting: new Set(), hasAnswer: false };
+  const arrived: NodeReport<ReportedFields>[] = [];
   return Promise.all(
     nodes.map(async (node): Promise<NodeReport<ReportedFields>> => {
       try {
-        return {
-          node,
-          ok: true,
-          status: await fetchStatus(reads, node, options, { isOwn, round }),
-        };
+        const status = await fetchStatus(reads, node, options, { isOwn, round });
+        const report = { node, ok: true, status } as const;
+        arrived.push(report);
+        if (round !== null && graceMs !== undefined) reads.shorten(round, graceMs(arrived));
+        return report;
       } catch (error) {
         if (error instanceof TangaroaError) return { node, ok: false, error };
         throw error;
@@ -87,17 +93,4 @@ export function buildClusterView(
     ),
     unanswered: new Map(reports.flatMap((each) => (each.ok ? [] : [[each.node, each.error]]))),
   };
-}
-
-/** The JSON object in the bytes, or null. */
-export function parseStatusJson(bytes: Uint8Array): JsonFields | null {
-  const text = fromUtf8(bytes);
-  if (text === null) return null;
-  try {
-    const value: unknown = JSON.parse(text);
-    return Array.isArray(value) || toJsonFields(value) !== value ? null : toJsonFields(value);
-  } catch {
-    // Invalid JSON is the node's fault, so it is reported as null and not thrown.
-    return null;
-  }
 }

@@ -8,14 +8,14 @@ import { limits } from '../base/limits.ts';
 import { highestValueOfBlockingSet } from '../consensus/model/quorum.ts';
 import { decodeCommand, type ScanCommand } from '../key-value/command.ts';
 import { valuesWrittenBy } from '../key-value/permission.ts';
-import { parseStatusReport } from '../wire/report.ts';
+import type { ReportedFields } from '../wire/reported-fields.ts';
 import type { ReadablePage, ReadOptions, ReceiptOptions } from './api.ts';
 import type { CancelReason } from './deadlines.ts';
 import type { ClientEngine } from './engine.ts';
 import { TangaroaError } from './errors.ts';
 import { clientError } from './error-messages.ts';
 import type { CallOptions } from './ports.ts';
-import { fetchAllStatuses, STATUS_TIMEOUT_MS } from './status.ts';
+import { fetchAllStatuses, STATUS_GRACE_MS, STATUS_TIMEOUT_MS, type NodeReport } from './status.ts';
 
 /**
  * The most dummy entries between two attempts of an operation. Together they delete twice as many expired records as a
@@ -160,20 +160,24 @@ export class ExpirySweeper {
       .serving()
       .map(({ id }) => id)
       .filter((id) => voters.includes(id));
-    const answers = await fetchAllStatuses(
-      reads,
-      asked,
-      { timeoutMs: STATUS_TIMEOUT_MS, waitForAll: false },
-      true,
-    );
-    const reported = new Map(
-      answers.map((each) => [
-        each.node,
-        each.ok ? parseStatusReport(each.status.report).expiredLeftAt : 0,
-      ]),
-    );
-    const leftAt = highestValueOfBlockingSet(voters, (id) => reported.get(id) ?? 0);
-    this.#leftAt = Math.max(this.#leftAt, leftAt);
+    const graceMs = (arrived: readonly NodeReport<ReportedFields>[]): number => {
+      if (!identity.isQuorum(arrived.map(({ node }) => node))) return Infinity;
+      const isSettled =
+        this.#confirmedLeftAt(arrived, 0) === this.#confirmedLeftAt(arrived, Infinity);
+      return isSettled ? 0 : STATUS_GRACE_MS;
+    };
+    const options = { timeoutMs: STATUS_TIMEOUT_MS, waitForAll: false, graceMs };
+    const answers = await fetchAllStatuses(reads, asked, options, true);
+    this.#leftAt = this.#confirmedLeftAt(answers, 0);
     return identity.isQuorum(answers.filter(({ ok }) => ok).map(({ node }) => node));
+  }
+
+  /** The value of `#leftAt` after these answers, if each other voter reports `assumed`. */
+  #confirmedLeftAt(answers: readonly NodeReport<ReportedFields>[], assumed: number): number {
+    const leftAt = highestValueOfBlockingSet(this.#engine.identity.configuration.voters, (id) => {
+      const answer = answers.find(({ node }) => node === id);
+      return answer?.ok === true ? (answer.status.report.expiredLeftAt ?? 0) : assumed;
+    });
+    return Math.max(this.#leftAt, leftAt);
   }
 }

@@ -1,9 +1,21 @@
 /**
  * A status report as the node sent it, for programs. `parseStatusReport` fills in what is missing, shortens texts and
- * drops unknown fields. This module only removes values that contradict the schema, so it changes no honest report.
+ * drops unknown fields. This module only removes values that contradict the schema or exceed a limit, so it changes no
+ * honest report.
  */
+import { fromUtf8, utf8 } from '../base/bytes.ts';
 import type { JsonFields } from '../base/json.ts';
+import { limits } from '../base/limits.ts';
 import { REPORT } from './report.ts';
+
+export const REPORT_LIMITS = {
+  /** The fields and list items of a status report, which clients parse. That of the largest cluster has a third of them. */
+  reportValuesMax: 32_768,
+  /** The fields of one object in a status report. This leaves room for those of later releases. */
+  reportFieldsMax: 256,
+  /** The nesting of a report's unknown field. `JSON.stringify` overflows the stack on a very deep one. */
+  reportDepthMax: 16,
+} as const;
 
 /** The schema of the JSON behind each name that `REPORT` uses. `number`, `string` and `boolean` are JSON's types. */
 const JSON_SHAPES = {
@@ -54,19 +66,60 @@ function keepFitting(shape: unknown, json: unknown): unknown {
     const [first, second] = inner as readonly unknown[];
     if (first === null) return json === null ? null : keepFitting(second, json);
     if (!Array.isArray(json)) return undefined;
-    return json.map((item) => keepFitting(first, item)).filter((item) => item !== undefined);
+    // The evidence is the longest list of an honest report.
+    const items = json.slice(0, limits.evidencePerReportMax);
+    return items.map((item) => keepFitting(first, item)).filter((item) => item !== undefined);
   }
-  if (typeof json !== 'object' || json === null || Array.isArray(json)) return undefined;
-  const kept: Record<string, unknown> = { ...json };
-  for (const [field, fieldShape] of Object.entries(inner as object)) {
-    const name = field.endsWith('?') ? field.slice(0, -1) : field;
-    kept[name] = keepFitting(fieldShape, kept[name]);
-    if (kept[name] === undefined) delete kept[name];
-  }
-  return kept;
+  if (!isObject(json)) return undefined;
+  const fields = Object.keys(json)
+    .slice(0, REPORT_LIMITS.reportFieldsMax)
+    .map((name) => [name, keepField(inner as JsonFields, name, json[name])] as const);
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
+}
+
+function keepField(shapes: JsonFields, name: string, json: unknown): unknown {
+  const field = [name, `${name}?`].find((each) => Object.hasOwn(shapes, each));
+  if (field !== undefined) return keepFitting(shapes[field], json);
+  return isDeeperThan(REPORT_LIMITS.reportDepthMax, json) ? undefined : json;
+}
+
+function isObject(json: unknown): json is JsonFields {
+  return typeof json === 'object' && json !== null && !Array.isArray(json);
+}
+
+function isDeeperThan(depth: number, json: unknown): boolean {
+  if (typeof json !== 'object' || json === null) return false;
+  return depth === 0 || Object.values(json).some((inner) => isDeeperThan(depth - 1, inner));
 }
 
 /** Removes the fields and list items of a wrong type. The remaining values may still be lies. */
 export function toReportedFields(json: JsonFields): ReportedFields {
   return keepFitting(REPORT, json) as ReportedFields;
+}
+
+const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = utf8('"\\,[{');
+
+/** An upper bound on the number of fields and list items in a JSON text. Counting is far cheaper than parsing. */
+function countValues(json: Uint8Array): number {
+  let count = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length; at++) {
+    const byte = json[at];
+    if (byte === BACKSLASH) at++;
+    else if (byte === QUOTE) isInString = !isInString;
+    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) count++;
+  }
+  return count;
+}
+
+/** Returns null if the bytes are no JSON object, or have more values than any honest report. */
+export function decodeReportedFields(bytes: Uint8Array): ReportedFields | null {
+  if (countValues(bytes) > REPORT_LIMITS.reportValuesMax) return null;
+  try {
+    const json: unknown = JSON.parse(fromUtf8(bytes) ?? '');
+    return isObject(json) ? toReportedFields(json) : null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
 }

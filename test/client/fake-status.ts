@@ -42,5 +42,5 @@ export function statusOf(node: FakeNode, cluster: FakeCluster): Uint8Array {
   }));
   const next = toHex(cluster.ed25519.publicKey(node.nextKey));
   const report = { core: { ...said, evidence }, applied, links, keys: { next }, ...features };
-  return utf8(JSON.stringify(report));
+  return utf8(JSON.stringify({ ...report, ...node.reported }));
 }

@@ -1,9 +1,12 @@
 /** Tests that the report of `status` has its type whatever a node sends, and that an honest report stays as it is. */
 import { expect, expectTypeOf, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
+import { limits } from '../../src/base/limits.ts';
 import { fetchStatus } from '../../src/client/status.ts';
 import type { NodeQuerySender } from '../../src/client/reads/local-reads.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { parseStatusReport } from '../../src/wire/report.ts';
+import { REPORT_LIMITS } from '../../src/wire/reported-fields.ts';
 import { startTestCluster, type ReportedFields } from '../../src/library/index.ts';
 
 async function received(json: string): Promise<ReportedFields> {
@@ -48,4 +51,37 @@ test.each([
 test('a field named __proto__ supplies no other fields', async () => {
   const report = await received('{"__proto__":{"release":7},"core":{"__proto__":{"term":"x"}}}');
   expect([report.release, report.core?.term]).toEqual([undefined, undefined]);
+});
+
+test('a report with too many values is refused, but characters in texts do not count', async () => {
+  const list = `[${'{},'.repeat(REPORT_LIMITS.reportValuesMax)}0]`;
+  await expect(received(`{"a":"\\\\","links":${list}}`)).rejects.toThrow(
+    'n1 sent a malformed or oversized',
+  );
+  expect(await received(`{"a":"\\"${list}"}`)).toEqual({ a: `"${list}` });
+});
+
+test('the report of a node of the largest cluster stays as it is', async () => {
+  const [node, voter, peer, culprit] = Array<string>(4).fill('n1');
+  const many = Array<object>(2_000).fill({ node, voter, peer, culprit, missing: {} });
+  const core = { evidence: many, suspicions: many, progress: many };
+  const lists = { links: many, diverged: many, space: many, stuckVoters: many, lateClocks: many };
+  const report = parseStatusReport({ core, ...lists, refused: many });
+  expect(await received(JSON.stringify(report))).toEqual(report);
+});
+
+test('long lists and objects are truncated', async () => {
+  const links = Array<object>(5_000).fill({});
+  const report = await received(
+    JSON.stringify({ links, disk: Object.fromEntries(links.entries()) }),
+  );
+  expect(report.links).toHaveLength(limits.evidencePerReportMax);
+  expect(Object.keys(report.disk!)).toHaveLength(REPORT_LIMITS.reportFieldsMax);
+});
+
+test('an unknown field that is too deep to print is left out', async () => {
+  const deep = '['.repeat(20_000) + ']'.repeat(20_000);
+  expect(JSON.stringify(await received(`{"core":{"x":${deep},"term":1}}`))).toBe(
+    '{"core":{"term":1}}',
+  );
 });

@@ -33,6 +33,8 @@ const RESEND = { minMs: 400, maxMs: 3_000 } as const;
 export interface MultiNodeQuery {
   readonly waiting: Set<PendingRead>;
   hasAnswer: boolean;
+  /** When the client stops waiting for reachable nodes, too. */
+  endMs?: number;
 }
 
 export interface LocalReadOptions {
@@ -176,6 +178,13 @@ export class NodeQuerySender {
     else this.#send(read);
   }
 
+  /** Gives the unanswered queries of a round at most this much more time. */
+  shorten(round: MultiNodeQuery, graceMs: number): void {
+    round.endMs = Math.min(round.endMs ?? Infinity, this.#deps.clock.monotonicMs() + graceMs);
+    if (graceMs > 0) return;
+    for (const { caller } of round.waiting) caller.giveUp({ type: 'timeout', afterMs: 0 });
+  }
+
   /** Refusals from the last epoch do not count in the new one. */
   onNewEpoch(): void {
     for (const read of this.#pending) read.refusedBy.clear();
@@ -201,7 +210,7 @@ export class NodeQuerySender {
 
   tick(nowMs: number): void {
     for (const read of this.#pending)
-      if (read.round !== null && isOver(read.round))
+      if (read.round !== null && isOver(read.round, nowMs))
         read.caller.giveUp({ type: 'timeout', afterMs: 0 });
       else if (isRepeatDue(read, nowMs)) this.#send(read);
     for (const link of this.#deps.links.all) {
@@ -353,7 +362,8 @@ function errorOf({ target }: PendingRead, error: TangaroaError): TangaroaError {
   return copyError(error, { missing: error.missing.filter(({ node }) => node === target.id) });
 }
 
-function isOver({ waiting, hasAnswer }: MultiNodeQuery): boolean {
+function isOver({ waiting, hasAnswer, endMs = Infinity }: MultiNodeQuery, nowMs: number): boolean {
+  if (nowMs >= endMs) return true;
   const isDisconnected = ({ target, linksEnded }: PendingRead): boolean =>
     target !== null && !target.isUp && target.ended > linksEnded;
   return hasAnswer && [...waiting].every(isDisconnected);

@@ -261,7 +261,7 @@ export class InFlightRequests {
     this.#window.tick(nowMs);
     for (const request of this.requests)
       if (nowMs >= request.resendAtMs) {
-        if (!isExecuted(request)) {
+        if (!isFastRetransmit(request)) {
           if (request.isRepeated) this.#leader.distrust();
           else if (!this.isOvertaken(request)) this.#leader.onTimeout();
           this.#roundTrip.onTimeout(request.timeoutMs);
@@ -296,9 +296,12 @@ export class InFlightRequests {
   }
 }
 
-/** Whether a voter reports that the request is committed and executed. */
-function isExecuted({ tally }: InFlightRequest): boolean {
-  return [...tally.values()].some(({ reply }) => isFinal(reply));
+/**
+ * C10: whether a reply has brought the next resend forward, so that it is no timeout. That reply may be a lie, so it
+ * excuses only the first resend.
+ */
+function isFastRetransmit({ tally, isRepeated }: InFlightRequest): boolean {
+  return !isRepeated && [...tally.values()].some(({ reply }) => isFinal(reply));
 }
 
 /** C7: whether the reply is for a committed entry. An early reply is only for a prepared entry. */
