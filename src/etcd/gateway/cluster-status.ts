@@ -1,16 +1,16 @@
 /** The status of the cluster that a gateway shows: the leader, and how much is stored, as f+1 nodes report it. */
 import { isSpaceLimitFull } from '../../base/space-limit.ts';
 import type { TangaroaClient } from '../../client/client.ts';
-import { buildClusterView } from '../../client/status.ts';
-import type { Epoch } from '../../consensus/model/ids.ts';
-import { faultsTolerated } from '../../consensus/model/quorum.ts';
+import { buildClusterView, STATUS_GRACE_MS, type NodeReport } from '../../client/status.ts';
+import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
+import { faultsTolerated, isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
 import type { EtcdNodeStatus, BackendProgress } from '../api/ports.ts';
 import type { ServerClock } from '../api/state/clock.ts';
 import {
   confirmedCommitIndex,
   confirmedLeaderAndTerm,
-  observedQuorumSize,
   highestConfirmedValue,
+  type ClusterView,
 } from '../../client/cluster-view.ts';
 
 /** How long a status is cached, because each node builds a new report for each query. */
@@ -45,16 +45,31 @@ export class ClusterStatusCache {
   }
 
   async #fetch(): Promise<EtcdNodeStatus> {
-    const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
+    const graceMs = (arrived: readonly NodeReport[]): number => {
+      if (!isQuorum(this.#client.known.voters, reportersOf(arrived))) return Infinity;
+      return confirmedLeaderAndTerm(this.#viewOf(arrived)).leader === null ? STATUS_GRACE_MS : 0;
+    };
+    const options = { timeoutMs: TIMEOUT_MS, waitForAll: false, graceMs };
+    return this.#statusOf(await this.#client.statusAll(options));
+  }
+
+  /** W19: the view has no reports unless f+1 voters have answered, because all others may be faulty. */
+  #viewOf(answers: readonly NodeReport[]): ClusterView {
     const { known: configuration } = this.#client;
     // Stubs are enough here, because these functions only matter for evidence, which the gateway does not use.
     const known = { keySince: () => 0 as Epoch, replacementOf: () => null };
     const membership = { configuration, faults: faultsTolerated, ...known };
-    const view = buildClusterView(membership, answers);
+    const isConfirmed = isBlockingSet(configuration.voters, reportersOf(answers));
+    return buildClusterView(membership, isConfirmed ? answers : []);
+  }
+
+  /** Rounds all numbers, because a faulty node can report a fraction between the values of two honest ones. */
+  #statusOf(answers: readonly NodeReport[]): EtcdNodeStatus {
+    const view = this.#viewOf(answers);
+    const { configuration } = view;
     const { leader, term } = confirmedLeaderAndTerm(view);
-    this.#term = Math.max(this.#term, term);
-    const isLed =
-      configuration.voters.filter((id) => view.reports.has(id)).length >= observedQuorumSize(view);
+    this.#term = Math.max(this.#term, Math.floor(term));
+    const isLed = isQuorum(configuration.voters, reportersOf(answers));
     const quota = configuration.limits.find(({ prefix }) => prefix === '')?.bytes ?? 0;
     const used = highestConfirmedValue(
       view,
@@ -62,12 +77,18 @@ export class ClusterStatusCache {
     );
     return {
       leader: isLed ? leader : null,
-      committed: confirmedCommitIndex(view),
+      committed: Math.floor(confirmedCommitIndex(view)),
       quota,
-      stateBytes: quota > 0 ? used : highestConfirmedValue(view, ({ disk }) => disk?.state ?? 0),
+      stateBytes: Math.floor(
+        quota > 0 ? used : highestConfirmedValue(view, ({ disk }) => disk?.state ?? 0),
+      ),
       isFull: quota > 0 && isSpaceLimitFull(used, quota),
       // Always false, because a gateway has no state of its own that could differ from the quorum's.
       isWrong: false,
     };
   }
+}
+
+function reportersOf(answers: readonly NodeReport[]): ReadonlySet<NodeId> {
+  return new Set(answers.filter(({ ok }) => ok).map(({ node }) => node));
 }
