@@ -98,6 +98,7 @@ const CLIENT_DEPS = {
   transport: is.callable,
   clock: methods('monotonicMs', 'wallMs', 'every', 'defer'),
   randomBytes: is.callable,
+  'log?': is.callable,
   'makeTrust?': is.callable,
   'onCounted?': is.callable,
   'onOrderedRead?': is.callable,

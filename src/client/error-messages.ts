@@ -2,9 +2,16 @@
  * Builds the client's errors. Each says what happened, what to do about it, and what is known about the operation's
  * effect.
  */
+import { reportBug, type BugLogger } from '../base/bug.ts';
 import { formatHint, hintOf, withHint, type Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
-import { formatList, sanitizeRemoteText, sanitize, stateDivergenceCauses } from '../base/text.ts';
+import {
+  errorText,
+  formatList,
+  sanitizeRemoteText,
+  sanitize,
+  stateDivergenceCauses,
+} from '../base/text.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import type { RefusalBody, RefusalCode } from '../consensus/model/message.ts';
 import type { ErrorResult, ResultCode } from '../machine/error-result.ts';
@@ -45,6 +52,17 @@ export function resultsDivergedError(
   const message: Hint = (run) =>
     `${formatList(nodes)} executed it and answered differently: ${stateDivergenceCauses(run.program)}`;
   return clientError('diverged', message, { outcome });
+}
+
+/** Reports an unexpected exception, and returns the error for the call that it ends. */
+export function containBug(
+  log: BugLogger | undefined,
+  cause: unknown,
+  outcome: ErrorOutcome,
+): TangaroaError {
+  reportBug(log, 'a call', cause);
+  const message = `this client cannot evaluate an answer because of a bug, which you should report: ${sanitize(errorText(cause))}`;
+  return clientError('incompatible', message, { outcome, cause });
 }
 
 /** C2: the outcome is unknown, because the write may have been executed before the nodes evicted its session. */

@@ -6,7 +6,10 @@ import type { DeadlineTracker } from './deadlines.ts';
 import type { ClientDeps } from './ports.ts';
 import type { OpenQueries } from './reads/open-queries.ts';
 
-export interface ClientComponentDeps extends Pick<ClientDeps, 'clock' | 'randomBytes' | 'digest'> {
+export interface ClientComponentDeps extends Pick<
+  ClientDeps,
+  'clock' | 'randomBytes' | 'digest' | 'log'
+> {
   readonly identity: ClientIdentity;
   readonly random: Random;
   readonly links: ClientLinkSet;

@@ -5,7 +5,7 @@ import type { ClusterView, ClusterMembership } from './cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { decodeReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';
-import { clientError } from './error-messages.ts';
+import { clientError, containBug } from './error-messages.ts';
 import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
 import { withToJsonMethod } from './readable.ts';
@@ -71,7 +71,7 @@ export function fetchAllStatuses(
         return report;
       } catch (error) {
         if (error instanceof TangaroaError) return { node, ok: false, error };
-        throw error;
+        return { node, ok: false, error: containBug(reads.log, error, 'not-applied') };
       }
     }),
   );

@@ -1,6 +1,7 @@
 /** What a client needs from Node.js: WebSockets (`ws`), the system's clock and randomness, and native cryptography. */
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import process from 'node:process';
 import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import { utf8 } from '../base/bytes.ts';
@@ -94,6 +95,8 @@ export function nodeClientDeps(tls?: ClientTls): ClientDeps {
     randomBytes: secureRandomBytes,
     digest: nativeDigest,
     ed25519: bestNativeEd25519(),
+    log: (_level, code, text, { stack }) =>
+      process.emitWarning(text, { type: 'TangaroaWarning', code, detail: stack }),
   };
 }
 

@@ -5,6 +5,7 @@
  * traffic. While replies name the term of this leader, the client does not poll, because the status queries of many
  * clients would add load to a busy cluster.
  */
+import { reportBug } from '../../base/bug.ts';
 import { minOf } from '../../base/collections.ts';
 import { compareEpochTerm, type NodeId, type Term } from '../../consensus/model/ids.ts';
 import { highestValueOfQuorum } from '../../consensus/model/quorum.ts';
@@ -194,7 +195,8 @@ export class LeaderTracker {
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
       this.#presumed = undefined;
     } catch (error) {
-      if (!(error instanceof TangaroaError)) throw error;
+      if (!(error instanceof TangaroaError))
+        reportBug(this.#deps.log, `a status query to ${node}`, error);
     } finally {
       this.#polled.delete(node);
     }
@@ -216,7 +218,12 @@ export class LeaderTracker {
   }
 
   #presumedLeader(): LeaderAndTerm | null {
-    if (this.#presumed === undefined) this.#presumed = this.#findLeader();
+    try {
+      if (this.#presumed === undefined) this.#presumed = this.#findLeader();
+    } catch (error) {
+      reportBug(this.#deps.log, 'the search for the leader', error);
+      this.#presumed = null;
+    }
     return this.#presumed;
   }
 

@@ -2,6 +2,7 @@
  * The link to one node. It dials (L6), authenticates (L1), transfers frames, and redials when the connection ends or
  * falls silent (L8).
  */
+import { reportBug } from '../../base/bug.ts';
 import { sanitizeRemoteText } from '../../base/text.ts';
 import { dialDelayMs, handshakeTimeoutMs, REDIAL_BACKOFF } from '../../base/redial.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -55,7 +56,10 @@ export interface ClientLinkEvents {
   received(link: ClientLink, frame: Uint8Array): void;
 }
 
-export interface ClientLinkDeps extends Pick<ClientDeps, 'transport' | 'clock' | 'randomBytes'> {
+export interface ClientLinkDeps extends Pick<
+  ClientDeps,
+  'transport' | 'clock' | 'randomBytes' | 'log'
+> {
   readonly identity: ClientIdentity;
   readonly random: Random;
   readonly events: ClientLinkEvents;
@@ -259,7 +263,13 @@ export class ClientLink {
         if (isCurrent()) this.#prove(connection);
       },
       received: (frame) => {
-        if (isCurrent()) this.#receive(frame);
+        try {
+          if (isCurrent()) this.#receive(frame);
+        } catch (error) {
+          // The frame counts as lost. The pause before the next dial limits how often a faulty node can repeat it.
+          reportBug(this.#deps.log, `the link to ${this.id}`, error);
+          this.drop('its message met a bug in this client');
+        }
       },
       closed: (reason, code) => {
         if (isCurrent()) this.drop(sanitizeRemoteText(reason), code);

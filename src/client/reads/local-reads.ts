@@ -92,6 +92,10 @@ export class NodeQuerySender {
     this.#turn = deps.random.below(deps.links.all.length);
   }
 
+  get log(): ClientComponentDeps['log'] {
+    return this.#deps.log;
+  }
+
   get size(): number {
     return this.#pending.size;
   }

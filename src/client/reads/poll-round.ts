@@ -2,6 +2,7 @@
  * C5, C8: a round of quorum reads. It sends the queries of several reads (_polls_) to all voters of an epoch in one
  * request. Each poll evaluates the answers separately.
  */
+import { reportBug, type BugLogger } from '../../base/bug.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { maxOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -83,6 +84,7 @@ export interface QuorumPollRoundOptions {
   /** The time within which a quorum can answer; Infinity until one has. */
   readonly quorumMs: number;
   readonly onCounted: ((counted: QuorumReadAnswers) => void) | undefined;
+  readonly log?: BugLogger | undefined;
 }
 
 export class QuorumPollRound implements RoundFacts {
@@ -224,7 +226,7 @@ export class QuorumPollRound implements RoundFacts {
       if (!this.open.has(poll) || counted.length <= faults) continue;
       const results = counted.map((answer) => resultAt(answer, at));
       const hasOverflowed = at > 0 && results.filter(didNotFit).length > faults;
-      const found = hasOverflowed ? null : poll.judge(results, faults);
+      const found = hasOverflowed ? null : this.#judge(poll, results);
       poll.hasError = found === AGREED_ERROR;
       if (hasOverflowed) overflowed.push(poll);
       else if (found === null || poll.hasError) continue;
@@ -235,6 +237,16 @@ export class QuorumPollRound implements RoundFacts {
       this.open.delete(poll);
     }
     return overflowed;
+  }
+
+  /** If a judge throws, only its own poll leaves the round. It goes through the log, whose result needs no judge. */
+  #judge(poll: PendingQuorumPoll, results: readonly EncodedVoterResult[]): unknown {
+    try {
+      return poll.judge(results, this.options.answers.faults);
+    } catch (error) {
+      reportBug(this.options.log, 'a poll', error);
+      return AGREED_ERROR;
+    }
   }
 
   /** Decides when to ask again, after an answer that leaves polls open. */

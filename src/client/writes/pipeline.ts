@@ -12,6 +12,7 @@
  * reason, a new process voids the in-flight requests of older processes with the same key, which resend them under new
  * numbers.
  */
+import { reportBug } from '../../base/bug.ts';
 import { limits } from '../../base/limits.ts';
 import { mayWrite } from '../../base/role.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
@@ -35,6 +36,7 @@ import { checkCommand } from '../commands.ts';
 import { notSentError, type TangaroaError } from '../errors.ts';
 import {
   clientClosedError,
+  containBug,
   resultsDivergedError,
   sessionEvictedError,
   incompatibleVersionError,
@@ -163,8 +165,15 @@ export class RequestPipeline {
         bytes.length,
         options?.timeoutMs ?? this.#deps.deadlines.defaultMs,
       );
-      const resolve = (reply: DecodedReply): void =>
-        answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
+      const resolve = (reply: DecodedReply): void => {
+        try {
+          answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
+        } catch (error) {
+          reject(
+            containBug(this.#deps.log, error, isReadCommand(type) ? 'not-applied' : 'unknown'),
+          );
+        }
+      };
       const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave }, sinceMs);
       const command: QueuedCommand = { type, bytes, caller, wantsReceipt };
@@ -214,8 +223,17 @@ export class RequestPipeline {
     }
     const hasCallers = this.#inFlight.requests.has(request);
     if (agreed.answer?.kind === 'shared-reply') this.#replyModes.answered(agreed, request);
-    this.#inFlight.onAnswer(request, agreed.results, term);
-    if (hasCallers) this.#finish(request, agreed);
+    try {
+      this.#inFlight.onAnswer(request, agreed.results, term);
+      if (hasCallers) this.#finish(request, agreed);
+    } catch (error) {
+      // The request may no longer be in flight, so at their timeout its commands would count as never sent.
+      rejectAll(request, (command) => {
+        this.#waiting.delete(command);
+        return containBug(this.#deps.log, error, this.#abandon(request, command));
+      });
+      this.#inFlight.cancel(request);
+    }
     this.#flushSoon();
   }
 
@@ -234,7 +252,12 @@ export class RequestPipeline {
 
   #disagreeing({ tally }: InFlightRequest): readonly NodeId[] {
     const { configuration, trust } = this.#deps.identity;
-    return findDisagreeingVoters(tally, configuration.voters, trust);
+    try {
+      return findDisagreeingVoters(tally, configuration.voters, trust);
+    } catch (error) {
+      reportBug(this.#deps.log, 'a comparison of replies', error);
+      return [];
+    }
   }
 
   /**

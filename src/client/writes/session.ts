@@ -3,6 +3,7 @@
  * above every number that was used with the key. While a cluster still has a node of an earlier release, all processes
  * with the same key share one session, and their numbers may collide.
  */
+import { reportBug } from '../../base/bug.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
@@ -12,6 +13,7 @@ import type { RequestStatement } from '../../consensus/model/statement.ts';
 import { SESSION_ID_BYTES } from '../../consensus/model/signing.ts';
 import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../machine/built-in-query.ts';
 import { clientClosedError } from '../error-messages.ts';
+import { TangaroaError } from '../errors.ts';
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
@@ -183,7 +185,10 @@ export class ClientProcessSession {
         reports.set(id, acknowledged > executed ? acknowledged : executed);
         if (identity.isQuorum(reports.keys())) resolve();
       });
-      void Promise.allSettled(answers).then(() => resolve());
+      const onError = (error: unknown): void => {
+        if (!(error instanceof TangaroaError)) reportBug(this.#deps.log, 'a session query', error);
+      };
+      void Promise.all(answers.map((answer) => answer.catch(onError))).then(() => resolve());
     });
   }
 }

@@ -1,7 +1,9 @@
 /**
  * W19: the backend of an etcd server that runs without a node. While clients watch, it follows the cluster's history.
  */
+import { reportBug, type BugLogger } from '../../base/bug.ts';
 import type { TangaroaClient } from '../../client/client.ts';
+import { TangaroaError } from '../../client/errors.ts';
 import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
 import type { EtcdNodeStatus, EtcdBackend, BackendProgress } from '../api/ports.ts';
 import { sleepOnClock, type ServerClock } from '../api/state/clock.ts';
@@ -22,6 +24,7 @@ export interface GatewayBackendDeps {
   readonly status: () => Promise<EtcdNodeStatus>;
   readonly leadership: () => Pick<BackendProgress, 'leader' | 'term'>;
   readonly time: ServerClock;
+  readonly log?: BugLogger;
 }
 
 export class GatewayBackend implements EtcdBackend {
@@ -121,7 +124,9 @@ export class GatewayBackend implements EtcdBackend {
     this.#isFollowing = true;
     while (this.#isNeeded) {
       const sinceMs = time.now();
-      const hasAnswer = await this.#next().catch(() => {
+      const hasAnswer = await this.#next().catch((error: unknown) => {
+        if (!(error instanceof Rejected || error instanceof TangaroaError))
+          reportBug(this.#deps.log, 'a poll for the history', error);
         // The poll failed, for example because the next writes were compacted. Dropping the cache makes the next poll
         // start from the current state.
         this.#recent = null;

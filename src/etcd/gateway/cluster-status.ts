@@ -1,4 +1,5 @@
 /** The status of the cluster that a gateway shows: the leader, and how much is stored, as f+1 nodes report it. */
+import { reportBug, type BugLogger } from '../../base/bug.ts';
 import { isSpaceLimitFull } from '../../base/space-limit.ts';
 import type { TangaroaClient } from '../../client/client.ts';
 import { buildClusterView, STATUS_GRACE_MS, type NodeReport } from '../../client/status.ts';
@@ -22,13 +23,15 @@ type Client = Pick<TangaroaClient, 'known' | 'statusAll' | 'leader'>;
 export class ClusterStatusCache {
   readonly #client: Client;
   readonly #time: ServerClock;
+  readonly #log: BugLogger | undefined;
   #cached: Promise<EtcdNodeStatus> | null = null;
   #cachedMs = -Infinity;
   #term = 0;
 
-  constructor(client: Client, time: ServerClock) {
+  constructor(client: Client, time: ServerClock, log?: BugLogger) {
     this.#client = client;
     this.#time = time;
+    this.#log = log;
   }
 
   get leadership(): Pick<BackendProgress, 'leader' | 'term'> {
@@ -39,7 +42,10 @@ export class ClusterStatusCache {
   now(): Promise<EtcdNodeStatus> {
     if (this.#cached === null || this.#time.now() - this.#cachedMs > KEPT_MS) {
       this.#cachedMs = this.#time.now();
-      this.#cached = this.#fetch();
+      this.#cached = this.#fetch().catch((error: unknown) => {
+        reportBug(this.#log, 'a status query', error);
+        return this.#statusOf([]);
+      });
     }
     return this.#cached;
   }

@@ -89,10 +89,11 @@ export async function openGateway(
   const own = (): (typeof client.known.clients)[number] | undefined =>
     client.known.clients.find((each) => Buffer.compare(each.publicKey, publicKey) === 0);
   const time = REAL_SERVER_CLOCK;
-  const status = new ClusterStatusCache(client, time);
+  const status = new ClusterStatusCache(client, time, log);
   const node = new GatewayBackend({
     client,
     time,
+    log,
     status: () => status.now(),
     leadership: () => status.leadership,
   });

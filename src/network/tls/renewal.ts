@@ -42,7 +42,7 @@ export function createClientTlsReloader(
   warn();
   return {
     isSecure: first !== undefined,
-    deps: { ...deps, transport: (...dialed) => transport(...dialed) },
+    deps: { ...deps, log, transport: (...dialed) => transport(...dialed) },
     renew: async () => {
       try {
         const tls = await readTls();

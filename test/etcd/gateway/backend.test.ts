@@ -1,5 +1,7 @@
 /** W19: tests the etcd API server without a local node, with four voters of which one lies. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { RecentHistoryCache } from '../../../src/etcd/gateway/recent-history.ts';
+import { takeBugs } from '../../support/bugs.ts';
 import { EtcdApiFixture } from '../api/api-fixture.ts';
 import { makeGatewayNode, FakeVoters } from './voters.ts';
 
@@ -98,4 +100,17 @@ test('if the voters do not agree in time, the read goes through the log', async 
   expect(await stage.call('Range', { key: 'a' })).toMatchObject({ kvs: [{ value: '1' }] });
   expect(await stage.call('LeaseGrant', { TTL: 60, ID: 7 })).toMatchObject({ ID: '7' });
   expect(await stage.call('LeaseTimeToLive', { ID: 7 })).toMatchObject({ grantedTTL: '60' });
+});
+
+test('a bug in following the history is reported, and the watch continues', async () => {
+  await using stage = (await stageWith()).stage;
+  vi.spyOn(RecentHistoryCache.prototype, 'add').mockImplementationOnce(() => {
+    throw new RangeError('odd');
+  });
+  const stream = stage.stream('Watch');
+  stream.send({ create_request: { key: 'a' } });
+  await stream.next();
+  await stage.put('a', '1');
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { value: '1' } }] });
+  expect(takeBugs()).toHaveLength(1);
 });

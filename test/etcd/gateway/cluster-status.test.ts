@@ -1,8 +1,9 @@
 /** W19: one faulty voter neither falsifies nor delays the status of a gateway. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { ClusterStatusCache } from '../../../src/etcd/gateway/cluster-status.ts';
 import { clusterWithSession, type FakeCluster } from '../../client/fake-cluster.ts';
+import { takeBugs } from '../../support/bugs.ts';
 
 async function statusAfter(fault: (cluster: FakeCluster) => void) {
   const { cluster, client, clock } = await clusterWithSession();
@@ -33,4 +34,14 @@ test.each([1, 4])('nobody waits for the withheld report of node %i', async (sile
   const { leader, tookMs } = await statusAfter((cluster) => cluster.mute(silent));
   expect(leader).toBe('n1');
   expect(tookMs).toBeLessThan(20);
+});
+
+test('a bug is logged, and gives a status without a leader', async () => {
+  const { client } = await clusterWithSession();
+  vi.spyOn(client, 'statusAll').mockRejectedValue(new RangeError('odd'));
+  const log = vi.fn();
+  expect(await new ClusterStatusCache(client, REAL_SERVER_CLOCK, log).now()).toMatchObject({
+    leader: null,
+  });
+  expect([takeBugs().length, log.mock.calls.length]).toEqual([1, 1]);
 });
