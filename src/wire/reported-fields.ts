@@ -8,15 +8,6 @@ import type { JsonFields } from '../base/json.ts';
 import { limits } from '../base/limits.ts';
 import { REPORT } from './report.ts';
 
-export const REPORT_LIMITS = {
-  /** The fields and list items of a status report, which clients parse. That of the largest cluster has a third of them. */
-  reportValuesMax: 32_768,
-  /** The fields of one object in a status report. This leaves room for those of later releases. */
-  reportFieldsMax: 256,
-  /** The nesting of a report's unknown field. `JSON.stringify` overflows the stack on a very deep one. */
-  reportDepthMax: 16,
-} as const;
-
 /** The schema of the JSON behind each name that `REPORT` uses. `number`, `string` and `boolean` are JSON's types. */
 const JSON_SHAPES = {
   number: 'number',
@@ -72,7 +63,7 @@ function keepFitting(shape: unknown, json: unknown): unknown {
   }
   if (!isObject(json)) return undefined;
   const fields = Object.keys(json)
-    .slice(0, REPORT_LIMITS.reportFieldsMax)
+    .slice(0, limits.reportFieldsMax)
     .map((name) => [name, keepField(inner as JsonFields, name, json[name])] as const);
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
 }
@@ -80,7 +71,7 @@ function keepFitting(shape: unknown, json: unknown): unknown {
 function keepField(shapes: JsonFields, name: string, json: unknown): unknown {
   const field = [name, `${name}?`].find((each) => Object.hasOwn(shapes, each));
   if (field !== undefined) return keepFitting(shapes[field], json);
-  return isDeeperThan(REPORT_LIMITS.reportDepthMax, json) ? undefined : json;
+  return isDeeperThan(limits.reportDepthMax, json) ? undefined : json;
 }
 
 function isObject(json: unknown): json is JsonFields {
@@ -114,7 +105,7 @@ function countValues(json: Uint8Array): number {
 
 /** Returns null if the bytes are no JSON object, or have more values than any honest report. */
 export function decodeReportedFields(bytes: Uint8Array): ReportedFields | null {
-  if (countValues(bytes) > REPORT_LIMITS.reportValuesMax) return null;
+  if (countValues(bytes) > limits.reportValuesMax) return null;
   try {
     const json: unknown = JSON.parse(fromUtf8(bytes) ?? '');
     return isObject(json) ? toReportedFields(json) : null;

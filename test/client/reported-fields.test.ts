@@ -6,7 +6,6 @@ import { fetchStatus } from '../../src/client/status.ts';
 import type { NodeQuerySender } from '../../src/client/reads/local-reads.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { parseStatusReport } from '../../src/wire/report.ts';
-import { REPORT_LIMITS } from '../../src/wire/reported-fields.ts';
 import { startTestCluster, type ReportedFields } from '../../src/library/index.ts';
 
 async function received(json: string): Promise<ReportedFields> {
@@ -54,7 +53,7 @@ test('a field named __proto__ supplies no other fields', async () => {
 });
 
 test('a report with too many values is refused, but characters in texts do not count', async () => {
-  const list = `[${'{},'.repeat(REPORT_LIMITS.reportValuesMax)}0]`;
+  const list = `[${'{},'.repeat(limits.reportValuesMax)}0]`;
   await expect(received(`{"a":"\\\\","links":${list}}`)).rejects.toThrow(
     'n1 sent a malformed or oversized',
   );
@@ -76,7 +75,7 @@ test('long lists and objects are truncated', async () => {
     JSON.stringify({ links, disk: Object.fromEntries(links.entries()) }),
   );
   expect(report.links).toHaveLength(limits.evidencePerReportMax);
-  expect(Object.keys(report.disk!)).toHaveLength(REPORT_LIMITS.reportFieldsMax);
+  expect(Object.keys(report.disk!)).toHaveLength(limits.reportFieldsMax);
 });
 
 test('an unknown field that is too deep to print is left out', async () => {
