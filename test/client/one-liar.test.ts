@@ -4,6 +4,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { STATUS_GRACE_MS } from '../../src/client/status.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
+import { EtcdMemberDirectory } from '../../src/server/etcd/members.ts';
 import { ADMIN_KEY, clusterWithSession, FakeCluster } from './fake-cluster.ts';
 import { ReconfigurableFakeCluster } from './reconfigurable-cluster.ts';
 
@@ -69,4 +70,21 @@ test('G7: a leader that stalls a change is replaced, although it claims not to b
   };
   await cluster.failureOf(follow());
   expect(cluster.present).toMatchObject({ epoch: 2, first: 'n2' });
+});
+
+test("only the first of etcd's member lists awaits the timeout of a withheld report", async () => {
+  const { cluster, client } = await clusterWithSession();
+  cluster.node(2).reported = { etcd: ['127.0.0.1:2380'] };
+  cluster.mute(4);
+  const members = new EtcdMemberDirectory(
+    client,
+    'n1',
+    () => client.known,
+    () => false,
+  );
+  const reached = { host: '127.0.0.1', port: 2379, isSecure: false };
+  const first = await cluster.until(members.list(reached));
+  expect(first[1]?.clientUrls).toEqual(['http://127.0.0.1:2380']);
+  // The client's clock stands still now, so its query never times out.
+  expect(await members.list(reached)).toEqual(first);
 });

@@ -1,5 +1,6 @@
 /** Builds etcd's member list. Each node names the addresses of its own etcd API in its status report. */
 import { isIPv6 } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { TangaroaClient } from '../../client/client.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { ClusterMember, Endpoint } from '../../etcd/api/ports.ts';
@@ -9,6 +10,8 @@ import { parseStatusReport } from '../../wire/report.ts';
 
 /** Nodes answer status queries immediately, so a short timeout suffices. */
 const TIMEOUT_MS = 1_000;
+/** How long a call waits for members that were asked before. Later reports serve the next call. */
+const REFRESH_WAIT_MS = 250;
 export const WILDCARD_HOSTS: readonly string[] = ['0.0.0.0', '::'];
 
 export interface EtcdMemberAddresses {
@@ -57,6 +60,8 @@ export class EtcdMemberDirectory {
    * the same addresses.
    */
   readonly #etcdAddresses = new Map<string, readonly string[]>();
+  /** The members that the last complete refresh has asked. */
+  #asked: readonly string[] = [];
   #refreshing: Promise<void> | null = null;
 
   constructor(
@@ -77,7 +82,11 @@ export class EtcdMemberDirectory {
 
   async list(reached: Endpoint): Promise<readonly ClusterMember[]> {
     this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = null));
-    await this.#refreshing;
+    const wereAllAsked = this.#configuration().members.every(({ id }) => this.#asked.includes(id));
+    // A faulty node could otherwise delay every call by withholding its report.
+    await (wereAllAsked
+      ? Promise.race([this.#refreshing, sleep(REFRESH_WAIT_MS)])
+      : this.#refreshing);
     const { members } = this.#configuration();
     const hostOf = (address = ''): string => parseAddress(address)?.host ?? '';
     const own = hostOf(members.find(({ id }) => id === this.#own)?.address);
@@ -92,6 +101,7 @@ export class EtcdMemberDirectory {
 
   async #refresh(): Promise<void> {
     const answers = await this.#client.statusAll({ timeoutMs: TIMEOUT_MS, waitForAll: false });
+    this.#asked = answers.map(({ node }) => node);
     for (const answer of answers)
       if (answer.ok && answer.node !== this.#own)
         this.#etcdAddresses.set(answer.node, parseStatusReport(answer.status.report).etcd ?? []);
