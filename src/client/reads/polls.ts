@@ -262,14 +262,14 @@ export class QuorumPoller {
       if (this.#route(poll, facts) === 'log') poll.caller.resolve(null);
       else polls.push(poll);
     if (polls.length === 0) return;
-    const { identity, leader, links } = this.#deps;
+    const { identity, leader, links, log } = this.#deps;
     const { verifies } = identity.trust;
     const answers = verifies
       ? new PollAnswerCollector(identity.configuration.voters)
       : new ReadIndexAnswerCollector(leader.current, links);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
     const [previousMs, quorumMs] = [this.#previousMs, leader.quorumRoundTripMs];
-    this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, quorumMs, onCounted });
+    this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, quorumMs, onCounted, log });
   }
 
   /**
