@@ -324,3 +324,21 @@ test('L2: a peer may walk down the log once for free, and is then charged for th
   expect(await usOf(41, 45)).toBeLessThan(entryUs / 100);
   expect(await usOf(41, 50)).toBeGreaterThan(10 * entryUs);
 });
+
+test('L1, execution 20: a node serves neither parts nor headers to a peer once it knows of its removal', async () => {
+  const [net, a, b, , d] = await withoutC(40);
+  const { checkpoints, commit } = offerOf(a);
+  const requests = [
+    { kind: 'want-part', digest: checkpointOf(checkpoints).snapshot },
+    { kind: 'want-headers', from: commit.index, to: positionOf(net.chain.at(commit.index)) },
+  ] as const;
+  const members = cluster.configuration.members.filter(({ id }) => id !== d.id);
+  a.epochs.add(net.chain.proofOf(1, { members, voters: members.map(({ id }) => id) }));
+  const answered: string[] = [];
+  for (const { id, snapshots } of [b, d]) {
+    snapshots.peerFrame = () => void answered.push(id);
+    for (const request of requests) a.snapshots.peerFrame(id, encodeSnapshotFrame(request));
+  }
+  await net.settle();
+  expect(answered).toEqual([b.id, b.id]);
+});
