@@ -300,6 +300,7 @@ export class NodeLinks implements Links {
 
   peers(): ReturnType<Links['peers']> {
     const now = this.#deps.clock.now().monotonicMs;
+    const { epochs } = this.#options;
     const peers = [...this.#peers.all].map(([id, peer]) => {
       const { connection, missingSinceMs, dialer, knows } = peer;
       const missing = { forMs: now - missingSinceMs, reason: dialer.lastFailure };
@@ -309,6 +310,7 @@ export class NodeLinks implements Links {
         roundTripMs: connection?.roundTripMs,
         isReceiving: connection?.isReceiving === true,
         knows,
+        isRemoved: !epochs.isListedSince(id, epochs.configuration.epoch),
       };
       return [id, connection === null ? { ...link, missing } : link] as const;
     });

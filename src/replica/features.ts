@@ -14,9 +14,10 @@ interface Deps {
   readonly links: Pick<Links, 'peers'>;
 }
 
+/** Removed nodes do not count: they get no new entries, and no administrator can make them disconnect. */
 export function peersWithoutFeature(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
-  return [...links.peers()].flatMap(([id, { connected, knows }]) =>
-    connected && knows?.has(feature) === false ? [id] : [],
+  return [...links.peers()].flatMap(([id, { connected, knows, isRemoved = false }]) =>
+    connected && !isRemoved && knows?.has(feature) === false ? [id] : [],
   );
 }
 

@@ -85,7 +85,9 @@ export class UpgradeGate {
    * gate. So do those that this process has never heard, because they may have been down since before its upgrade.
    */
   protected outdated(): readonly NodeId[] {
-    return [...this.#deps.links.peers()].flatMap(([id, { connected, lastHeardMs, knows }]) => {
+    return [...this.#deps.links.peers()].flatMap(([id, link]) => {
+      const { connected, lastHeardMs, knows, isRemoved = false } = link;
+      if (isRemoved) return [];
       const isAwaited = connected || lastHeardMs !== null || !this.#isClusterNew;
       return isAwaited && knows?.has(this.#feature) === false ? [id] : [];
     });

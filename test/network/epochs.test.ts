@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { peersWithoutFeature } from '../../src/replica/features.ts';
 import { until } from '../support/wait.ts';
 import {
   initiator,
@@ -105,6 +106,16 @@ describe('G6: a node that enters an epoch', () => {
     beta.links.enter(nextProof(epochs, { ...WITH_DELTA, clients: [] }));
     expect(await client.closed).toEqual({ code: 1008, reason: 'this client was removed' });
     await until(() => isUp(beta, DELTA) && isUp(delta, BETA));
+  });
+
+  it('G3: lets no removed node block a feature by posing as an earlier release', async () => {
+    const epochs = epochsAfter();
+    const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
+    const gamma = await stage.join(beta, { role: 'peer', id: GAMMA, linkVersion: 0 });
+    expect(peersWithoutFeature('encryption', beta)).toEqual([GAMMA]);
+    beta.links.enter(nextProof(epochs, WITHOUT_GAMMA));
+    expect(peersWithoutFeature('encryption', beta)).toEqual([]);
+    gamma.ws.close();
   });
 
   it('G8: keeps the link of a removed node, and forgets the node when the link ends', async () => {

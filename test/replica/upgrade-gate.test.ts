@@ -69,3 +69,9 @@ test('A9: time without an upgraded quorum does not count against the leader', ()
   peers.push(...down);
   expect([6 * HOUR_MS, 7 * HOUR_MS].map(stageAt)).toEqual(['allowed', 'overdue']);
 });
+
+test('A9: a node does not wait for a removed peer', () => {
+  const { peers, stageAt } = gateWith(['n2', 'n3']);
+  Object.assign(peers[2]![1], { isRemoved: true });
+  expect(stageAt(0)).toBe('allowed');
+});
