@@ -62,8 +62,10 @@ export function nextConfigurationEntryContent(
     return { kind, configuration, reason: { type: 'signed', digest, signatures } };
   }
   const at = { index: tip.index + 1, timestamp: Math.max(s.now.wallMs, tip.timestamp) };
-  if (s.configuration.target === null) return findVoterReplacement(s, at);
-  const ready = [...s.readies.values()]
+  const { target } = s.configuration;
+  if (target === null) return findVoterReplacement(s, at);
+  const ready = target
+    .flatMap((id) => s.readies.get(id) ?? [])
     .filter((each) => isStatementFresh(s, each) && each.isLagging !== true)
     .map(({ signed }) => signed)
     .sort(compareBySigner);

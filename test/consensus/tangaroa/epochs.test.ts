@@ -463,3 +463,21 @@ test.each([
   cluster.crash(3);
   expectServing(cluster, [1, 5], 3_000);
 });
+
+test('G7: the entry carries Ready only of the next voters, because it has space for no more than all voters', () => {
+  const cluster = startedCluster();
+  for (const number of [5, 6]) cluster.join(number);
+  const { members } = makeConfiguration(6);
+  const joint = { target: [1, 2, 3, 4, 5].map(idOf), standbys: [idOf(6)], members };
+  cluster.passes = ({ from }) => from !== 'n5';
+  cluster.change(1, makeChange(cluster.configuration, joint));
+  cluster.run(1_000);
+  cluster.passes = () => true;
+  cluster.run(1_000);
+  const signers = cluster.history
+    .flatMap(({ message }) => (message.kind === 'append-entries' ? message.entries : []))
+    .flatMap(({ content }) => (content.kind === 'configuration' ? [content.reason] : []))
+    .flatMap((reason) => (reason.type === 'ready' ? reason.ready : []))
+    .map(({ signer }) => signer);
+  expect([...new Set(signers)]).toEqual(joint.target);
+});
