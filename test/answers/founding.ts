@@ -96,7 +96,7 @@ export async function clusterWithReplacedKeys(): Promise<Cluster> {
   return { ...cluster, proofs: requireValidEpochs(cluster.genesis, proofs, { digest, ed25519 }) };
 }
 
-function submitChange(world: World, next: Configuration): void {
+export function submitChange(world: World, next: Configuration): void {
   const { genesis } = world.cluster;
   const secretKey = firstKeyOf(CLIENT);
   const change = new ClientIdentity({ genesis, secretKey }, { digest, ed25519 }).signChange(next);

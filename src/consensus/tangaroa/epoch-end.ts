@@ -2,6 +2,7 @@
 import { limits } from '../../base/limits.ts';
 import { certifiedPosition, type EpochProof } from '../model/certificate.ts';
 import { endsEpoch, positionOf, type Entry } from '../model/entry.ts';
+import { samePosition, type Position } from '../model/position.ts';
 import { emitLogEffect, emitStoreEffect } from '../core-state.ts';
 import type { PendingCommit, TangaroaState } from './state.ts';
 
@@ -11,6 +12,20 @@ import type { PendingCommit, TangaroaState } from './state.ts';
  */
 export function findEpochEnd(s: TangaroaState, position: PendingCommit['position']): Entry | null {
   return s.chain.ascend(position)?.find(endsEpoch) ?? null;
+}
+
+/**
+ * G5: whether the chain up to `position` ends the epoch otherwise than the node already knows, or passes that end.
+ * `end` is the result of `findEpochEnd`. Whoever has collected the former keys of a quorum can certify such a chain.
+ */
+export function contradictsKnownEnd(
+  s: TangaroaState,
+  position: Position,
+  end: Entry | null,
+): boolean {
+  const known = s.deps.knownEpochEnd?.() ?? null;
+  if (known === null) return false;
+  return end === null ? position.index >= known.index : !samePosition(positionOf(end), known);
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { unreachable } from '../../base/assert.ts';
 import { certifiedPosition } from '../model/certificate.ts';
+import { memberOf } from '../model/configuration.ts';
 import type { NodeId } from '../model/ids.ts';
 import type {
   AppendEntries,
@@ -156,6 +157,8 @@ function isOffChain(s: TangaroaState, { index, hash }: Position): boolean {
  */
 function isRelevantForward(s: TangaroaState, { body }: ForwardMessage, from: NodeId): boolean {
   if (designatedLeader(s, s.term) !== s.self) return false;
+  // A removed node has no share. It could fill one forever with requests from its old log.
+  if (memberOf(s.configuration, from) === null) return false;
   const fresh = body.requests.filter((request) => s.pool.isNew(request));
   const bytes = fresh.reduce((sum, request) => sum + request.bytes.length, 0);
   return bytes > 0 && 2 * s.pool.acceptableBytes(from, fresh) >= bytes;
