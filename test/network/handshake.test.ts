@@ -17,6 +17,7 @@ import {
 } from '../../scripts/lib/fixtures/handshakes.ts';
 
 const channel = sha256('channel');
+const MALLORY = 'mallory' as NodeId;
 const GAMMA = 'gamma' as NodeId;
 
 describe('L1: a handshake', () => {
@@ -46,6 +47,12 @@ describe('L1: a handshake', () => {
     ['a client’s key', { key: 'client' }, {}, 'not signed with the key of alpha'],
     ['another node’s key', { key: 'gamma' }, {}, 'not signed with the key of alpha'],
     ['another node than was dialed', {}, { self: GAMMA }, 'gamma'],
+    [
+      'a dialed node that no epoch lists',
+      { acceptor: MALLORY },
+      { self: MALLORY },
+      'mallory is not a node of this cluster',
+    ],
     ['a node without its key', {}, { key: 'mallory' }, 'does not have that node'],
     ['both ends on one channel', { channel }, { channel }, 'connected'],
     ['a relay between channels', { channel }, { channel: sha256('another') }, 'not signed'],

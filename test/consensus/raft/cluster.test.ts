@@ -222,3 +222,14 @@ test.each([
   expect(node.lastWords).toMatch(/Raft trusts its members, but a member .* lies\./u);
   expect(termsOf(node)).toEqual([1]);
 });
+
+test('a node stops if a leader continues from another entry than the committed one', () => {
+  const cluster = new RaftTestCluster();
+  const append = { kind: 'append-entries', committed: 2 as LogIndex } as const;
+  const first = { previous: positionAt(1, 0), previousTerm: 0 as Term, entries: entriesOf(2, [1]) };
+  cluster.tell(1, 2, { ...append, ...first, term: 1 as Term });
+  const second = { previous: positionAt(2, 2), previousTerm: 2 as Term, entries: [] };
+  cluster.tell(1, 3, { ...append, ...second, term: 2 as Term });
+  expect(cluster.node(1).halted).toBe('forked');
+  expect(cluster.node(1).lastWords).toContain('has a different entry at index 2');
+});

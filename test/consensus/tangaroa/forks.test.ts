@@ -62,3 +62,24 @@ test.for(['alone', 'beside an old certificate'])(
     expect(p.status.committed).toEqual(positionOf(winning));
   },
 );
+
+test('E5: a candidate halts if a quorum elects it on a base below its committed log', () => {
+  const p = new ScriptedPeers(2);
+  p.enters(2);
+  commitByFetch(p, p.chain(1, 2));
+  expect([p.self.halted, p.status.committed.index]).toEqual([null, 3]);
+  p.votes([3, 4], 2);
+  expect([p.self.halted, p.sent('append-entries')]).toEqual(['forked', []]);
+});
+
+test('E5: a conflict that only the leader has signed deposes it, and halts nobody', () => {
+  const p = new ScriptedPeers(3);
+  const entries = p.chain(1, 2);
+  p.appends(entries, { commit: p.certificate('commit', entries.slice(-1)) });
+  const head = p.batch(p.batch(entries[0]!));
+  p.heartbeats(head);
+  p.run(20);
+  expect(p.requestedTerms).toEqual([]);
+  p.serves({ entries: [head] });
+  expect([p.self.halted, p.requestedTerms]).toEqual([null, ['2 rogue']]);
+});
