@@ -2,6 +2,7 @@
 import type { TangaroaAttackDescriptor } from '../traitor.ts';
 import { falseAcknowledgementAttack } from './false-replies.ts';
 import { poisonedFetchAttack } from './fetch.ts';
+import { forgedBaseAttack, forgedForkAttack } from './fetch-elections.ts';
 import { makeEquivocationAttack, type EquivocationStyle } from './leader-equivocation.ts';
 import { invalidEntryAttack } from './leader-invalid-entries.ts';
 import { excludeVotersAttack } from './leader-neglect.ts';
@@ -56,4 +57,6 @@ export const ATTACK_VARIANTS: readonly TangaroaAttackDescriptor[] = [
     name: 'poisoned-leader',
     tries: 'the same as poisoned-fetch; the lab lets the leader do it (N2, F2)',
   },
+  forgedForkAttack,
+  forgedBaseAttack,
 ];

@@ -81,6 +81,15 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     raft: [abusiveLeaders.raftForgeRequestsAttack(victimOf, loadRecordKey(VICTIM_CLIENT, 0))],
   },
   {
+    name: 'forged-base',
+    tries:
+      "the leader forges a write, and an election that builds on it, so that voters skip the client's signature",
+    holds:
+      'a node uses no part of an answer that it has not verified (M1), so only the votes of a quorum can name a base (E4, N2)',
+    by: 'leader',
+    tangaroa: ['forged-base'],
+  },
+  {
     name: 'alter-requests',
     tries: 'the leader changes the values that clients write',
     holds:

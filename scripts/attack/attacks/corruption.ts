@@ -221,6 +221,16 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
     meanwhile: crashAndCatchUp,
   },
   {
+    name: 'forged-fork',
+    tries:
+      'a follower provokes fetches, and answers with a forged election that contradicts the log, so that honest nodes halt',
+    holds:
+      "a node uses no part of an answer that it has not verified (M1), and only a quorum's signatures prove a fork (E5)",
+    by: 'follower',
+    tangaroa: ['forged-fork'],
+    meanwhile: crashAndCatchUp,
+  },
+  {
     name: 'poisoned-leader',
     tries:
       'a leader answers the fetches of a follower that was down with garbage, and leads correctly otherwise',
