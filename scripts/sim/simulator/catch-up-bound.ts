@@ -16,6 +16,8 @@ const FETCH_TIMEOUT_HEARTBEATS = 16;
 const STAGES = 3;
 /** The round trips that a stage may take, besides one for each full answer. */
 const ROUND_TRIPS = 10;
+/** How often a node may download all parts that a peer holds, because newer snapshots can overtake a download. */
+const DOWNLOADS_MAX = 3;
 
 /**
  * Call this when the faults end. The returned check throws if an honest member takes too long to apply what was committed
@@ -25,8 +27,8 @@ export function catchUpCheck(world: SimCluster): () => void {
   const { history, checkers, scheduler } = world;
   const goal = checkers.agreement.highest;
   const baseMs = catchUpBoundMs(world, goal);
-  const downloadMsOf = downloadAllowance(world);
   const behind = new Set(history.configuration.members.map(({ id }) => id));
+  const downloadMsOf = downloadAllowance(world, behind);
   let sinceMs = Infinity;
   return () => {
     if (world.hasTooManyTraitors) return;
@@ -44,15 +46,25 @@ export function catchUpCheck(world: SimCluster): () => void {
   };
 }
 
-/** A large value makes thousands of the simulator's tiny parts. A node gets time for those that it has really stored. */
-function downloadAllowance({ plan }: SimCluster): (node: SimNode) => number {
+/**
+ * A large value makes thousands of the simulator's tiny parts. A node gets time for those that it has really stored, up
+ * to a limit, so that an endless download fails the check.
+ */
+function downloadAllowance(
+  world: SimCluster,
+  behind: ReadonlySet<string>,
+): (node: SimNode) => number {
+  let offered = 0;
   const counts = new Map<SimNode, { readonly held: number; readonly stored: number }>();
   return (node) => {
     const held = node.directory.parts.fileCount;
     const last = counts.get(node) ?? { held, stored: 0 };
     const stored = last.stored + Math.max(0, held - last.held);
     counts.set(node, { held, stored });
-    return Math.floor(stored / SNAPSHOT_PARTS_IN_FLIGHT) * roundTripMsOf(plan);
+    for (const peer of world.honestNodes)
+      if (!behind.has(peer.id)) offered = Math.max(offered, peer.directory.parts.fileCount);
+    const allowed = Math.min(stored, DOWNLOADS_MAX * offered);
+    return Math.floor(allowed / SNAPSHOT_PARTS_IN_FLIGHT) * roundTripMsOf(world.plan);
   };
 }
 

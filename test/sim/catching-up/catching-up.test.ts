@@ -56,3 +56,23 @@ test.for([false, true])(
     expect(outcome).toContain(isMute ? 'n4 has not caught up' : 'in time');
   },
 );
+
+test('the bound on catching up reports a node that downloads forever', async () => {
+  const cluster = await new LaggingCluster('a snapshot', NO_TRAITORS, {
+    isChecked: true,
+  }).fallBehind(ENTRIES);
+  const { world, victim } = cluster;
+  const { parts } = victim.directory;
+  const { files } = world.nodes[0]!.directory.parts;
+  expect(files.size).toBeGreaterThan(0);
+  const check = catchUpCheck(world);
+  // The node's disk gains and loses a whole snapshot at each step, and the node never applies it.
+  world.watch = () => {
+    for (const content of [files, new Map<never, never>()]) {
+      parts.load(content);
+      check();
+    }
+  };
+  await cluster.write(1);
+  await expect(cluster.run(20_000)).rejects.toThrow('n4 has not caught up');
+});
