@@ -316,43 +316,6 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** Mutants that nothing detects yet. */
-export const UNDETECTED_MUTANTS: readonly Mutant[] = [
-  {
-    name: 'responses-along-chains',
-    rule: 'V1, V3',
-    why: 'an acknowledgement is only about the indexes that it names',
-    edits: [
-      [
-        `if (signed.statement.kind === 'append-entries-response') return false;
-`,
-        '',
-      ],
-    ],
-    open: "it needs a voter that N2's exception has moved to another chain, and headers of both chains shown against it",
-  },
-  {
-    name: 'no-linked-fork-patience',
-    rule: 'E5',
-    why: 'the first part of the winning chain does not stop a voter that accepted the losing one',
-    edits: [['if (!isOfTerm) haltConflict(s, one);', 'haltConflict(s, one);']],
-    open: 'it needs two won elections in a term, and a voter of the losing chain that fetches the winning one in parts',
-  },
-  {
-    name: 'any-certificate-proves-an-answer',
-    rule: 'E5',
-    why: 'fetched entries are committed only by the quorum certificate that their headers reach',
-    edits: [
-      [
-        "const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};",
-        `const { head, certificate: shown, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
-  const certificate = body.commit ?? shown;`,
-      ],
-    ],
-    open: 'it needs two won elections in a term, and an old quorum certificate beside a correct answer',
-  },
-];
-
 const LIBRARY_READS = {
   nodes: 4,
   traitors: 0,

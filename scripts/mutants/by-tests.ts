@@ -69,4 +69,40 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     ],
     test: 'test/replica/clients/polls.test.ts',
   },
+  {
+    name: 'responses-along-chains',
+    rule: 'V1, V3',
+    why: 'an acknowledgement is only about the indexes that it names',
+    edits: [
+      [
+        `if (signed.statement.kind === 'append-entries-response') return false;
+`,
+        '',
+      ],
+    ],
+    test: 'test/crypto/evidence.test.ts',
+    title: 'V3: an entry that a Response',
+  },
+  {
+    name: 'no-linked-fork-patience',
+    rule: 'E5',
+    why: 'the first part of the winning chain does not stop a voter that accepted the losing one',
+    edits: [['if (!isOfTerm) haltConflict(s, one);', 'haltConflict(s, one);']],
+    test: 'test/consensus/tangaroa/forks.test.ts',
+    title: 'the winning one, alone',
+  },
+  {
+    name: 'any-certificate-proves-an-answer',
+    rule: 'E5',
+    why: 'fetched entries are committed only by the quorum certificate that their headers reach',
+    edits: [
+      [
+        "const { head, certificate, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};",
+        `const { head, certificate: shown, headers: beyond = [] } = highestProof(proofs, 'commit') ?? {};
+  const certificate = body.commit ?? shown;`,
+      ],
+    ],
+    test: 'test/consensus/tangaroa/forks.test.ts',
+    title: 'beside an old certificate',
+  },
 ];

@@ -1,7 +1,7 @@
 /** All mutants. */
 import { MESSAGE_MUTANTS } from './by-messages.ts';
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
-import { SEED_MUTANTS, UNDETECTED_MUTANTS } from './by-seeds.ts';
+import { SEED_MUTANTS } from './by-seeds.ts';
 import { TEST_MUTANTS } from './by-tests.ts';
 import type { Mutant } from './mutant.ts';
 
@@ -10,5 +10,4 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEED_MUTANTS,
   ...TEST_MUTANTS,
   ...MESSAGE_MUTANTS,
-  ...UNDETECTED_MUTANTS,
 ];

@@ -110,7 +110,10 @@ function row(name: string, rule: string, where: string, verdict: string): string
   return `${name.padEnd(34)}${rule.padEnd(15)}${where.padStart(20)}  ${verdict}\n`;
 }
 
-function described({ mutant: { name, rule, test }, job }: MutantRun, result: MutantResult): string {
+function formatResult(
+  { mutant: { name, rule, test }, job }: MutantRun,
+  result: MutantResult,
+): string {
   if (result.type === 'killed') return row(name, rule, result.where, result.checker);
   if (result.type === 'broke') return row(name, rule, '—', `BROKE ${result.text}`);
   const scenarios = job.scenarios.map((one) => `, ${one.name}`).join('');
@@ -135,7 +138,7 @@ async function main(): Promise<void> {
     if (run.mutant === PROTOCOL && result.type === 'survived') return;
     // A scenario that fails with the unchanged protocol is wrong.
     count[run.mutant === PROTOCOL ? 'survived' : result.type]++;
-    process.stdout.write(described(run, result));
+    process.stdout.write(formatResult(run, result));
     if (values.trace === true && result.type === 'killed')
       process.stdout.write(`${result.text}\n\n`);
   });
