@@ -77,7 +77,7 @@ export class InFlightRequests {
    */
   get isNextDue(): boolean {
     const newestMs = [...this.requests].at(-1)?.firstSentMs ?? -Infinity;
-    const isLong = this.#roundTrip.leastMs >= 4 * PACE_MS;
+    const isLong = this.#roundTrip.smoothedMs >= 4 * PACE_MS;
     return isLong && this.#deps.clock.monotonicMs() - newestMs >= PACE_MS;
   }
 
