@@ -25,12 +25,12 @@ const RECIPE = BLOCKS.find(({ text }) => text.includes('move.js'))!
   .text.trim()
   .replace('/opt/tangaroa', `'${REPO_ROOT}'`);
 const FUNCTIONS = `move() { ${RECIPE}; }
-  old() { etcdctl --endpoints=$OLD --cacert ca.crt --cert client.crt --key client.key "$@"; }
-  new() { etcdctl --endpoints=$NEW "$@"; }`;
+  old() { etcdctl --command-timeout=2m --endpoints=$OLD --cacert ca.crt --cert client.crt --key client.key "$@"; }
+  new() { etcdctl --command-timeout=2m --endpoints=$NEW "$@"; }`;
 
 const children = new ProcessSupervisor(new AbortController().signal);
 let cluster: RealCluster;
-let env: Record<'OLD' | 'NEW' | 'ETCDCTL_COMMAND_TIMEOUT', string>;
+let env: Record<'OLD' | 'NEW', string>;
 
 const file = (name: string): string => path.join(cluster.cwd, name);
 const shell = (script: string) =>
@@ -95,7 +95,6 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       env = {
         OLD: `https://127.0.0.1:${oldPort}`,
         NEW: `http://127.0.0.1:${port}`,
-        ETCDCTL_COMMAND_TIMEOUT: '2m',
       };
       await Promise.all(
         cluster.nodes.map(
