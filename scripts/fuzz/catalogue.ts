@@ -1,4 +1,5 @@
 /** All targets. A target records traffic, listens or writes files only when it gets its first input. */
+import { ANSWER_TARGETS } from './answers/targets.ts';
 import { QUERY_TARGETS } from './queries/targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { clientTarget } from './targets/client.ts';
@@ -21,6 +22,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   hostTarget('tangaroa'),
   hostTarget('raft'),
   clientTarget,
+  ...ANSWER_TARGETS,
   acceptedLinksTarget,
   grpcFramesTarget,
   clusterTarget,

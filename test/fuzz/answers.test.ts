@@ -1,0 +1,26 @@
+/** One liar changes nothing. `npm run fuzz -- client-answers gateway-answers` searches for longer. */
+import { expect, test, vi } from 'vitest';
+import { ANSWER_TARGETS } from '../../scripts/fuzz/answers/targets.ts';
+import { runInput } from '../../scripts/fuzz/engine.ts';
+import type { FuzzTarget } from '../../scripts/fuzz/target.ts';
+import { toHex } from '../../src/base/bytes.ts';
+import { PollAnswerCollector } from '../../src/client/reads/poll-answer-collector.ts';
+
+async function search(target: FuzzTarget, runs: number): Promise<void> {
+  for (let run = 0; run < runs; run++) {
+    const input = new Uint8Array(8).fill(run);
+    const result = await runInput(target, input);
+    const replay = `npm run fuzz -- --replay ${target.name}:${toHex(input)}`;
+    if ('finding' in result) throw new Error(`${result.finding.text}\n${replay}`);
+    expect(result.verdict).toMatch(/withstood \d{2,} lies/u);
+  }
+}
+
+for (const target of ANSWER_TARGETS) {
+  test(`${target.name}: one liar changes nothing`, () => search(target, 1));
+
+  test(`negative control: ${target.name} finds trust in one voter`, { tags: 'long' }, async () => {
+    vi.spyOn(PollAnswerCollector.prototype, 'faults', 'get').mockReturnValue(0);
+    await expect(search(target, 16)).rejects.toThrow('a false');
+  });
+}
