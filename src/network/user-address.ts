@@ -30,8 +30,9 @@ export function parseUserAddress(text: string): Address {
 
 const LOOPBACK = '127.0.0.1';
 
+/** A name such as `127.example.com` does not count, because its owner can point it anywhere. */
 export function isLoopback(host: string): boolean {
-  return /^(?:127\.|::1$|(?:.+\.)?localhost\.?$)/u.test(host);
+  return /^(?:127\.[\d.]+|::1|(?:.+\.)?localhost\.?)$/u.test(host);
 }
 
 /**

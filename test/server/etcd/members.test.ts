@@ -33,6 +33,8 @@ test.each([
   // A lying node may send invalid addresses, or an empty one.
   [plain, HERE, ['127.0.0.1', 'http://127.0.0.1:1', '127.0.0.1:99999', ''], []],
   [plain, HERE, [], []],
+  // A name that only looks like a loopback address would lead plain values to another machine.
+  [plain, HERE, ['127.example:2379', '127.0.0.1.example:2379'], []],
 ])('for a client that reached %o, the URLs of %o at %j are %j', (reached, node, etcd, urls) => {
   expect(etcdClientUrlsOf({ ...node, etcd }, reached)).toEqual(urls);
 });
