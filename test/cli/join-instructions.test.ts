@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { refuseImpersonatingCsr } from '../../src/cli/cluster/certificates.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
 import {
   csrResponsePath,
@@ -260,4 +261,27 @@ test('the person who delivers an answer cannot add a certificate authority', asy
   writeFileSync(answer, own + carrier.certificate + read('c/ca.pem'));
   expect((await stage.run('cert', 'accept', home, answer)).err).toContain('is not signed by');
   expect(read('c/n1/tls/ca.pem')).toBe(read('c/ca.pem'));
+});
+
+test.each([
+  ['n4.example', true],
+  ['example', true],
+  ['n5.example', false],
+])('the authority of a new node at %s causes a warning: %s', async (host, isWarned) => {
+  await stage.out('member', 'move', 'n4', 'n4.example:7101');
+  const request = await ask('n5', '--address', `${host}:7105`);
+  const { code, err } = await stage.run('member', 'add', request, '--wait', '0');
+  expect(code).toBe(0);
+  expect(err.includes('can certify n4.example, the host of n4')).toBe(isWarned);
+  const issued = await stage.run('cert', 'issue', request);
+  expect(issued.err.includes('n4.example, the host of n4')).toBe(isWarned);
+});
+
+test('a listed host with invalid Punycode does not block the certificates of others', () => {
+  const { configuration } = stage.cluster.genesis;
+  const members = configuration.members.map((each) => ({ ...each, address: 'xn--a:7101' }));
+  const subject = { kind: 'node', name: 'n5', hosts: ['n5.example'], publicKey: '' } as const;
+  expect(() =>
+    refuseImpersonatingCsr(subject, { ...configuration, members }, 'n5.json'),
+  ).not.toThrow();
 });

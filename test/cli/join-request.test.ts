@@ -1,6 +1,7 @@
 /** Tests the commands that read join requests with the files that lie beside a request. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { signJoinRequest } from '../../src/cli/cluster/join-request.ts';
 import { AdminCommandFixture } from './fake-cluster.ts';
 
 test.each([
@@ -21,4 +22,20 @@ test.each([
     expect(err).not.toMatch(/attachment|abab/u);
     expect(code).toBe(3);
   }
+});
+
+test('a signed request whose host is invalid Punycode is refused', async () => {
+  using stage = await AdminCommandFixture.make();
+  const file = stage.path('n5.json');
+  const certificateRequest = 'Key made: 2020-01-01T00:00:00Z\n';
+  const fields = { join: 'node', name: 'n5', address: 'xn--a:7101', certificateRequest } as const;
+  writeFileSync(file, JSON.stringify(signJoinRequest(fields, new Uint8Array(32).fill(5))));
+  for (const command of [
+    ['init', stage.path('new')],
+    ['member', 'add', '--wait', '0'],
+  ]) {
+    const { code, err } = await stage.run(...command, file);
+    expect([code, err]).toEqual([3, expect.stringContaining('the address is not host:port')]);
+  }
+  expect(existsSync(stage.path('new'))).toBe(false);
 });

@@ -134,13 +134,34 @@ export function refuseImpersonatingCsr(
   const client = clients.find((each) => kind === 'client' && each.name === name);
   if (client !== undefined && toHex(client.publicKey) !== clientKey)
     throw refusal(`requests the name ${name}, which is listed with a different key`);
-  const hostOf = ({ address }: Member): string => stripTrailingDot(parseUserAddress(address).host);
   const own = members.filter(({ id }) => id === name).map(hostOf);
-  // Subdomains count as requested, because a node's certificate authority may also certify the subdomains of its hosts.
-  const isRequested = (host: string): boolean =>
-    hosts.map(stripTrailingDot).some((each) => host === each || host.endsWith(`.${each}`));
-  const other = members.find(
-    (each) => !own.includes(hostOf(each)) && !isLoopback(hostOf(each)) && isRequested(hostOf(each)),
-  );
+  const other = membersWithin(hosts, members).find((each) => !own.includes(hostOf(each)));
   if (other !== undefined) throw refusal(`requests ${hostOf(other)}, the host of ${other.id}`);
+}
+
+/** A joining node chooses its own host. Nodes may share one, so only the administrator can tell an impersonation. */
+export function sharedHostWarnings(
+  { name, hosts }: CertificateSubject,
+  { members }: Configuration,
+): readonly string[] {
+  return membersWithin(hosts, members)
+    .filter(({ id }) => id !== name)
+    .map(
+      (other) =>
+        `warning: the authority of ${name} can certify ${hostOf(other)}, the host of ${other.id}. Hand it over only if the operator of ${name} owns that host`,
+    );
+}
+
+/** The members whose hosts a node's authority for `hosts` can certify. That includes all subdomains. */
+function membersWithin(hosts: readonly string[], members: readonly Member[]): readonly Member[] {
+  const isCovered = (host: string): boolean =>
+    hosts.map(stripTrailingDot).some((each) => host === each || host.endsWith(`.${each}`));
+  return members.filter((each) => !isLoopback(hostOf(each)) && isCovered(hostOf(each)));
+}
+
+function hostOf({ address }: Member): string {
+  // The host of a listed node may be invalid Punycode, which must not block the certificates of others.
+  return URL.canParse(`ws://${address}/`)
+    ? stripTrailingDot(parseUserAddress(address).host)
+    : address;
 }

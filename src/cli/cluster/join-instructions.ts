@@ -23,7 +23,11 @@ import {
   writePem,
 } from '../../network/certificates/files.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
-import { issueMissingTlsCerts, readJoinCertificateRequest } from './certificates.ts';
+import {
+  issueMissingTlsCerts,
+  readJoinCertificateRequest,
+  sharedHostWarnings,
+} from './certificates.ts';
 import type { ConfigChangeFollowUp } from './changes.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
 import type { JoinRequest } from './join-request.ts';
@@ -87,7 +91,10 @@ export async function prepareJoinInstructions(
     const target = csrResponsePath(directory, request.name);
     // Keeps the file's earlier certificates, because a node and its client have the same name, and so share this file.
     await writePem(target, await signCertRequest(order), await earlierAnswer(target));
-    return [copyFilesInstruction(request, session, target)];
+    return [
+      ...sharedHostWarnings(order.candidate, session.client.known),
+      copyFilesInstruction(request, session, target),
+    ];
   };
 }
 

@@ -25,6 +25,7 @@ import {
   issueMissingTlsCerts,
   readJoinCertificateRequest,
   refuseImpersonatingCsr,
+  sharedHostWarnings,
 } from '../cluster/certificates.ts';
 import { loadClusterFiles, displayPath } from '../cluster/files.ts';
 import { readJoinRequest } from '../cluster/join-request.ts';
@@ -133,7 +134,8 @@ async function issue(cli: CliContext<ClusterFlags>, file: string): Promise<void>
   refuseImpersonatingCsr(order.candidate, configuration, file);
   await cli.out.write(await signCertRequest(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
-  await cli.err.write(`certified ${name}${where}\n`);
+  const warnings = sharedHostWarnings(order.candidate, configuration);
+  await cli.err.write(joinLines([`certified ${name}${where}`, ...warnings]));
 }
 
 async function accept(cli: CliContext, directory: string, file: string): Promise<void> {
