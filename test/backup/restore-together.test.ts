@@ -151,3 +151,11 @@ test('init keeps a log that is not empty', async () => {
     'only an intact, empty log',
   );
 });
+
+test("a line that one party writes in another's name is reported with its file", async () => {
+  const { out } = await fromBackup('node4', ...files(), '--name', 'other');
+  appendFileSync(at('node4.json'), out.replace('"restore":"node4"', '"restore":"node2"'));
+  const { err } = await fromBackup('node1', ...files());
+  expect(err).toMatch(/node2 signed a different .*according to \S*node4\.json, line 3/u);
+  expect(err).toContain('more signatures are needed: 2');
+});

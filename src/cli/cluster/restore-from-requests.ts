@@ -74,6 +74,11 @@ interface SignatureLine extends RestoreSignatures {
   readonly genesis: Genesis;
 }
 
+interface ReceivedLine extends SignatureLine {
+  /** The file and line number. A line for another proposal cannot be verified, so only this shows its author. */
+  readonly location: string;
+}
+
 export interface RestoreDirectories {
   readonly target: string;
   /** The directory of the old cluster, from which client keys and sealing keys are copied. */
@@ -228,13 +233,13 @@ function endOf({ last: { header, hash } }: RestoreInput): string {
   return `entry ${header.index} (${shortHex(hash)}), of ${time}`;
 }
 
-function disagreement(own: SignatureLine, other: SignatureLine): string {
+function disagreement(own: SignatureLine, other: ReceivedLine): string {
   const sources =
     own.after === other.after ? [] : [`its source ends with ${sanitizeRemoteText(other.after)}`];
   const found = [...sources, ...genesisDifferences(own.genesis, other.genesis)];
   const why =
     found.join('; ') || 'its line was modified, or its source names a different state machine';
-  return `warning: ${other.signer} signed a different restore proposal: ${why}`;
+  return `warning: ${other.signer} signed a different restore proposal: ${why} (according to ${other.location})`;
 }
 
 function formatSigned({ signer, response, checkpoint, after, genesis }: SignatureLine): string {
@@ -243,7 +248,7 @@ function formatSigned({ signer, response, checkpoint, after, genesis }: Signatur
 }
 
 /** @throws CliError */
-function parseSigned(location: string, text: string): SignatureLine {
+function parseSigned(location: string, text: string): ReceivedLine {
   try {
     const { restore: signer, signatures, after, genesis } = toJsonFields(parseJson(text));
     const texts: readonly unknown[] = Array.isArray(signatures) ? signatures : [];
@@ -253,7 +258,7 @@ function parseSigned(location: string, text: string): SignatureLine {
     const checked = checkGenesis(genesis as GenesisDocument, nativeDigest);
     const isNamed = typeof signer === 'string' && isNodeId(signer) && typeof after === 'string';
     if (isNamed && response && checkpoint && checked.ok)
-      return { signer, response, checkpoint, after, genesis: checked.genesis };
+      return { signer, response, checkpoint, after, genesis: checked.genesis, location };
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;
   }
