@@ -36,12 +36,12 @@ import { GENESIS_FILE_NAME } from './data-directory.ts';
 import {
   KEY_FILE_SUFFIX,
   KeyFileError,
+  SEALING_DIRECTORY,
   filterKeyFiles,
   checkKeyFilePermissions,
   unreadableKeyError,
 } from './key-files.ts';
 
-const DIRECTORY = 'sealing';
 /**
  * The size limit of a file, enough for about 600 keys. It is this high because release 0.3.0 stored several keys in one
  * file.
@@ -90,7 +90,10 @@ function foldersOf(location: string): readonly [string, ...string[]] {
     attempt(() => readFileSync(join(each, GENESIS_FILE_NAME))),
   );
   const isInside = own && other && own.equals(other);
-  return [join(directory, DIRECTORY), ...(isInside ? [join(parent, DIRECTORY)] : [])];
+  return [
+    join(directory, SEALING_DIRECTORY),
+    ...(isInside ? [join(parent, SEALING_DIRECTORY)] : []),
+  ];
 }
 
 function readSealingFile(path: string): StoredSealingKeyFile | UnusableFile {
@@ -190,7 +193,7 @@ export async function createSealingKeyFile(
 
 /** Copies the sealing keys for `location` into a new cluster's folder. @throws KeyFileError, errors of the file system */
 export async function copySealingKeyFiles(location: string, directory: string): Promise<void> {
-  const folder = join(directory, DIRECTORY);
+  const folder = join(directory, SEALING_DIRECTORY);
   for (const file of readSealingKeyFiles(location)) {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     // Use a new name if this one is taken: release 0.3.0 may have given files in two folders the same name.

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -18,6 +19,7 @@ import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { restore } from '../../src/library/index.ts';
 import { readGenesis } from '../../src/storage/data-directory.ts';
 import { readEpochsFile, writeEpochsFile } from '../../src/storage/epochs-file.ts';
+import { createSealingKeyFile, readSealingKeyFiles } from '../../src/storage/sealing-files.ts';
 import { run } from '../cli/fake-world.ts';
 import { forgeNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
 import {
@@ -27,7 +29,7 @@ import {
   itemAt,
   requestOf,
 } from '../../scripts/lib/fixtures/crypto.ts';
-import { COUNTER_MACHINE, BackupFixture } from './backup-fixture.ts';
+import { COUNTER_MACHINE, BackupFixture, freeAddressFlags } from './backup-fixture.ts';
 import {
   CHAIN,
   cluster,
@@ -110,6 +112,38 @@ describe('a directory', () => {
       expect(alone.err).toContain('To verify that this is your cluster, pass');
     },
   );
+
+  test('Q4: cannot plant a sealing key on an operator who restores it a second time', async () => {
+    await createSealingKeyFile(at('kv'), 'acme/');
+    await stage.do('restore', at('kv'), '--to', at('first'));
+    const advice = await stage.fail(9, ...restoring('kv'), '--cluster', at('first'));
+    const [, advised = '', key = ''] = /--cluster (\S+) --key (\S+),/u.exec(advice) ?? [];
+    mkdirSync(at('empty'));
+    cpSync(at('kv/genesis.json'), at('empty/genesis.json'));
+    const folder = advised.replace('FOLDER', at('empty'));
+    await stage.do(...restoring('kv'), '--cluster', folder, '--key', key);
+    expect(readSealingKeyFiles(at('new'))).toEqual([]);
+  });
+
+  test.each(['sealing', 'ca.key'])(
+    'B3: causes a warning if it is also given as --cluster, and has %s',
+    async (name) => {
+      const command = [...restoring('kv'), '--cluster', at('kv/genesis.json'), '--dry-run'];
+      expect((await stage.run(...command)).err).not.toContain('warning');
+      if (name === 'sealing') await createSealingKeyFile(at('kv'), 'acme/');
+      else writeFileSync(at('kv', name), '');
+      expect((await stage.run(...command)).err).toContain(`somebody has added ${name} to it`);
+    },
+  );
+
+  test('Q4: gives no sealing keys to a node that has named itself after their folder', async () => {
+    cpSync(at('old'), at('sealed'), { recursive: true });
+    await createSealingKeyFile(at('sealed'), 'acme/');
+    const flags = ['--cluster', at('sealed'), '--address', 'sealing=127.0.0.1:7101'];
+    const { err } = await stage.run(...restoring('kv'), ...flags);
+    expect(existsSync(at('new/sealing/node.key'))).toBe(false);
+    expect(err).toContain("a node cannot be named 'sealing'");
+  });
 
   test('G5: is refused if an epoch was appended that nobody signed', async () => {
     const proofs = await readEpochsFile(at('kv'), await readGenesis(at('kv/genesis.json')));
@@ -204,4 +238,29 @@ describe('a log', () => {
       auditLog(log, { ...verificationContext, genesis: stranger }, () => undefined),
     ).rejects.toThrow('entry 2 does not follow the entry before it');
   });
+});
+
+test("W1: a restore warns of a node that has joined under an administrator's name", async () => {
+  await using stage = new BackupFixture();
+  const addresses = await freeAddressFlags(2);
+  await stage.do('init', stage.path('old'), '--service', 'etcd', ...addresses.slice(0, 2));
+  await stage.start('old', ['node1']);
+  const request = stage.path('admin.json');
+  writeFileSync(request, await stage.do('join', stage.path('admin'), ...addresses.slice(2)));
+  await stage.do('member', 'add', request, '--wait', '0');
+  for (const name of ['genesis.json', 'epochs.json'])
+    cpSync(stage.path('old', name), stage.path('admin', name));
+  await stage.start('', ['admin']);
+  await stage.do('change', 'show', '--wait', '1m');
+  await stage.do('backup', stage.path('kv'));
+  const { err } = await stage.run(
+    'restore',
+    stage.path('kv'),
+    '--to',
+    stage.path('new'),
+    '--dry-run',
+  );
+  expect(err.match(/^warning: .*/gmu)).toEqual([
+    expect.stringContaining('the client admin is older than the node admin'),
+  ]);
 });
