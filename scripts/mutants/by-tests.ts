@@ -87,7 +87,7 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     name: 'no-linked-fork-patience',
     rule: 'E5',
     why: 'the first part of the winning chain does not stop a voter that accepted the losing one',
-    edits: [['if (!isOfTerm) haltConflict(s, one);', 'haltConflict(s, one);']],
+    edits: [['if (!isOfTerm) haltConflict(s, pending);', 'haltConflict(s, pending);']],
     test: 'test/consensus/tangaroa/forks.test.ts',
     title: 'the winning one, alone',
   },

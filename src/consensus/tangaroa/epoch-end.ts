@@ -42,9 +42,9 @@ export function isPastEpochEnd({ chain, genesis }: TangaroaState): boolean {
  * G6: commits the entry `end`, stores the proof of the next epoch, and stops this core. The proof is stored before the
  * node sends anything in the next epoch. Returns false if the entry conflicts with committed entries.
  */
-export function endEpoch(s: TangaroaState, end: Entry, one: PendingCommit): boolean {
-  const { certificate, headers } = one;
-  const held = s.chain.ascend(one.position, positionOf(end)) ?? [];
+export function endEpoch(s: TangaroaState, end: Entry, pending: PendingCommit): boolean {
+  const { certificate, headers } = pending;
+  const held = s.chain.ascend(pending.position, positionOf(end)) ?? [];
   const certified = certifiedPosition(certificate).index;
   // These headers fit into a proof: only `term` entries follow the end of the epoch (G2), and D5 bounds their number.
   const above = [...held.map(({ header }) => header), ...headers];
