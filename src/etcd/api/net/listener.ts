@@ -258,7 +258,8 @@ async function bind(
     for (const host of await hostsOf(endpoint, deps)) {
       const server = makeServer();
       try {
-        server.listen({ host, port });
+        // With Node's backlog of 511, the kernel delays or resets programs that reconnect together.
+        server.listen({ host, port, backlog: limits.apiStrangersMax });
         await once(server, 'listening');
       } catch (error) {
         missing = error;
