@@ -250,15 +250,19 @@ export class LockQueues {
     signal: AbortSignal,
     report: (first: KeyWrite, revision: number) => Promise<void>,
   ): Promise<never> {
+    let reported = 0;
+    // W17: a function of its own, so that the loop does not keep the leader's value in memory while it waits.
+    const reportIfNew = async (seen: QueuedKey | undefined): Promise<void> => {
+      const { revision, first } = await this.#confirm(seen, caller);
+      if (first === null || first.revision === reported) return;
+      reported = first.revision;
+      await report(first, revision);
+    };
     return this.#deps.cache.use(name, async (queue) => {
-      for (let reported = 0; ;) {
+      for (;;) {
         while (!queue.isValid) await queue.load();
         const seen = queue.first;
-        const { revision, first } = await this.#confirm(seen, caller);
-        if (first !== null && first.revision !== reported) {
-          reported = first.revision;
-          await report(first, revision);
-        }
+        await reportIfNew(seen);
         if (queue.first === seen || signal.aborted) await queue.changed(null, signal);
       }
     });
