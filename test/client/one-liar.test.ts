@@ -1,6 +1,7 @@
 /** One faulty voter neither delays the client, nor decides what it does. */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
+import { LeaderTracker } from '../../src/client/connection/leader-tracker.ts';
 import { STATUS_GRACE_MS } from '../../src/client/status.ts';
 import type { Term } from '../../src/consensus/model/ids.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
@@ -59,11 +60,12 @@ test('X2: the last report counts if those of the first quorum differ', async () 
   expect((await scanFullPage([0, 0, 1, 0])).sweeps).toBe(0);
 });
 
-test('G7: a leader that stalls a change is replaced, although it claims not to be ready', async () => {
+test('G7: a leader that stalls a change is replaced, although it is late and claims not to be ready', async () => {
+  vi.spyOn(LeaderTracker.prototype, 'current', 'get').mockReturnValue(null);
   const cluster = new ReconfigurableFakeCluster();
   cluster.steps = false;
   cluster.leader.isLinked = false;
-  cluster.enter({ target: cluster.present.voters });
+  cluster.enter({ target: cluster.present.voters, first: cluster.leader.id });
   const follow = async (): Promise<void> => {
     const client = cluster.client({ secretKey: ADMIN_KEY });
     for await (const _ of client.followChange({ timeoutMs: 20_000 }));

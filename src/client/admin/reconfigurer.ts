@@ -178,7 +178,9 @@ export class Reconfigurer {
   }
 
   #applyEdit(present: Configuration, asked: Edit, options: EditOptions): ConfigurationChange {
-    const leader = this.#deps.leader.current?.id ?? null;
+    // A leader that answers late makes the client forget it (C4). Repeated transfers must still get past that node.
+    const assumed = asked.type === 'lead' ? present.first : null;
+    const leader = this.#deps.leader.current?.id ?? assumed;
     // G10: adding the first standby of a new cluster turns on the replacement of convicted voters. Adding a later
     // standby keeps the current setting.
     const isFirst = this.#history.every(({ standbys }) => standbys.length === 0);
