@@ -40,7 +40,7 @@ export const EXIT_CODE_MEANINGS: Readonly<Record<ExitCodeName, string>> = {
     'there is a quorum, but it did not answer in time: the write may or may not have been applied; a membership change continues',
   'node-died': 'a node process died under `dev`',
   'not-proven':
-    '`evidence`, `receipt`, `audit`: the file is readable but does not prove what it claims, or not what was asked for',
+    '`evidence`, `receipt`, `audit`: the file is readable but does not prove what it claims, or not what was asked for; `restore --dry-run`: a reported fork cannot be checked',
   interrupted: 'stopped by SIGINT before the work was done',
   terminated: 'stopped by SIGTERM before the work was done',
 };

@@ -70,6 +70,13 @@ test('after a false alarm, the logs agree, and the node returns with a new key',
     await stage.checkpoint(stage.path(backup), () => stage.do('put', 'after', backup));
   const late = await compare(stage, 'halted');
   expect(late.out + late.err).toContain(UNDECIDED);
+  expect([late.code, late.err]).toEqual([13, expect.stringContaining('fork that node4 reports')]);
+  // node3 is as far behind, but has reported no fork.
+  const lagging = await stage.restore(...NODE_NAMES.map((id) => `old/${id}`), '--dry-run');
+  expect([lagging.code, lagging.out]).toEqual([
+    0,
+    expect.stringContaining('node3 cannot be checked'),
+  ]);
 });
 
 test('a real fork shows, although the other nodes are in a later epoch', async () => {
