@@ -346,8 +346,11 @@ export class WatchHub {
     for (const [outbox, revision] of this.#progressRequests) {
       if (this.#head <= revision || !this.#areAllAtHead(outbox)) continue;
       this.#progressRequests.delete(outbox);
-      const header = this.#deps.headers.of(this.#head - 1);
-      outbox.reply({ header, watch_id: toProtoInt64(NO_WATCH_ID) }, this.#deps.state.pool);
+      const progress = {
+        header: this.#deps.headers.of(this.#head - 1),
+        watch_id: toProtoInt64(NO_WATCH_ID),
+      };
+      outbox.reply(progress, this.#deps.state.pool);
     }
   }
 
