@@ -148,6 +148,8 @@ async function flood({ world, member, random, kinds }: Episode, role: RaftRole):
 }
 
 async function recover({ world, member, random }: Episode): Promise<void> {
+  // K6: a silent peer with a link costs each download a second, and these clusters replace their snapshots faster.
+  member.node.crash(random);
   member.isMute = true;
   member.answers = false;
   world.network.partition(new Set());
