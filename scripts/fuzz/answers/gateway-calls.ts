@@ -119,6 +119,11 @@ class CheckedGateway {
     );
     if (query.type === 'history') return this.#checkHistory(query.from, outcome);
     const truths = [before, await this.#truth(query)];
+    if (query.type === 'range' && query.at === null && typeof before !== 'string') {
+      // A page of the earlier revision may end at a key that the write has created.
+      const pinned = await this.#truth({ ...query, at: endOfRevision(before.revision) });
+      if (typeof pinned !== 'string') truths.push({ ...pinned, revision: before.revision });
+    }
     const isTrue = truths.some((truth) =>
       isDeepStrictEqual(contentOf(query, truth), contentOf(query, outcome)),
     );
