@@ -232,9 +232,14 @@ export class LinkServer {
   }
 
   #onTlsEstablished(secure: Socket): void {
-    const { remoteAddress, remotePort } = secure;
+    const { localAddress, remoteAddress, remotePort } = secure;
+    // A socket that was reset has no address, and would match any other such socket.
+    if (remoteAddress === undefined) return void secure.destroy();
     const pending = [...this.#pending.values()].find(
-      ({ socket }) => socket.remoteAddress === remoteAddress && socket.remotePort === remotePort,
+      ({ socket }) =>
+        socket.remoteAddress === remoteAddress &&
+        socket.remotePort === remotePort &&
+        socket.localAddress === localAddress,
     );
     if (pending === undefined) return void secure.destroy();
     this.#pending.delete(pending.socket);
@@ -260,7 +265,12 @@ export class LinkServer {
       socket.off('data', read).off('end', onEnd).pause();
       socket.unshift(head);
       this.#http.emit('connection', socket);
-      socket.resume();
+      socket.once('data', afterHead).resume();
+    };
+    // The HTTP server would read on after an empty head, or after one that it answers itself, as with `Expect`.
+    const afterHead = (): void => {
+      if (this.#pending.get(socket)?.connection === null)
+        socket.removeAllListeners('data').on('data', onEnd);
     };
     const onEnd = (): void => void socket.destroy();
     socket.on('data', read).on('end', onEnd).resume();

@@ -206,6 +206,8 @@ export const acceptedLinksTarget: FuzzTarget = {
       [write(latin('GET / HTTP/1.1\r\nHost: x\r\n\r\n'))],
       [write(latin(`POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nffffffff\r\n`))],
       [write(new Uint8Array(40_000).fill(0x41))],
+      [write(latin('GET / HTTP/1.1\r\nHost: x\r\nExpect: x\r\n\r\n')), WAIT, write(UPGRADE)],
+      [write(latin('\r\n\r\n')), WAIT, write(UPGRADE)],
       [write(UPGRADE, hello, answer)],
       [write(UPGRADE), WAIT, write(answer)],
       [write(UPGRADE), WAIT, write(wsFrame(OPCODE.binary, new Uint8Array(40_000)))],
