@@ -12,6 +12,7 @@ import {
   VALIDITY_PERIOD_CODES,
   encryptedDialOptions,
   ALPN_WITHOUT_CERTIFICATES,
+  peerCertificateOf,
   setSecureContext,
   type TlsDialOptions,
 } from './channel.ts';
@@ -136,9 +137,9 @@ export class TlsDemultiplexer {
     const who = `${owner.kind} ${owner.name}`;
     if (owner.kind === 'node' && channelBindingOf(socket) === null)
       return createRejectFrame('certificate', `${who} does not sign the TLS channel binding`);
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = peerCertificateOf(socket);
     const { credentials, wantsCertificates } = this.#options;
-    if (certificate === undefined)
+    if (certificate === null)
       return owner.kind === 'node' || wantsCertificates
         ? createRejectFrame('certificate', `${who} presents no certificate`)
         : null;

@@ -42,12 +42,13 @@ const NAME = /^(spiffe:\/\/[\w.-]+(?:\/[\w.-]+)*)\/(node|client)\/([\w.-]+)$/u;
  */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-export function subjectAltNamesOf({ subjectAltName = '' }: X509Certificate): {
+export function subjectAltNamesOf({ subjectAltName }: X509Certificate): {
   readonly uris: readonly string[];
   /** Host names and addresses. */
   readonly hosts: readonly string[];
 } {
-  const names = [...subjectAltName.matchAll(ALTERNATIVE_NAME)];
+  // Node.js gives null for a malformed extension, although its types do not say so.
+  const names = [...(subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)];
   const of = (...kinds: readonly string[]): readonly string[] =>
     names.flatMap(([, kind = '', name = '']) => (kinds.includes(kind) ? [name] : []));
   return { uris: of('URI'), hosts: of('DNS', 'IP Address') };

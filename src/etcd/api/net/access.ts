@@ -7,6 +7,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { AccessMode, Role } from '../../../base/role.ts';
+import { peerCertificateOf } from '../../../network/tls/channel.ts';
 import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdError } from '../errors.ts';
@@ -29,6 +30,12 @@ export interface AccessControlDeps {
 /** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
 type PeerCertificate = X509Certificate | null | undefined;
 
+/** Only a certificate that an authority has signed is read with its chain, because Node.js never frees that. */
+function certificateOf(socket: Socket): PeerCertificate {
+  if (!(socket instanceof TLSSocket)) return undefined;
+  return socket.authorized ? (socket.getPeerX509Certificate() ?? null) : peerCertificateOf(socket);
+}
+
 interface ConnectionIdentity {
   readonly certificate: PeerCertificate;
   readonly role: Role | null;
@@ -50,8 +57,7 @@ export class AccessControl {
 
   /** Registers a connection, and returns its role; null if it has none. */
   enter(socket: Socket): Role | null {
-    const isSecure = socket instanceof TLSSocket;
-    const certificate = isSecure ? (socket.getPeerX509Certificate() ?? null) : undefined;
+    const certificate = certificateOf(socket);
     const role = this.#currentRole(certificate);
     this.#identities.set(socket, { certificate, role });
     socket.once('close', () => this.#identities.delete(socket));
