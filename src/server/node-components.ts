@@ -11,7 +11,7 @@ import { NodeMetrics, recordRefusal } from '../replica/node-metrics.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import type { OwnClientStatus } from '../wire/report.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
-import type { RawMachine } from '../machine/raw.ts';
+import type { RawMachine, RequestingClient } from '../machine/raw.ts';
 import { encodeBody } from '../wire/body.ts';
 import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
@@ -47,6 +47,8 @@ export interface NodeComponents {
   readonly data: NodeStorage;
   /** The configurations that this node has committed. */
   readonly epochs: EpochHistory;
+  /** G5: all proven configurations, including those that the log has not reached. */
+  readonly knownEpochs: EpochHistory;
   readonly context: WireContext;
   readonly machine: ReplicatedStateMachine;
   readonly host: ReplicaHost;
@@ -111,7 +113,7 @@ export async function openNodeComponents(
     log('info', 'listening', text, { address });
     const { epochs } = files.loaded;
     const monitors = { disk, watchdog, progress, serveAt, useClient };
-    return { data, epochs, context, machine, host, links, tls, ...monitors };
+    return { data, epochs, knownEpochs, context, machine, host, links, tls, ...monitors };
   } catch (error) {
     disk.stop();
     watchdog.stop();
@@ -171,6 +173,11 @@ export async function createHost(
   const kept = isRaft ? null : await NodeSnapshots.open(data, { ...parts, onEmptied });
   const processStatus = (): ProcessStatus => ({ ...status(), ...kept?.manager?.status });
   const mayRead = (peer: NodeId, epoch: Epoch): boolean => knownEpochs.isListedSince(peer, epoch);
+  // L1: keys and snapshots may be newer than the log, so the role in the log's epoch gives no access to them.
+  const withNewestRole = ({ id }: RequestingClient): RequestingClient => ({
+    id,
+    role: knownEpochs.configuration.clients.find((client) => client.id === id)?.role ?? '',
+  });
   const metrics = new NodeMetrics();
   parts.links.onConnectionLimit = (client, detail) =>
     recordRefusal(
@@ -190,9 +197,10 @@ export async function createHost(
     linkKeys: (role, id) => knownEpochs.keysOf(role, id),
     mayRead,
     processStatus,
-    answerNextKey: (requester, nonce) => generateNextSigningKey(data, requester, nonce, parts),
+    answerNextKey: (requester, nonce) =>
+      generateNextSigningKey(data, withNewestRole(requester), nonce, parts),
     answerSnapshot: (query, requester) =>
-      kept?.manager?.backups.answer(query, requester, machineName),
+      kept?.manager?.backups.answer(query, withNewestRole(requester), machineName),
     onState: (entry, isForBackup) => {
       kept?.manager?.applied(entry, machine.stateDigest as Hash, isForBackup);
       progress.applied(entry.header.term);

@@ -105,7 +105,7 @@ export function submitChange(world: World, next: Configuration): void {
 }
 
 /** Adds the epochs that the nodes have announced to the cluster's history. */
-function followEpochs({ hops, cluster: { context, epochs } }: World): void {
+export function followEpochs({ hops, cluster: { context, epochs } }: World): void {
   for (const { frame } of hops.filter(({ to }) => to === CLIENT)) {
     const decoded = decodeNodeToClientMessage(frame, context);
     if (decoded.ok && decoded.value.kind === 'succession')
