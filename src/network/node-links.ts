@@ -348,7 +348,11 @@ export class NodeLinks implements Links {
     const older = peer.connection;
     const malformed = (reason: string): void => this.closePeer(id, reason);
     const traffic = new PeerTraffic(connection, this.#handshakes.signedLink(id, connection), {
-      frame: (bytes) => this.#handlers?.peerFrame(id, bytes),
+      frame: (bytes) => {
+        // L1: any handshake, even a failed one, may have proven since that this key was replaced.
+        if (this.#options.epochs.isLatestKey(id, key)) this.#handlers?.peerFrame(id, bytes);
+        else connection.close(CLOSE_CODES.policy, describeReplacedKey(id));
+      },
       announced: (announced) => this.#onAnnounced(id, peer, announced),
       charge: (us) => this.#handlers?.charge('peer', id, us),
       malformed,

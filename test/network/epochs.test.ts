@@ -162,6 +162,18 @@ describe('L1: a key that was rotated', () => {
     expect(await owner.next()).toEqual(Uint8Array.of(4));
   });
 
+  it('L1: is not heard once any handshake has proven its replacement', async () => {
+    const epochs = epochsAfter(joint);
+    const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
+    const thief = await stage.open(beta);
+    const claim = { role: 'peer', id: GAMMA, linkVersion: 0 } as const;
+    await thief.prove(initiator(beta, claim, 'gamma', epochs.copy()));
+    epochs.add(nextProof(epochs, { target: null, members: replaced }));
+    thief.send(Uint8Array.of(3));
+    const reason = 'this key of gamma is no longer in the configuration';
+    expect(await thief.closed).toEqual({ code: 1008, reason });
+  });
+
   it('L1, execution 19: a link with the old key, which may be stolen, does not replace one with the new key', async () => {
     const beta = await stage.node('beta', LOOPBACK, undefined, epochsAfter(joint));
     const join = async (key: string): Promise<TestWebSocket> => {
