@@ -35,6 +35,15 @@ test(
   },
 );
 
+test('G8: a removed voter reaches nodes, and does no harm', { tags: 'long' }, async () => {
+  const setting = 'removed voter';
+  const { world } = await makeCluster(SETTINGS[setting], 0, new Random(1));
+  await startCluster(world, SETTINGS[setting]);
+  const { members } = world.history.configuration;
+  expect(members.map(({ id }) => world.isHonest(id))).toEqual([true, true, true, true]);
+  expect((await runEpisode({ seed: 9, setting })).size).toBeGreaterThan(0);
+});
+
 test('D5: no container grows with a flood', { tags: 'long' }, async () => {
   const reached = await runEpisode({ seed: 1, setting: 'standby', floods: 'leader' });
   expect(reached.size).toBeGreaterThan(0);

@@ -21,7 +21,7 @@ import {
   changeEpochFirstLeader,
   type ConfigurationChanger,
 } from '../../sim/simulator/changes/next-change.ts';
-import { addNodeAsStandby } from '../../sim/simulator/changes/next-node-change.ts';
+import { addNodeAsStandby, replaceVoters } from '../../sim/simulator/changes/next-node-change.ts';
 import { openClientInSimulator } from '../../sim/simulator/clients/library.ts';
 import { SimCluster } from '../../sim/simulator/cluster.ts';
 import {
@@ -53,6 +53,12 @@ const addStandby: ConfigurationChanger = (present, deps) => ({
   deadAfterMs: 120_000,
 });
 
+/** G8: the faulty voter keeps its key and its links. */
+const replaceFaultyVoter: ConfigurationChanger = (present, deps) => {
+  const faulty = deps.candidates.filter(({ isHonest }) => !isHonest).map(({ id }) => id);
+  return replaceVoters(faulty, [STANDBY])(present, deps);
+};
+
 export const SETTINGS = {
   'first epoch': {},
   'later epoch': { change: changeEpochFirstLeader },
@@ -63,6 +69,7 @@ export const SETTINGS = {
   changing: { keepsChanging: true, hasSnapshots: true },
   restored: { isRestored: true, hasSnapshots: true },
   'restored, with a new node': { isRestored: true, hasSnapshots: true, change: addStandby },
+  'removed voter': { hasSnapshots: true, change: replaceFaultyVoter },
 } satisfies Record<string, Setting>;
 
 export type SettingName = keyof typeof SETTINGS;
