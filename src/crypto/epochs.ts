@@ -8,7 +8,8 @@ import {
   type Configuration,
 } from '../consensus/model/configuration.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { configurationOfEntry, type Entry } from '../consensus/model/entry.ts';
+import { configurationOfEntry, positionOf, type Entry } from '../consensus/model/entry.ts';
+import type { Position } from '../consensus/model/position.ts';
 import type { PeerOrClient } from '../consensus/model/statement.ts';
 import type {
   ClientId,
@@ -152,6 +153,12 @@ export class EpochHistory {
 
   beginningOf(epoch: Epoch): Entry {
     return this.proofOf(epoch)?.entry ?? this.#genesis;
+  }
+
+  /** The position of an epoch's last entry; null if the epoch has not ended. */
+  endOf(epoch: Epoch): Position | null {
+    const next = this.proofOf((epoch + 1) as Epoch);
+    return next && positionOf(next.entry);
   }
 
   configurationOf(epoch: Epoch): Configuration {

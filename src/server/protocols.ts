@@ -6,8 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { Random } from '../base/random.ts';
 import type { RecoveredState } from '../consensus/model/record.ts';
-import { configurationOfEntry, positionOf, type EntryHasher } from '../consensus/model/entry.ts';
-import type { Epoch } from '../consensus/model/ids.ts';
+import { configurationOfEntry, type EntryHasher } from '../consensus/model/entry.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import { createRaft } from '../consensus/raft/core.ts';
 import type { RaftMessage } from '../consensus/raft/message.ts';
@@ -107,10 +106,7 @@ export function tangaroaReplicaFactory(
           sign: signer.sign,
           signBody: signer.signBody,
           proofOf: (epoch) => deps.epochs.proofOf(epoch),
-          knownEpochEnd: () => {
-            const next = deps.knownEpochs?.proofOf((configuration.epoch + 1) as Epoch);
-            return next ? positionOf(next.entry) : null;
-          },
+          knownEpochEnd: () => deps.knownEpochs?.endOf(configuration.epoch) ?? null,
           awaitedBy: (entries) => deps.replyModes?.awaitedBy(entries, nodes) ?? 'all',
           keySince: (node) => since.get(node) ?? configuration.epoch,
         },

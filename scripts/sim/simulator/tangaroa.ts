@@ -158,6 +158,7 @@ export class SimTangaroa implements SimProtocol {
         sign: signer.sign,
         signBody: signer.signBody,
         proofOf: (epoch) => epochs.proofOf(epoch),
+        knownEpochEnd: () => deps.knownEpochs?.endOf(configuration.epoch) ?? null,
         awaitedBy: (entries) => replyModes.awaitedBy(entries, nodes),
         keySince: (node) => epochs.keySince(node),
       },
