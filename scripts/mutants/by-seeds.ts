@@ -179,8 +179,8 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
     why: 'a list contains all writes up to the revision that its header names',
     edits: [
       [
-        'return { ...answer, revision };\n      } catch',
-        'return { ...answer, revision: this.#known.revision };\n      } catch',
+        'return { ...answer, ...this.#countersAt(revision) };',
+        'return { ...answer, ...this.#countersAt(this.#known.revision) };',
       ],
     ],
     seeds: 5,

@@ -6,6 +6,7 @@ import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
+import { FUZZ_TARGETS } from '../../scripts/fuzz/catalogue.ts';
 
 const files = ['src/cli', 'src/monitoring/health'].flatMap((folder) =>
   readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
@@ -64,7 +65,13 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'src/client/admin',
     'src/client/reads',
   );
-  const others = ['tls-exporter', 'tangaroa-encryption', 'not-equal', 'not-applied'];
+  const others = [
+    'tls-exporter',
+    'tangaroa-encryption',
+    'not-equal',
+    'not-applied',
+    ...FUZZ_TARGETS.map(({ name }) => name),
+  ];
   const left = named
     .map(([, word = '']) => word)
     .filter((word) => !others.includes(word) && !names.includes(`'${word}'`));
