@@ -298,7 +298,7 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     tries:
       'begins a frame of four megabytes on every connection that it may have, and never finishes it',
     holds:
-      'nodes charge bytes before their frame is complete (L2), bound the unfinished frames of all clients together, and close the slowest connection beyond that (uploadsMax, connectionBuffersBytesMax)',
+      'nodes charge bytes before their frame is complete (L2), bound the unfinished frames of all clients together, and close the slowest connection beyond that (connectionBuffersBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
       const links: RawLink[] = [];
