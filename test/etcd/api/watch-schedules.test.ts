@@ -132,6 +132,32 @@ test('W12: a watch waits for events that the server knows of and does not have y
   hub.close();
 });
 
+test('W17: progress notifications keep their interval, and wait for a caller that does not read', async () => {
+  const state = (await MemoryNode.open()).openState();
+  const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
+  let nowMs = 0;
+  const every = vi.fn<typeof REAL_SERVER_CLOCK.every>(() => () => undefined);
+  const time = { ...REAL_SERVER_CLOCK, now: () => nowMs, every };
+  const hub = new WatchHub({ state, headers, log: () => undefined, time });
+  const sentMs: number[] = [];
+  const outbox = new WatchOutbox(() => {
+    sentMs.push(nowMs);
+    // Sending takes a millisecond, and the caller reads only two notifications.
+    nowMs++;
+    return sentMs.length <= 2 ? Promise.resolve() : new Promise(() => undefined);
+  });
+  const filter = { keys: RANGES[0] as KeySelector, skipsPuts: false, skipsDeletions: false };
+  const rest = { id: 0n, withPrevious: false, mayFragment: false, wantsProgress: true };
+  hub.add(new EtcdWatch({ ...filter, ...rest }, outbox, 2, 0), 1);
+  for (let second = 1; second <= 30; second++) {
+    await turn();
+    nowMs = second * 1_000;
+    for (const [, tick] of every.mock.calls) tick();
+  }
+  hub.close();
+  expect(sentMs).toEqual([5_000, 10_000, 15_000]);
+});
+
 test('W12: in any schedule, a watch gets every event once and in order', async () => {
   await fc.assert(
     fc.asyncProperty(

@@ -363,7 +363,7 @@ export class WatchHub {
       const header = this.#deps.headers.of(this.#head - 1);
       void watch.outbox
         .send({ header, watch_id: toProtoInt64(watch.options.id) })
-        .then(() => (watch.notifiedMs = this.#deps.time.now()));
+        .then(() => (watch.notifiedMs = now));
     }
   }
 
