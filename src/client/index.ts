@@ -33,7 +33,7 @@ export type { Joining } from './admin/joining.ts';
 export type { ChangeTexts, SignedChange } from './admin/signed-change.ts';
 export type { Edit, EditOptions, NewMember } from './admin/edit.ts';
 export type { Configuration as ClusterConfiguration } from '../consensus/model/configuration.ts';
-export type { NodeReport, NodeStatus } from './status.ts';
+export type { NodeReport, NodeStatus, StatusOptions } from './status.ts';
 export type { ReportedFields } from '../wire/reported-fields.ts';
 export type { Check, MakeTrust, Trust, TrustDeps, TrustOptions } from './trust.ts';
 export { browserDeps, webSocketTransport } from './browser.ts';

@@ -6,7 +6,6 @@ import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { decodeReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';
 import { clientError, containBug } from './error-messages.ts';
-import type { StatusOptions } from './api.ts';
 import type { CallOptions } from './ports.ts';
 import { withToJsonMethod } from './readable.ts';
 import type { LocalReadOptions, NodeQuerySender, MultiNodeQuery } from './reads/local-reads.ts';
@@ -29,6 +28,16 @@ export interface NodeStatus<Fields = JsonFields> {
 export type NodeReport<Fields = JsonFields> =
   | { readonly node: NodeId; readonly ok: true; readonly status: NodeStatus<Fields> }
   | { readonly node: NodeId; readonly ok: false; readonly error: TangaroaError };
+
+export interface StatusOptions extends CallOptions {
+  /** If false, the client stops waiting for unreachable nodes once all reachable nodes have answered. Default true. */
+  readonly waitForAll?: boolean | undefined;
+  /**
+   * Without `waitForAll`: how much longer to wait for the other nodes, given the reports that have arrived.
+   * @internal
+   */
+  readonly graceMs?: ((reports: readonly NodeReport<ReportedFields>[]) => number) | undefined;
+}
 
 /** The timeout of a status query within a longer call, which keeps half of its time even if a node hangs. */
 export function statusTimeoutMs(remainingMs: number): number {

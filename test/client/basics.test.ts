@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { ZERO_HASH, type NodeId } from '../../src/consensus/model/ids.ts';
 import { revisionIndex, revisionOrder } from '../../src/client/answers.ts';
-import type { StatusOptions } from '../../src/client/api.ts';
+import type { StatusOptions } from '../../src/client/status.ts';
 import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { FakeCluster, clusterWithSession } from './fake-cluster.ts';
 

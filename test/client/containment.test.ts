@@ -11,7 +11,7 @@ function bug(): never {
 }
 
 async function open() {
-  const [cluster, log] = [new FakeCluster(), vi.fn()];
+  const [cluster, log] = [new FakeCluster(), vi.fn<(...line: unknown[]) => void>()];
   const client = cluster.client({}, { log });
   await cluster.until(client.put('a', '1'));
   await cluster.clock.advance(100);

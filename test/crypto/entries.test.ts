@@ -17,6 +17,7 @@ import {
   makeTestCluster,
   requestOf,
   termEntryOn,
+  bundleOf,
 } from '../../scripts/lib/fixtures/crypto.ts';
 import {
   cluster,
@@ -181,7 +182,9 @@ describe('N2, F4: Entries', () => {
     expect(send([first])).toBe('verified');
     expect(send([later.genesis, first])).toBe('other-epoch');
     for (const index of [0, 1, 9])
-      expect(send([entryOn(first, first.content, { index })])).toBe('other-epoch');
+      expect(send([entryOn(first, { kind: 'term', bundle: bundleOf(later, 6) }, { index })])).toBe(
+        'other-epoch',
+      );
     expect(send([entryOn(first, batchOf(known))])).toBe('verified');
     expect(send([first, entryOn(first, batchOf(known), { epoch: 0 })])).toBe('invalid');
     // An abandoned branch of the previous epoch may be longer than the committed one.

@@ -404,10 +404,10 @@ describe('M1: messages with a signed digest of the body', () => {
 });
 
 it('M5: the proof of a term of an earlier epoch closes no link', () => {
-  const later = makeTestCluster(4, { epoch: 1, genesis: { index: 9, term: 5 } });
+  const next = makeTestCluster(4, { epoch: 1, genesis: { index: 9, term: 5 } });
   const term = { type: 'suspicion', certificate: suspicionOf(cluster, 3) } as const;
   const late = cluster
     .signer(cluster.nodes[0]!)
     .signBody({ kind: 'proof', body: { term, commit: null } });
-  expect(later.verifier.peerMessage(late)).toEqual({ type: 'other-epoch', epoch: 0 });
+  expect(next.verifier.peerMessage(late)).toEqual({ type: 'other-epoch', epoch: 0 });
 });

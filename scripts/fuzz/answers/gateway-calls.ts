@@ -114,9 +114,9 @@ class CheckedGateway {
     const query = drawQuery(random, this.#counters.revision);
     const before = await this.#truth(query);
     const written = this.#write(drawCommand(random, this.#counters.revision));
-    const [outcome] = await Promise.all([this.#ask(query).catch(rejectionCode), written]).finally(
-      () => written,
-    );
+    const asked = this.#ask(query).catch(rejectionCode);
+    await Promise.allSettled([asked, written]);
+    const [outcome] = await Promise.all([asked, written]);
     if (query.type === 'history') return this.#checkHistory(query.from, outcome);
     const truths = [before, await this.#truth(query)];
     if (query.type === 'range' && query.at === null && typeof before !== 'string') {

@@ -5,7 +5,6 @@
 import { limits } from '../../../src/base/limits.ts';
 import { Random } from '../../../src/base/random.ts';
 import type { RaftRole } from '../../../src/consensus/core.ts';
-import type { SignatureCache } from '../../../src/crypto/signatures.ts';
 import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
 import type { SimCluster } from '../../sim/simulator/cluster.ts';
 import { livenessBoundMs } from '../../sim/simulator/liveness.ts';

@@ -23,7 +23,6 @@ import type { Signed, Statement } from '../../../src/consensus/model/statement.t
 import { Keyring } from '../../../src/crypto/keyring.ts';
 import type { VerificationResult } from '../../../src/crypto/verdict.ts';
 import { MessageVerifier } from '../../../src/crypto/verify.ts';
-import { configurationDigest } from '../../../src/wire/change.ts';
 import { fakeEd25519 } from '../../lib/protocol/fake-ed25519.ts';
 import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
 import type { SimCluster } from '../../sim/simulator/cluster.ts';

@@ -39,7 +39,7 @@ test.each([1, 4])('nobody waits for the withheld report of node %i', async (sile
 test('a bug is logged, and gives a status without a leader', async () => {
   const { client } = await clusterWithSession();
   vi.spyOn(client, 'statusAll').mockRejectedValue(new RangeError('odd'));
-  const log = vi.fn();
+  const log = vi.fn<(...line: unknown[]) => void>();
   expect(await new ClusterStatusCache(client, REAL_SERVER_CLOCK, log).now()).toMatchObject({
     leader: null,
   });
