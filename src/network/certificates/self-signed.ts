@@ -39,7 +39,13 @@ export function findClientThatSignedCert<C extends Pick<ClientRecord, 'name' | '
   const [, hex] = CLIENT_URI.exec(subjectAltNamesOf(certificate).uris[0] ?? '') ?? [];
   const signature = hex === undefined ? null : fromHex(hex);
   if (client === undefined || signature === null) return undefined;
-  const signed = signedBytes(client.name, certificate.publicKey);
+  let signed: Uint8Array;
+  try {
+    signed = signedBytes(client.name, certificate.publicKey);
+  } catch {
+    // TLS accepts keys that Node.js cannot export, such as the point at infinity.
+    return undefined;
+  }
   return bestNativeEd25519().verify(signature, signed, client.publicKey) ? client : undefined;
 }
 

@@ -175,6 +175,17 @@ export function stripTrailingDot(host: string): string {
   return host.replace(/\.$/u, '');
 }
 
+function certNamesHost(certificate: X509Certificate, host: string): boolean {
+  try {
+    const named =
+      isIP(host) === 0 ? certificate.checkHost(stripTrailingDot(host)) : certificate.checkIP(host);
+    return named !== undefined;
+  } catch {
+    // Node.js throws if the common name is not text.
+    return false;
+  }
+}
+
 /** Explains why a certificate does not belong to an owner, as the end of a sentence; null if it does. */
 export function describeOwnerMismatch(
   certificate: X509Certificate,
@@ -185,9 +196,7 @@ export function describeOwnerMismatch(
   if (others.length > 0) return 'has more than one URI';
   if (uri === undefined) {
     if (host === null) return `does not name the ${kind} ${name}`;
-    const named =
-      isIP(host) === 0 ? certificate.checkHost(stripTrailingDot(host)) : certificate.checkIP(host);
-    return named === undefined ? `names neither ${name} nor its host ${host}` : null;
+    return certNamesHost(certificate, host) ? null : `names neither ${name} nor its host ${host}`;
   }
   const [, prefix, ...owner] = NAME.exec(uri) ?? [];
   if (owner.join('/') !== `${kind}/${name}`) return `was issued to ${uri}`;
