@@ -2,7 +2,6 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, it } from 'vitest';
-import type { ClientOptions } from 'ws';
 import { ALPN_WITHOUT_CERTIFICATES } from '../../src/network/tls/channel.ts';
 import { once, until } from '../support/wait.ts';
 import { initiator, useNetworkFixture, type NetworkFixture } from './harness.ts';
@@ -28,7 +27,7 @@ it('L1: a node tells apart two connections from one port to two of its addresses
   const dial = (host: string, localPort = 0): Socket =>
     connect({ host, port, localAddress: '127.0.0.1', localPort });
   const open = (socket: Socket): ReturnType<NetworkFixture['open']> =>
-    stage.open(node, true, { createConnection: () => socket } as ClientOptions);
+    stage.open(node, true, { createConnection: () => socket });
   const plain = dial('127.0.0.1');
   const first = await open(plain);
   const socket = dial('127.0.0.2', plain.localPort);
