@@ -115,7 +115,7 @@ function runPart(checks, part) {
   if (part === 'mutants') return checks.run(script('mutants', 'mutants'), { inherit: true });
   // A shorter run would not detect memory leaks.
   if (part === 'fuzzer')
-    return checks.run(script('fuzzer', 'fuzz', '--minutes', '6'), { inherit: true });
+    return checks.run(script('fuzzer', 'fuzz', '--minutes', '8'), { inherit: true });
   const seeds = SEED_RUNS.map(({ name, flags, usual, full }) =>
     script(name, 'sim', ...flags, `--seeds=${isFull ? full : usual}`),
   );
