@@ -77,7 +77,8 @@ export class InFlightRequests {
    */
   get isNextDue(): boolean {
     const newestMs = [...this.requests].at(-1)?.firstSentMs ?? -Infinity;
-    const isLong = this.#roundTrip.smoothedMs >= 4 * PACE_MS;
+    // The least round trip follows a new leader at once. Only the smoothed one notices that a distant voter is needed.
+    const isLong = Math.max(this.#roundTrip.leastMs, this.#roundTrip.smoothedMs) >= 4 * PACE_MS;
     return isLong && this.#deps.clock.monotonicMs() - newestMs >= PACE_MS;
   }
 
