@@ -57,7 +57,8 @@ test('a key in a queue has the name that client libraries expect, and its last v
       leader,
     });
   const { kv } = (await stage.call('Leader', { name: 'e' })) as { readonly kv: object };
-  expect(kv).toMatchObject({ version: '2' });
+  // W25: each call writes the key.
+  expect(kv).toMatchObject({ version: '3' });
   expect(kv).not.toHaveProperty('value');
 });
 
