@@ -42,8 +42,8 @@ async function write(cluster: RealCluster, key: string, value: string): Promise<
 }
 
 /** A read that asks for a receipt goes through the log. */
-async function orderForgedQuery(cluster: RealCluster): Promise<string> {
-  await using guest = await cluster.client('guest', PATIENT_MS);
+async function orderForgedQuery(cluster: RealCluster, timeoutMs = PATIENT_MS): Promise<string> {
+  await using guest = await cluster.client('guest', timeoutMs);
   return Buffer.from((await guest.read(FORGED, { receipt: true })).result).toString();
 }
 
@@ -99,7 +99,8 @@ test('W7: two nodes of each release keep committing, and agree once the old ones
   await using cluster = await RealCluster.make(4, FLAGS, earlier.program);
   const old = ['node3', 'node4'];
   await startMixed(cluster, old);
-  await orderForgedQuery(cluster);
+  // No result has a quorum, so the query gets no receipt.
+  await expect(orderForgedQuery(cluster, 10_000)).rejects.toThrow('2 of 4 voters have signed');
   await write(cluster, 'after', 'the query');
   expect(await countStates(cluster)).toBe(2);
   for (const id of old) await upgrade(cluster, [id], [id]);
