@@ -199,7 +199,7 @@ export function plantedKeyWarnings(old: string): readonly string[] {
   const proof = path.join(old, BACKUP_PROOF_FILE);
   if (found.length === 0 || !existsSync(proof) || !statSync(proof).isFile()) return [];
   return [
-    `warning: --cluster is a backup, and somebody has added ${formatList(found)} to it. Whoever made these keys can read the values that they seal, or issue certificates. Unless they are yours, remove them, and restore into another directory`,
+    `warning: --cluster is a backup, and somebody has added ${formatList(found)} to it. The creator of these keys can read the values that they seal, or issue certificates. Unless they are yours, remove them, and restore into another directory`,
   ];
 }
 

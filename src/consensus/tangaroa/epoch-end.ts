@@ -16,7 +16,7 @@ export function findEpochEnd(s: TangaroaState, position: PendingCommit['position
 
 /**
  * G5: whether the chain up to `position` ends the epoch otherwise than the node already knows, or passes that end.
- * `end` is the result of `findEpochEnd`. Whoever has collected the former keys of a quorum can certify such a chain.
+ * `end` is the result of `findEpochEnd`. An attacker with the former keys of a quorum can certify such a chain.
  */
 export function contradictsKnownEnd(
   s: TangaroaState,
