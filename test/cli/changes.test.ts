@@ -384,6 +384,21 @@ describe('several administrators', () => {
     expect(set.err).not.toContain('once the change has taken effect');
   });
 
+  test('see on standard error what they sign in a pipe', async () => {
+    const first = await stage.run('client', 'add', 'shop', '--output', '-', '--key', 'root');
+    stage.stdin = first.out;
+    const sign = ['change', 'sign', '-', '--key', 'alice'];
+    const second = await stage.run(...sign);
+    await stage.out(...sign, '--output', stage.path('signed.json'));
+    const out = readFileSync(stage.path('signed.json'), 'utf8');
+    expect(second).toMatchObject({ code: 0, out });
+    expect(await stage.run(...sign, '--json')).toEqual({ code: 0, out, err: '' });
+    expect(second.err).toContain('signed by alice and root: client shop is writer\n');
+    expect(first.err).toContain('signed by root: client shop is writer\n');
+    for (const { err } of [first, second])
+      expect(err).toMatch(/^clients\.shop\.publicKey +- +[0-9a-f]{32}$/mu);
+  });
+
   test('sign separate copies of one file', async () => {
     const [a, b] = [stage.path('a.json'), stage.path('b.json')];
     const late = stage.path('c.json');

@@ -20,6 +20,7 @@ export class AdminCommandFixture implements Disposable {
   readonly cwd: string = mkdtempSync(path.join(tmpdir(), 'tangaroa-change-'));
   readonly cluster: ReconfigurableFakeCluster;
   isTerminal = false;
+  stdin = '';
 
   private constructor(administrators: number) {
     this.cluster = new ReconfigurableFakeCluster({ ed25519: bestNativeEd25519(), administrators });
@@ -54,7 +55,8 @@ export class AdminCommandFixture implements Disposable {
       return this.cluster.client({ genesis, epochs, secretKey, timeoutMs });
     };
     const env = { TANGAROA_CLUSTER: this.path('c') };
-    const running = run(args, { env, openClient, isTerminal: this.isTerminal }).finally(
+    const { isTerminal, stdin } = this;
+    const running = run(args, { env, openClient, isTerminal, stdin }).finally(
       () => (isOver = true),
     );
     while (!isOver)
