@@ -100,15 +100,26 @@ function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X
   return next === undefined ? [] : [next, ...receivedChain(next)];
 }
 
+/** Authorities of one name could otherwise cost a quadratic number of checks. Go, and so etcd, has the same limit. */
+const SIGNATURE_CHECKS_MAX = 100;
+
 function chainsTo(
   trusted: readonly X509Certificate[],
   certificate: X509Certificate,
   sent: readonly X509Certificate[],
 ): boolean {
-  if (trusted.some((each) => isCertificateIssuer(each, certificate))) return true;
-  const issuer = sent.find((each) => each.ca && isCertificateIssuer(each, certificate));
-  const rest = sent.filter((each) => each !== issuer);
-  return issuer !== undefined && chainsTo(trusted, issuer, rest);
+  let checks = 0;
+  const isTrusted = (subject: X509Certificate, unused: readonly X509Certificate[]): boolean => {
+    const isIssuer = (each: X509Certificate): boolean =>
+      subject.checkIssued(each) &&
+      ++checks <= SIGNATURE_CHECKS_MAX &&
+      subject.verify(each.publicKey);
+    if (trusted.some(isIssuer)) return true;
+    const issuer = unused.find((each) => each.ca && isIssuer(each));
+    const rest = unused.filter((each) => each !== issuer);
+    return issuer !== undefined && isTrusted(issuer, rest);
+  };
+  return isTrusted(certificate, sent);
 }
 
 export function isCertificateIssuer(

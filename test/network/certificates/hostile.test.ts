@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { AccessControl } from '../../../src/etcd/api/net/access.ts';
 import { createRootCa } from '../../../src/network/certificates/authority.ts';
 import { findClientThatSignedCert } from '../../../src/network/certificates/self-signed.ts';
@@ -17,6 +17,7 @@ import {
   startTls,
 } from '../../../src/network/tls/channel.ts';
 import { TlsDemultiplexer } from '../../../src/network/tls/demultiplexer.ts';
+import { findClientNameInCert } from '../../../src/network/tls/owner.ts';
 import { derToPem } from '../../../src/network/tls/pem.ts';
 import { once } from '../../support/wait.ts';
 import { TestCertificates } from '../certificates.ts';
@@ -109,4 +110,27 @@ test('L2: both ports leave the chain of a stranger with its socket, which frees 
   expect(links.refusal(socket, makeInitiator().hello)?.reason).toContain('is not signed by');
   expect(judgedCertificate(socket).subject).toBe('CN=beta');
   expect(socket.getPeerX509Certificate()?.issuerCertificate?.subject).toBe('CN=Root of test');
+});
+
+test('W14: a chain costs at most 100 signature checks', async () => {
+  const chain: X509Certificate[] = [];
+  let issuer = root;
+  for (let at = 0; at < 20; at++) {
+    const { key, publicKey } = generateTlsKeyPair();
+    const fields = { subject: 'x', uri: 'spiffe://test/client/x', hosts: [], publicKey, days: 1 };
+    issuer = { certificate: await issueCertificate({ type: 'root', ...fields }, issuer), key };
+    chain.push(new X509Certificate(issuer.certificate));
+  }
+  // The authorities are sent in the worst order.
+  const received = [...chain.slice(-1), ...chain.slice(0, -1)];
+  for (const [at, each] of received.entries())
+    Object.defineProperty(each, 'issuerCertificate', { value: received[at + 1] });
+  const trusted = [new X509Certificate(root.certificate)];
+  const findName = (): string | null =>
+    findClientNameInCert(received[0] as X509Certificate, 'spiffe://test', trusted);
+  expect(findName()).toBe('x');
+  // Without key identifiers, all authorities of one name are possible issuers.
+  vi.spyOn(X509Certificate.prototype, 'checkIssued').mockReturnValue(true);
+  const verified = vi.spyOn(X509Certificate.prototype, 'verify').mock;
+  expect([findName(), verified.calls.length]).toEqual([null, 100]);
 });
