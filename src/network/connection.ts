@@ -9,6 +9,7 @@ import type { RawData, WebSocket } from 'ws';
 import { equalBytes } from '../base/bytes.ts';
 import { errorText } from '../base/text.ts';
 import type { LinkSession } from '../consensus/model/handshake.ts';
+import { toPrintableAscii } from '../crypto/handshake.ts';
 import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
 import { sourceAddressOf } from './address.ts';
 import { SendQueue } from './send-queue.ts';
@@ -44,7 +45,7 @@ export interface KeepaliveOptions {
 /** WebSocket close codes (RFC 6455, 7.4.1). */
 export const CLOSE_CODES = { leaving: 1001, policy: 1008 } as const;
 
-/** A close frame's reason holds 123 bytes of UTF-8. Our reasons are ASCII. */
+/** A close frame's reason holds 123 bytes of UTF-8. `ws` throws on more, so reasons are sent as ASCII. */
 const CLOSE_REASON_CHARACTERS = 120;
 
 /** RFC 6455, 5.2: the header of a short frame from a client. */
@@ -130,7 +131,8 @@ export class Connection {
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on('ping', (data) => {
       this.#onControlFrame(data);
-      this.pong(data);
+      // The payload is copied, because a view keeps its whole read buffer alive.
+      this.pong(new Uint8Array(data));
     });
     ws.on('pong', (data) => {
       this.#onControlFrame(data);
@@ -235,7 +237,7 @@ export class Connection {
 
   #sendClose(code: number, reason: string): void {
     if (this.#closeTimer !== undefined || this.#isSuspended) this.#ws.resume();
-    this.#ws.close(code, reason.slice(0, CLOSE_REASON_CHARACTERS));
+    this.#ws.close(code, toPrintableAscii(reason).slice(0, CLOSE_REASON_CHARACTERS));
     if (code === CLOSE_CODES.policy) this.#discardInput();
   }
 

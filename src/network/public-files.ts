@@ -116,7 +116,16 @@ function request(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { ...address, path: `/${fingerprint}`, createConnection: () => socket, signal };
-    directRequest(options).on('response', resolve).on('error', reject).end();
+    // Without this listener, Node.js ends a request that gets status 101 with neither a response nor an error.
+    const onUpgrade = (response: IncomingMessage): void => {
+      socket.destroy();
+      resolve(response);
+    };
+    directRequest(options)
+      .on('response', resolve)
+      .on('upgrade', onUpgrade)
+      .on('error', reject)
+      .end();
   });
 }
 

@@ -72,6 +72,12 @@ it('L2, L8: a suspended connection reads nothing until it is resumed, and does n
   await until(() => frame.mock.calls.length === 1);
 });
 
+it('a close frame holds any reason, as ASCII', async () => {
+  const closed = once([...server.clients].at(-1) as WebSocket, 'close');
+  connection.close(1001, '€'.repeat(200));
+  expect(String(await closed)).toBe(`1001,${'?'.repeat(120)}`);
+});
+
 describe('L2: writes', () => {
   it('L2: all frames of one turn of the event loop are sent in one write', async () => {
     await turn();

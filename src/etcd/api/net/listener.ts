@@ -88,7 +88,11 @@ export async function openEtcdListener(
     connections.admit(socket);
   };
   const accept = (socket: Socket): void => {
-    socket.on('error', ({ message }) => deps.log('debug', 'etcd-connection-failed', message));
+    socket.on('error', ({ message }) => {
+      deps.log('debug', 'etcd-connection-failed', message);
+      // After an invalid TLS record, Node.js leaves the socket open, and buffers all further input.
+      socket.destroy();
+    });
     socket.setNoDelay(true);
     // Detects dead peers, as etcd does.
     socket.setKeepAlive(true, KEEPALIVE_MS);

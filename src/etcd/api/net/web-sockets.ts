@@ -70,7 +70,8 @@ export class WebSocketApi {
     chargeIncompleteMessages(socket, webSocket, pools.requests);
     webSocket.on('ping', (data) => {
       // A client that does not read gets no pong, so that its pings cannot fill the memory.
-      if (!socket.writableNeedDrain) webSocket.pong(data);
+      // The payload is copied, because a view keeps its whole read buffer alive.
+      if (!socket.writableNeedDrain) webSocket.pong(new Uint8Array(data));
     });
     stream.on('error', ({ message }) => log('debug', 'etcd-connection-failed', message));
     const peer = {

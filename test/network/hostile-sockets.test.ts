@@ -1,0 +1,68 @@
+/** L2: the other end of a socket cannot make this end wait or buffer without a limit. */
+import { createServer } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { AccessControl } from '../../src/etcd/api/net/access.ts';
+import { fetchPublicFiles } from '../../src/network/public-files.ts';
+import { EtcdApiFixture } from '../etcd/api/api-fixture.ts';
+import { once, until } from '../support/wait.ts';
+import { listenOnLoopback, NetworkFixture } from './harness.ts';
+import { openPort } from './http-ports/ports.ts';
+
+const ignore = (): void => undefined;
+
+/** Pings, and returns the size of the buffer that the other end's pong holds until it is sent. */
+async function bytesHeldByPong(ws: WebSocket): Promise<number> {
+  const pongs = vi.spyOn(WebSocket.prototype, 'pong').mock;
+  ws.ping('hello');
+  expect(String(await once(ws, 'pong'))).toBe('hello');
+  const [payload] = pongs.calls.at(-1) as [Uint8Array];
+  return payload.buffer.byteLength;
+}
+
+test('L2: the etcd API closes a connection at its first invalid TLS record', async () => {
+  const entered = vi.spyOn(AccessControl.prototype, 'enter').mock;
+  const { tcp } = (await openPort('encrypted')).dial('plain');
+  const socket = new Duplex({
+    read: ignore,
+    write: (chunk: Buffer, _, done) => tcp.write(chunk, done),
+  });
+  tcp.on('data', (chunk) => socket.push(chunk));
+  const stranger = connectTls({ socket, rejectUnauthorized: false, ca: [] }).on('error', ignore);
+  onTestFinished(() => void stranger.destroy());
+  const findAccepted = (): Duplex | undefined =>
+    entered.calls.flat().find(({ remotePort }) => remotePort === tcp.localPort);
+  await until(() => findAccepted() !== undefined);
+  const accepted = findAccepted() as Duplex;
+  tcp.write('not a TLS record');
+  await once(accepted, 'error');
+  expect(accepted.destroyed).toBe(true);
+});
+
+test("L2: a node's pong does not hold what was read with its ping", async () => {
+  await using peers = createServer((socket) => socket.destroy());
+  const address = await listenOnLoopback(peers);
+  await using stage = new NetworkFixture();
+  for (const peer of ['alpha', 'gamma']) stage.knows(peer, address);
+  const { end } = await stage.client();
+  expect(await bytesHeldByPong(end.ws)).toBe(5);
+});
+
+test("W17: the etcd API's pong does not hold what was read with its ping", async () => {
+  await using stage = await EtcdApiFixture.open();
+  const ws = new WebSocket(`ws://${stage.server.address}/v3/kv/put`);
+  await once(ws, 'open');
+  expect(await bytesHeldByPong(ws)).toBe(5);
+});
+
+test('G5: a download fails if the server switches protocols', async () => {
+  const head = 'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n';
+  const server = createServer((socket) =>
+    socket.on('error', ignore).once('data', () => socket.end(head)),
+  );
+  onTestFinished(() => void server.close());
+  const files = fetchPublicFiles(await listenOnLoopback(server), 'f', AbortSignal.timeout(4_000));
+  await expect(files).rejects.toThrow('HTTP status 101');
+});
