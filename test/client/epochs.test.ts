@@ -122,3 +122,23 @@ test('C3: the client asks voters again that have answered in an earlier epoch', 
   cluster.node(3).epochLie = null;
   expect(await clock.until(answer)).toMatchObject({ value: 1n, verified: true });
 });
+
+test('L1: a client sends no request over a link whose key was replaced', async () => {
+  const { cluster, client, clock } = await clusterWithSession();
+  const [honest, thief] = [cluster.node(3), cluster.node(4)];
+  const publicKey = cluster.ed25519.publicKey(testSecretKey(50));
+  const { members } = cluster.genesis.configuration;
+  // An answer with the former key would close the link.
+  thief.mute = true;
+  cluster.enter({
+    members: members.map((each) => (each.id === thief.id ? { ...each, publicKey } : each)),
+  });
+  await clock.advance(5);
+  for (const { requests } of [honest, thief]) requests.length = 0;
+  // A refusal makes the client send its request to all nodes.
+  cluster.leader.refuses = 'stopping';
+  await cluster.until(client.put('a', 'secret'));
+  expect(honest.requests).not.toHaveLength(0);
+  expect(honest.dials).toBe(1);
+  expect(thief.requests).toHaveLength(0);
+});

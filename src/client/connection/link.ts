@@ -37,6 +37,7 @@ const REMOVED: LinkFault = { reason: 'this client was removed', code: 'unknown-i
 const NEEDS_TLS =
   'the links of this cluster are encrypted, but the transport has dialed without TLS. A browser needs wss, and a node with a certificate';
 const ENCRYPTED = 'reconnecting, because links are now encrypted';
+const REPLACED_KEY = 'it authenticated with a key that is no longer in the configuration';
 
 type State =
   | { readonly type: 'idle'; readonly retryAtMs: number }
@@ -47,7 +48,12 @@ type State =
       readonly sinceMs: number;
       readonly initiator: HandshakeInitiator;
     }
-  | { readonly type: 'up'; readonly connection: Connection; readonly sinceMs: number }
+  | {
+      readonly type: 'up';
+      readonly connection: Connection;
+      readonly sinceMs: number;
+      readonly key: PublicKey;
+    }
   | { readonly type: 'closed' };
 
 export interface ClientLinkEvents {
@@ -175,6 +181,9 @@ export class ClientLink {
     if (!this.#deps.identity.isRemoved) this.endPause();
     else if (this.isPausing && this.#ended > 0) this.#pause();
     if (this.isUp && this.#mayBePlain) this.drop(ENCRYPTED);
+    // L1: the thief of a replaced key would otherwise go on reading this client's requests.
+    if (this.#state.type === 'up' && !this.#deps.identity.isLatestKey(this.id, this.#state.key))
+      this.drop(REPLACED_KEY);
   }
 
   /**
@@ -318,9 +327,8 @@ export class ClientLink {
         return;
       case 'connected':
         if (this.#mayBePlain) return this.drop(ENCRYPTED);
-        if (!this.#deps.identity.isLatestKey(this.id, step.key))
-          return this.drop('it authenticated with a key that is no longer in the configuration');
-        this.#state = { type: 'up', connection, sinceMs: this.#nowMs() };
+        if (!this.#deps.identity.isLatestKey(this.id, step.key)) return this.drop(REPLACED_KEY);
+        this.#state = { type: 'up', connection, sinceMs: this.#nowMs(), key: step.key };
         this.#fault = null;
         this.#rejectedSinceMs = null;
         this.#liveness.onUp(this.#nowMs());

@@ -42,6 +42,20 @@ describe('L7: an answer with an invalid signature', () => {
     expect(await outcomeOf(client.get('a', SOON))).toBe('refused');
   });
 
+  test('does not count if the key that signed the channel is only a next key', async () => {
+    const { cluster, client, outcomeOf } = await forging(CHANNEL);
+    const { configuration } = cluster.genesis;
+    const members = configuration.members.map((member, at) => ({
+      ...member,
+      publicKey: cluster.ed25519.publicKey(testSecretKey(50 + at)),
+      nextKey: member.publicKey,
+    }));
+    cluster.enter({ members, target: configuration.voters });
+    await cluster.clock.advance(5);
+    expect(client.known.epoch).toBe(1);
+    expect(await outcomeOf(client.get('a', SOON))).toBe('refused');
+  });
+
   test('does not wake a watch', async () => {
     const { cluster, client } = await forging(CHANNEL);
     for (const node of cluster.nodes) node.watched = [0];
