@@ -94,6 +94,7 @@ export class EpochHistory {
   /** The proofs of epoch 1 and all later ones. */
   readonly #proofs: EpochProof[] = [];
   readonly #listings = new Listings();
+  readonly #listeners: (() => void)[] = [];
 
   constructor(genesis: Entry, proofs?: VerifiedEpochs) {
     this.#genesis = genesis;
@@ -124,6 +125,12 @@ export class EpochHistory {
     shareClientRecords(this.current, proof.entry);
     this.#proofs.push(proof);
     this.#listings.add(proof.entry);
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls `listener` after each epoch that is added from now on. */
+  watch(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Verifies a proof and moves on to its epoch. Ignores a proof of an epoch that is known already. */

@@ -178,6 +178,10 @@ export async function createHost(
     id,
     role: knownEpochs.configuration.clients.find((client) => client.id === id)?.role ?? '',
   });
+  // G5: an epoch that the log lacks is saved at once, or a restart would give removed parties their access back.
+  knownEpochs.watch(() => {
+    if (knownEpochs.configuration.epoch > loaded.epochs.configuration.epoch) saveKnownEpochs(parts);
+  });
   const metrics = new NodeMetrics();
   parts.links.onConnectionLimit = (client, detail) =>
     recordRefusal(
@@ -221,11 +225,16 @@ export async function createHost(
   return { host, progress };
 }
 
-/** G8: saves the epochs and erases the old key, once no data of the previous epoch is needed any more. */
-function settleEpoch({ data, knownEpochs, loaded, log }: HostParts): void {
+function saveKnownEpochs({ data, knownEpochs, log }: HostParts): void {
   data
     .saveEpochs(knownEpochs.proofsAfter(data.genesis.configuration.epoch))
     .catch((error: unknown) => log('warn', 'epochs-unsaved', errorText(error)));
+}
+
+/** G8: saves the epochs and erases the old key, once no data of the previous epoch is needed any more. */
+function settleEpoch(parts: HostParts): void {
+  const { data, loaded, log } = parts;
+  saveKnownEpochs(parts);
   completeKeyRotation(data, loaded.epochs.current).catch((error: unknown) =>
     log('error', 'key-not-erased', `cannot erase the old node key: ${errorText(error)}`),
   );

@@ -36,17 +36,17 @@ import {
 
 export class NodeParty {
   readonly data: NodeStorage;
+  readonly knownEpochs: EpochHistory;
   /** Set before `start` returns. */
   host!: ReplicaHost;
   readonly #deps: PartyDeps;
-  readonly #epochs: EpochHistory;
   readonly #traffic = new Map<string, PeerTraffic>();
   readonly #announcements: PeerAnnouncement[] = [];
 
   private constructor(data: NodeStorage, deps: PartyDeps) {
     this.data = data;
     this.#deps = deps;
-    this.#epochs = deps.cluster.epochs.copy();
+    this.knownEpochs = deps.cluster.epochs.copy();
   }
 
   static async start(name: string, deps: PartyDeps): Promise<NodeParty> {
@@ -69,7 +69,7 @@ export class NodeParty {
       cluster.genesis.document.protocol === 'raft'
         ? raftReplicaFactory(data, undefined, new Random(VOTERS.indexOf(name)))
         : tangaroaReplicaFactory(data, ed25519);
-    const files = { context, makeReplica, machine, layout, loaded, knownEpochs: party.#epochs };
+    const files = { context, makeReplica, machine, layout, loaded, knownEpochs: party.knownEpochs };
     const parts = { ...files, data, links, log: () => undefined, clock, ed25519 };
     party.host = (await createHost(parts, service.name, () => ({}))).host;
     party.host.start();
@@ -81,7 +81,7 @@ export class NodeParty {
   /** Links that never close, so that a node gets every message of an exchange, even after an invalid one. */
   #links(): Links {
     const { cluster, clock, send, downSinceMs } = this.#deps;
-    const epochs = this.#epochs;
+    const epochs = this.knownEpochs;
     const stateOf = (peer: NodeId) => ({
       connected: !downSinceMs.has(peer),
       lastHeardMs: downSinceMs.get(peer) ?? clock.now().monotonicMs,
@@ -119,7 +119,7 @@ export class NodeParty {
       remoteNonce: nonceOf(peer, self),
     };
     const sign = (bytes: Uint8Array): Uint8Array => ed25519.sign(bytes, keys.present.secretKey);
-    const deps = { context, epochs: this.#epochs, sign, verify: ed25519.verify };
+    const deps = { context, epochs: this.knownEpochs, sign, verify: ed25519.verify };
     const connection: Pick<Connection, 'send'> = {
       send: (frame) => {
         send(peer, frame);

@@ -1,10 +1,14 @@
 import { expect, test } from 'vitest';
 import { openEtcdApi } from '../../../src/server/etcd/api.ts';
 
-test('the etcd API says which client the cluster must list before etcd clients can connect', async () => {
+test.for([
+  ['is not added yet', 'n2'],
+  ['was removed in an epoch that the log has not reached', 'n1'],
+])('the etcd API stays closed, and names its client, if that %s', async ([, listedInLog]) => {
   const codes: string[] = [];
   const parts = {
-    epochs: { configuration: { clients: [{ name: 'n2' }] } },
+    epochs: { configuration: { clients: [{ name: listedInLog }] } },
+    knownEpochs: { configuration: { clients: [{ name: 'n2' }] } },
     data: { self: 'n1' },
     progress: { watch: () => () => undefined },
     links: {},
