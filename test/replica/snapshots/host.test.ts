@@ -1,5 +1,6 @@
 /** K6, D6: a host either has a replica or catches up. The replicas of these tests only start and end. */
 import { expect, test, vi } from 'vitest';
+import { limits } from '../../../src/base/limits.ts';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
 import type { EpochProof } from '../../../src/consensus/model/certificate.ts';
 import {
@@ -17,6 +18,7 @@ import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
 import { epochsOf, proveNextEpoch } from '../../../scripts/lib/fixtures/epochs.ts';
 import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
+import { SteppedClock } from '../../../scripts/lib/fixtures/handshakes.ts';
 
 const cluster = makeTestCluster();
 const arrived = { manifest: {}, checkpoints: [] } as unknown as DownloadedSnapshot;
@@ -76,6 +78,7 @@ function makeHost(own: Partial<ReplicaHostDeps> = {}) {
       peerFrame: () => undefined,
     },
     log: () => undefined,
+    clock: new SteppedClock(),
     whyRemoved: (settled) => (settled() === 3 ? 'not listed any more' : null),
     onSettled: () => undefined,
     makeReplica: () => {
@@ -205,6 +208,15 @@ test('L1: a removed node gets no part of the state', () => {
   const frame = encodeSnapshotFrame({ kind: 'want-part', digest: ZERO_HASH });
   for (const peer of ['n77', 'n01'] as NodeId[]) host.peerFrame(peer, frame);
   expect(snapshots.peerFrame).toHaveBeenCalledExactlyOnceWith('n01', frame);
+});
+
+test('L2: a host without a replica pauses a peer until its account has refilled', () => {
+  const clock = new SteppedClock();
+  const { host } = makeHost({ clock });
+  expect(host.charge('peer', 'n01', 2 * limits.peerWasteUsMax)).toBeGreaterThan(0);
+  expect(host.charge('peer', 'n02', limits.peerWasteUsMax / 2)).toBe(0);
+  clock.jump(10_000);
+  expect(host.charge('peer', 'n01', 0)).toBe(0);
 });
 
 test('a host that fails stops everything that it started', async () => {
