@@ -219,6 +219,22 @@ test('M6: a node checks no signature of a message that can change nothing', () =
   ]);
 });
 
+test('M6: a replayed AppendEntries is not verified, even if its committed head has left the memory', () => {
+  const p = new ScriptedPeers(2);
+  const entries = p.chain(1, 2 * limits.recentHeaders + 1);
+  for (let at = 0; at < entries.length; at += 32) {
+    const some = entries.slice(at, at + 32);
+    p.appends(some, { sequence: at + 1 });
+    p.responds([1, 3], some.at(-1)!, some.at(-1));
+  }
+  const last = entries.at(-1)!;
+  expect(p.status.committed).toEqual(positionOf(last));
+  expectWanted(p, [
+    ['a committed head', p.append(1, 1, entries.slice(0, 32), { sequence: 1 }), false],
+    ['a missing head', p.append(1, 1, [p.batch(last)], { sequence: 2 }), true],
+  ]);
+});
+
 test('M6: while a Response waits for its entries, lower ones of the same voter are not verified, unless they contradict it', () => {
   const p = new ScriptedPeers(2);
   const entries = p.chain(1, 6);

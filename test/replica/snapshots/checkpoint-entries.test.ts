@@ -1,7 +1,7 @@
 /** K3, K4: tests when a checkpoint entry is due, and what a node deletes once it is committed. */
 import { expect, test } from 'vitest';
 import type { Member } from '../../../src/consensus/model/configuration.ts';
-import { checkpointOf } from '../../../src/consensus/model/entry.ts';
+import { checkpointOf, type CheckpointCertificate } from '../../../src/consensus/model/entry.ts';
 import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
 import { encodeSnapshotFrame } from '../../../src/wire/snapshot.ts';
 import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
@@ -94,6 +94,21 @@ test('K3: forwarded Checkpoints of less than a quorum make no entry due', async 
     encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints }),
   );
   expect(away.due).toBeNull();
+});
+
+test('L3: a forwarded Checkpoint with a bad signature is charged for its slow check', async () => {
+  const net = new SnapshotTestNetwork();
+  const [honest, liar, , away] = net.nodes as FourNodes;
+  net.up.delete(away.id);
+  net.ordersCheckpoints = false;
+  await net.run(1, 17);
+  const chargeFor = ({ id }: SnapshotTestNode, checkpoints: CheckpointCertificate): number => {
+    away.snapshots.peerFrame(id, encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints }));
+    return away.charged.get(id)!;
+  };
+  const valid = honest.due!.checkpoints;
+  const forged = valid.map((each) => ({ ...each, signature: valid[0]!.signature }));
+  expect(chargeFor(liar, forged)).toBeGreaterThan(10 * chargeFor(honest, valid));
 });
 
 test('K3: a restarted voter times no entry, because it may have applied that entry before', async () => {

@@ -14,6 +14,7 @@ import {
 import { entryKey } from '../../../src/storage/log-records.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../src/wire/peer.ts';
 import { itemAt } from '../../../scripts/lib/fixtures/crypto.ts';
+import { epochsOf, proveNextEpoch } from '../../../scripts/lib/fixtures/epochs.ts';
 import { SteppedClock } from '../../../scripts/lib/fixtures/handshakes.ts';
 import {
   chain,
@@ -176,17 +177,18 @@ test('F1: a suspended process does not take its links for slow', async () => {
   expect(ms - suspended.forMs).toBeLessThan(3_000);
 });
 
-/** The answer of a node whose log lacks an entry, or null for none. */
+/** The answer of a node whose log lacks an entry, or null for none. The removal follows the node's start. */
 async function answerOf(
   from: number,
   to: number,
-  isListed = true,
+  { isRemoved = false } = {},
 ): Promise<FetchedEntriesBody | null> {
   const log = memory();
   const { store } = await openWhole(log, LOG_OPTIONS);
   await store.write(entryRecords(entries.slice(1)));
   await log.del(entryKey(positionOf(itemAt(entries, 5))));
   const sent: Uint8Array[] = [];
+  const knownEpochs = epochsOf(cluster.configuration);
   const missing = new LostEntryFetcher({
     store,
     clock: new SteppedClock(),
@@ -194,12 +196,13 @@ async function answerOf(
     log: () => undefined,
     signer: cluster.signer(self),
     links: { peers: () => new Map(), sendToPeer: (_, frame) => sent.push(frame) > 0 },
-    knownEpochs: {
-      configuration: cluster.configuration,
-      isListedSince: () => isListed,
-    } as Partial<EpochHistory> as EpochHistory,
+    knownEpochs,
   });
   const asker = itemAt(others, 0);
+  const members = cluster.configuration.members.filter(({ id }) => !isRemoved || id !== asker);
+  const next = { members, voters: members.map(({ id }) => id) };
+  const secretOf = (id: NodeId): Uint8Array => cluster.secretKeys.get(id)!;
+  knownEpochs.add(proveNextEpoch(knownEpochs, next, { ...cluster, secretOf }));
   const body = { from: from as LogIndex, head: positionOf(itemAt(entries, to - 1)) };
   const question = cluster.signer(asker).signBody({ kind: 'fetch-entries', body });
   missing.peerFrame(asker, encodePeerMessage(question));
@@ -215,5 +218,5 @@ test('a node sends entries up to the requested hash, without a certificate', asy
 
 test('a node sends nothing if it lacks an entry itself, and nothing to a removed node (L1)', async () => {
   expect(await answerOf(5, 6)).toBeNull();
-  expect(await answerOf(3, 5, false)).toBeNull();
+  expect(await answerOf(3, 5, { isRemoved: true })).toBeNull();
 });
