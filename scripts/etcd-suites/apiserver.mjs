@@ -28,7 +28,8 @@ export const apiserverSuite = {
     const server = join(import.meta.dirname, 'test_server.go');
     copyFileSync(server, join(copy, PACKAGE, 'testserver/test_server.go'));
     const tests = join(folder, 'storage.test');
-    await runOrThrow('go', ['test', '-c', '-o', tests, `./${PACKAGE}`], { cwd: copy });
+    // With `-trimpath`, Go reuses its build cache although each copy has another path.
+    await runOrThrow('go', ['test', '-trimpath', '-c', '-o', tests, `./${PACKAGE}`], { cwd: copy });
 
     const all = `^(${NEEDS_NEW_CLUSTER.join('|')})$`;
     const parts = [
