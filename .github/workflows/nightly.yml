@@ -15,7 +15,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [static, seeds, mutants, fuzzer, modules, simulations, clusters, operations, tools]
+        part:
+          [
+            static,
+            seeds,
+            mutants,
+            fuzzer,
+            modules,
+            simulations,
+            clusters,
+            releases,
+            operations,
+            tools,
+          ]
     container:
       image: node:26-bookworm
       # Process 1 must reap orphans, and the tests of the manual create namespaces and mounts.

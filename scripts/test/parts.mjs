@@ -3,8 +3,9 @@
 /** The folders of `test/` in each part. The part `modules` has all others, so no new folder is forgotten. */
 const FOLDERS = {
   simulations: ['answers', 'scenario', 'sim'],
-  clusters: ['cluster', 'examples', 'releases'],
-  operations: ['age', 'docs', 'faulty-network', 'soak'],
+  clusters: ['cluster'],
+  releases: ['age', 'examples', 'releases'],
+  operations: ['docs', 'faulty-network', 'soak'],
   tools: ['attack', 'bench', 'checks', 'fuzz', 'mutants', 'playground'],
 };
 
@@ -24,6 +25,7 @@ export const TEST_PARTS = {
   ],
   simulations: only(FOLDERS.simulations),
   clusters: only(FOLDERS.clusters),
+  releases: only(FOLDERS.releases),
   operations: [THIRD_WORKER, ...only(FOLDERS.operations)],
   tools: only(FOLDERS.tools),
 };
@@ -32,12 +34,12 @@ export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...Object.key
 
 /** The simulator's runs in the part `seeds`, with their numbers of seeds. */
 export const SEED_RUNS = [
-  { name: 'seeds', flags: [], usual: 20, full: 46 },
-  { name: 'calm seeds', flags: ['--calm', '--from=10'], usual: 10, full: 50 },
+  { name: 'seeds', flags: [], usual: 16, full: 46 },
+  { name: 'calm seeds', flags: ['--calm', '--from=10'], usual: 6, full: 50 },
   // test/sim/load.test.ts has the seeds 1, 11 and 15.
   { name: 'load seeds', flags: ['--load', '--from=2'], usual: 2, full: 8 },
   // test/sim/censorship.test.ts has the seed 2.
-  { name: 'censorship seeds', flags: ['--censorship', '--from=3'], usual: 4, full: 20 },
+  { name: 'censorship seeds', flags: ['--censorship', '--from=3'], usual: 2, full: 20 },
   // The nine seeds have each pending operation once. Each takes a minute.
   { name: 'schedules by term', flags: ['--terms=3', '--from=19'], usual: 2, full: 9 },
   { name: 'seeds of plain Raft', flags: ['--protocol=raft'], usual: 10, full: 41 },

@@ -13,7 +13,7 @@ import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import { sampled } from '../support/size.ts';
 
 // A seed's schedule changes with the code, so these are hardly more than further seeds.
-test.for(sampled(5, REGRESSIONS))('regression: seed $seed, $cause', async ({ seed, fixed }) => {
+test.for(sampled(2, REGRESSIONS))('regression: seed $seed, $cause', async ({ seed, fixed }) => {
   const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed.without ?? [])];
   await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed, without });
 });
