@@ -3,6 +3,7 @@
  * length.
  */
 import type { Http2Stream } from '../../http2/stream.ts';
+import { appendChunk } from '../chunks.ts';
 import { EtcdError } from '../errors.ts';
 import type { MemoryReservation } from '../pool.ts';
 
@@ -40,9 +41,8 @@ export class GrpcRequestReader {
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
     this.#advance();
-    // A chunk that stays buffered is copied, because it would otherwise keep the connection's whole read buffer in
-    // memory.
-    if (this.#chunks.at(-1) === chunk) this.#chunks[this.#chunks.length - 1] = Buffer.from(chunk);
+    // Only a chunk that stays buffered is copied.
+    if (this.#chunks.at(-1) === chunk) appendChunk(this.#chunks, this.#chunks.pop() as Buffer);
   }
 
   /** Called when no more requests follow, or when the call is over. */

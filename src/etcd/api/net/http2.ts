@@ -9,6 +9,7 @@ import { HTTP2_ERROR_CODE } from '../../http2/failure.ts';
 import { encodeHpackHeaders } from '../../http2/hpack.ts';
 import type { Http2Headers } from '../../http2/request.ts';
 import type { Http2StreamListener, Http2Stream } from '../../http2/stream.ts';
+import { appendChunk } from '../chunks.ts';
 import { isGrpc, type GrpcDispatcher } from '../grpc/calls.ts';
 import type { EtcdLogger } from '../ports.ts';
 import type { JsonApi } from './json-api.ts';
@@ -28,6 +29,8 @@ class Http2Request implements HttpExchange, Http2StreamListener {
   hasBegun = false;
   #head: Readonly<Record<string, string>> = {};
   readonly #stream: Http2Stream;
+  /** W17: what has arrived while `body` is full; null while it is not. */
+  #backlog: Buffer[] | null = null;
   #closed: () => void = () => undefined;
 
   constructor(stream: Http2Stream, headers: Http2Headers, socket: Socket) {
@@ -35,7 +38,7 @@ class Http2Request implements HttpExchange, Http2StreamListener {
     this.method = headers.get(':method') ?? '';
     this.url = headers.get(':path') ?? '';
     this.headers = { host: headers.get(':authority'), ...Object.fromEntries(headers) };
-    this.body = new Readable({ read: () => stream.resume() });
+    this.body = new Readable({ highWaterMark: 1, read: () => this.#read() });
     this.#stream = stream;
     stream.receiver = this;
     if (headers.get('expect') !== '100-continue') return;
@@ -44,10 +47,22 @@ class Http2Request implements HttpExchange, Http2StreamListener {
   }
 
   onData(chunk: Buffer): void {
-    if (!this.body.push(chunk)) this.#stream.pause();
+    if (this.#backlog !== null) appendChunk(this.#backlog, chunk);
+    else if (!this.body.push(chunk)) {
+      this.#backlog = [];
+      this.#stream.pause();
+    }
+  }
+
+  #read(): void {
+    const backlog = this.#backlog ?? [];
+    this.#backlog = null;
+    this.#stream.resume();
+    if (backlog.length > 0) this.onData(Buffer.concat(backlog));
   }
 
   onEnd(): void {
+    for (const chunk of this.#backlog?.splice(0) ?? []) this.body.push(chunk);
     this.body.push(null);
   }
 

@@ -65,7 +65,9 @@ export class WebSocketApi {
   #call(method: RpcMethod, socket: Socket, webSocket: WebSocket): void {
     const { log, pools } = this.#deps;
     // Strings are not converted to Buffers, so each write becomes one text message.
-    const stream = createWebSocketStream(webSocket, { decodeStrings: false });
+    // W17: reading pauses as soon as a message waits, because each one keeps its whole read buffer alive.
+    const options = { decodeStrings: false, readableHighWaterMark: 1 };
+    const stream = createWebSocketStream(webSocket, options);
     const controller = new AbortController();
     chargeIncompleteMessages(socket, webSocket, pools.requests);
     webSocket.on('ping', (data) => {
