@@ -12,6 +12,7 @@ import type { LinkSession } from '../consensus/model/handshake.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
 import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
 import { sourceAddressOf } from './address.ts';
+import { joinShortReads } from './chunks.ts';
 import { SendQueue } from './send-queue.ts';
 import { rawDataToBytes, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
@@ -126,6 +127,7 @@ export class Connection {
       nowMs,
     );
     socket.on('drain', () => this.answers.flush());
+    joinShortReads(ws, socket);
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));

@@ -1,5 +1,5 @@
 /** L2: the other end of a socket cannot make this end wait or buffer without a limit. */
-import { createServer } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -65,4 +65,41 @@ test('G5: a download fails if the server switches protocols', async () => {
   onTestFinished(() => void server.close());
   const files = fetchPublicFiles(await listenOnLoopback(server), 'f', AbortSignal.timeout(4_000));
   await expect(files).rejects.toThrow('HTTP status 101');
+});
+
+const socketOf = (ws: WebSocket): Socket => Reflect.get(ws, '_socket') as Socket;
+
+/** Sends a frame byte by byte, and returns the lengths of the chunks that the other end holds before the last byte. */
+async function chunksHeldOfFrame(ws: WebSocket): Promise<number[]> {
+  const pongs = vi.spyOn(WebSocket.prototype, 'pong').mock;
+  ws.ping();
+  await once(ws, 'pong');
+  const other = pongs.contexts.at(-1) as WebSocket;
+  const parser = Reflect.get(other, '_receiver') as { readonly _buffers: Buffer[] };
+  const payload = Buffer.alloc(100, 'abc');
+  for (const byte of [0x82, 0x80 + payload.length, 0, 0, 0, 0, ...payload.subarray(0, -1)]) {
+    socketOf(ws).write(Buffer.of(byte));
+    await once(socketOf(other), 'data');
+  }
+  const held = parser._buffers.map(({ length }) => length);
+  socketOf(ws).write(payload.subarray(-1));
+  const [message] = await once(other, 'message');
+  expect(String(message)).toBe(String(payload));
+  return held;
+}
+
+test('L2: a node joins the short reads of a frame', async () => {
+  await using peers = createServer((socket) => socket.destroy());
+  const address = await listenOnLoopback(peers);
+  await using stage = new NetworkFixture();
+  for (const peer of ['alpha', 'gamma']) stage.knows(peer, address);
+  const { end } = await stage.client();
+  expect(await chunksHeldOfFrame(end.ws)).toEqual([99]);
+});
+
+test('W17: the etcd API joins the short reads of a frame', async () => {
+  await using stage = await EtcdApiFixture.open();
+  const ws = new WebSocket(`ws://${stage.server.address}/v3/kv/put`);
+  await once(ws, 'open');
+  expect(await chunksHeldOfFrame(ws)).toEqual([99]);
 });

@@ -2,8 +2,8 @@
  * The requests of a gRPC call. Each begins with a byte that says whether it is compressed, and four bytes for its
  * length.
  */
+import { appendChunk } from '../../../network/chunks.ts';
 import type { Http2Stream } from '../../http2/stream.ts';
-import { appendChunk } from '../chunks.ts';
 import { EtcdError } from '../errors.ts';
 import type { MemoryReservation } from '../pool.ts';
 

@@ -2,6 +2,7 @@
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { createWebSocketStream, WebSocketServer, type WebSocket } from 'ws';
+import { joinShortReads } from '../../../network/chunks.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
 import type { RpcMethod } from '../messages/schema.ts';
 import type { MemoryPool, MemoryReservation } from '../pool.ts';
@@ -69,6 +70,7 @@ export class WebSocketApi {
     const options = { decodeStrings: false, readableHighWaterMark: 1 };
     const stream = createWebSocketStream(webSocket, options);
     const controller = new AbortController();
+    joinShortReads(webSocket, socket);
     chargeIncompleteMessages(socket, webSocket, pools.requests);
     webSocket.on('ping', (data) => {
       // A client that does not read gets no pong, so that its pings cannot fill the memory.
