@@ -4,6 +4,7 @@ import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { limits } from '../../src/base/limits.ts';
 import { AccessControl } from '../../src/etcd/api/net/access.ts';
 import { fetchPublicFiles } from '../../src/network/public-files.ts';
 import { EtcdApiFixture } from '../etcd/api/api-fixture.ts';
@@ -102,4 +103,21 @@ test('W17: the etcd API joins the short reads of a frame', async () => {
   const ws = new WebSocket(`ws://${stage.server.address}/v3/kv/put`);
   await once(ws, 'open');
   expect(await chunksHeldOfFrame(ws)).toEqual([99]);
+});
+
+test("L2: the etcd API buffers nothing beyond a stranger's limit", async () => {
+  const entered = vi.spyOn(AccessControl.prototype, 'enter').mock;
+  const { tcp, stream } = (await openPort('encrypted')).dial('anonymous');
+  const prefaceAndSettings = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0';
+  stream.write(prefaceAndSettings);
+  await once(stream, 'data');
+  const accepted = entered.calls.flat().find((one) => one.remotePort === tcp.localPort) as Socket;
+  const incompleteFrame = Buffer.alloc(limits.apiStrangerBytesMax + 1 - prefaceAndSettings.length);
+  incompleteFrame.writeUIntBE(incompleteFrame.length, 0, 3);
+  stream.write(incompleteFrame);
+  await until(() => accepted.isPaused());
+  const { bytesRead } = accepted;
+  stream.write('x');
+  await until(() => accepted.bytesRead > bytesRead);
+  expect(accepted.readableLength).toBe(0);
 });

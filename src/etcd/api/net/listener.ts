@@ -219,11 +219,15 @@ class ConnectionLimits {
 
 /** HTTP/1 needs no such limit, because it serves one request at a time. */
 function limitStrangerInput(socket: Socket): void {
+  const push = socket.push.bind(socket);
   let bytes = 0;
   socket.on('data', ({ length }: Buffer) => {
     bytes += length;
     // The connection has a deadline. Closing it now could discard the denial before the caller has read it.
-    if (bytes > limits.apiStrangerBytesMax) socket.pause();
+    if (bytes <= limits.apiStrangerBytesMax) return;
+    socket.pause();
+    // A paused socket would read on until its buffer is full, and keep an object for each TLS record, however short.
+    socket.push = (chunk: unknown): boolean => chunk === null && push(null);
   });
 }
 
