@@ -24,6 +24,9 @@ export const ENCRYPTION_SUPPORT_HEADER = 'tangaroa-encryption';
 const TLS_BYPASSED =
   'TLS cannot be used, because a package that intercepts node:http, or Bun before 1.5, has replaced the socket';
 
+/** An honest node pings once for each large answer, and again if the pong is lost (C4). */
+const UNSENT_PONGS_MAX = 1_024;
+
 const CONCURRENT_DIALS = 4;
 
 /**
@@ -125,6 +128,7 @@ export function dialWebSocket(
       // 10.3), and this program is not a browser.
       generateMask: (mask) => mask.fill(0),
       ...options,
+      autoPong: false,
       ...(tls !== null && { finishRequest }),
       createConnection: createConnection as unknown as typeof connect,
     });
@@ -136,6 +140,7 @@ export function dialWebSocket(
     throw error;
   }
   if (own === undefined) nextTick(onIntercepted);
+  if (options.autoPong !== false) answerPings(ws);
   // Deno leaves the socket corked if a request ends in its `socket` event. No frame would then be sent.
   ws.once('upgrade', ({ socket }) => socket.uncork());
   const endDial = (): void => {
@@ -143,6 +148,17 @@ export function dialWebSocket(
     release();
   };
   return ws.once('open', endDial).once('close', endDial);
+}
+
+/** Replaces the pongs of `ws`, which fill the memory if the other end pings and does not read. */
+function answerPings(ws: WebSocket): void {
+  let unsent = 0;
+  ws.on('ping', (data) => {
+    if (ws.readyState !== ws.OPEN || unsent >= UNSENT_PONGS_MAX) return;
+    unsent++;
+    // The payload is copied, because a view keeps its whole read buffer alive.
+    ws.pong(new Uint8Array(data), true, () => unsent--);
+  });
 }
 
 /**

@@ -1,12 +1,14 @@
 /** L2: the other end of a socket cannot make this end wait or buffer without a limit. */
+import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
 import { AccessControl } from '../../src/etcd/api/net/access.ts';
 import { fetchPublicFiles } from '../../src/network/public-files.ts';
+import { dialWebSocket } from '../../src/network/web-socket.ts';
 import { EtcdApiFixture } from '../etcd/api/api-fixture.ts';
 import { once, until } from '../support/wait.ts';
 import { listenOnLoopback, NetworkFixture } from './harness.ts';
@@ -120,4 +122,28 @@ test("L2: the etcd API buffers nothing beyond a stranger's limit", async () => {
   stream.write('x');
   await until(() => accepted.bytesRead > bytesRead);
   expect(accepted.readableLength).toBe(0);
+});
+
+test('L2: a client limits its unsent pongs, and answers again once they are sent', async () => {
+  const server = createHttpServer();
+  onTestFinished(() => void server.close());
+  const { host, port } = await listenOnLoopback(server);
+  const connected = once(new WebSocketServer({ server }), 'connection');
+  const ws = dialWebSocket(`${host}:${port}`) as WebSocket;
+  onTestFinished(() => ws.terminate());
+  await once(ws, 'open');
+  const [node] = (await connected) as [WebSocket];
+  let pongs = 0;
+  node.on('pong', () => pongs++);
+  // Nothing leaves a corked socket, as if the node did not read.
+  socketOf(ws).cork();
+  for (let at = 0; at < 2_000; at++) node.ping();
+  node.send('end');
+  await once(ws, 'message');
+  socketOf(ws).uncork();
+  ws.send('end');
+  await once(node, 'message');
+  expect(pongs).toBe(1_024);
+  node.ping('hello');
+  expect(String(await once(node, 'pong'))).toBe('hello');
 });
