@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { GrpcRequestReader } from '../../../src/etcd/api/grpc/requests.ts';
 import { AccessControl } from '../../../src/etcd/api/net/access.ts';
+import { splitJsonValues } from '../../../src/etcd/api/net/json-requests.ts';
 import { once, until } from '../../support/wait.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -59,4 +60,26 @@ test('W17: a WebSocket is not read while its messages wait', async () => {
     await until(() => answers === total);
   }
   expect(pause).toHaveBeenCalled();
+});
+
+test.each([1, 7])('W17: JSON in chunks of %i bytes is scanned chunk by chunk', async (size) => {
+  const value = JSON.stringify({ key: 'é"}\\'.repeat(200) });
+  const bytes = Buffer.from(`${value}${value}{"rest`);
+  const chunks: Buffer[] = [];
+  for (let at = 0; at < bytes.length; at += size) chunks.push(bytes.subarray(at, at + size));
+  const split = async (lengthMax: number): Promise<string[]> => {
+    const found: string[] = [];
+    const values = splitJsonValues(Readable.from(chunks), lengthMax, () => new Error('too large'));
+    for await (const one of values) found.push(one);
+    return found;
+  };
+  await expect(split(1_100)).rejects.toThrow('too large');
+  const charAt = vi.spyOn(String.prototype, 'charAt');
+  const found = await split(value.length);
+  const scanned = charAt.mock.contexts.map(String).filter((one) => one.includes('é'));
+  charAt.mockRestore();
+  expect(found).toEqual([value, value, '{"rest']);
+  // V8 copies a string that was appended to before it reads a character of it.
+  expect(Math.max(...scanned.map(({ length }) => length))).toBeLessThanOrEqual(size);
+  expect(scanned).not.toEqual([]);
 });

@@ -96,24 +96,28 @@ export class JsonRequestReader {
 
 /** The characters after which a nested object may begin. */
 const BEFORE_OBJECT = ':,[';
+/** A shorter part is joined with the next one, because each part has an overhead. */
+const PART_LENGTH_MIN = 1_024;
 
 /**
  * Yields the text of each JSON object as soon as it is complete, and any remaining text at the end. Invalid text is
  * yielded at once, because some clients leave the stream open and wait for the error.
  */
-async function* splitJsonValues(
+export async function* splitJsonValues(
   chunks: AsyncIterable<Buffer>,
   bytesMax: number,
   tooLarge: () => Error,
 ): AsyncGenerator<string, void, undefined> {
-  let text = '';
+  // The incomplete object. A single string would be copied whole for each chunk.
+  const parts: string[] = [];
+  let length = 0;
   let at = 0;
   let depth = 0;
   let isQuoted = false;
   let previous = '';
   const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   for await (const chunk of chunks) {
-    text += decoder.decode(chunk, { stream: true });
+    let text = decoder.decode(chunk, { stream: true });
     let isInvalid = false;
     for (; at < text.length; at++) {
       const character = text.charAt(at);
@@ -129,14 +133,22 @@ async function* splitJsonValues(
         if (depth++ > 0 && !BEFORE_OBJECT.includes(previous)) isInvalid = true;
       } else if (depth === 0) isInvalid = true;
       else if (character === '}' && --depth === 0) {
-        yield text.slice(0, at + 1);
+        yield parts.splice(0).join('') + text.slice(0, at + 1);
+        length = 0;
         text = text.slice(at + 1);
         at = -1;
       }
       previous = character;
     }
-    if (isInvalid) return yield text;
-    if (text.length > bytesMax) throw tooLarge();
+    if (isInvalid) return yield parts.join('') + text;
+    // After a final backslash, this skips the first character of the next chunk.
+    at -= text.length;
+    length += text.length;
+    if (length > bytesMax) throw tooLarge();
+    const isLastShort = (parts.at(-1)?.length ?? Infinity) < PART_LENGTH_MIN;
+    // Unlike `+`, `join` returns a flat string, which does not keep its operands alive.
+    parts.push(isLastShort ? [parts.pop(), text].join('') : text);
   }
-  if (text.trim() !== '') yield text;
+  const rest = parts.join('');
+  if (rest.trim() !== '') yield rest;
 }
