@@ -11,6 +11,7 @@ import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-cr
 import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import type { Address } from './address.ts';
+import { appendChunk } from './chunks.ts';
 import { connectTo } from './connect.ts';
 import { isHostGuessed, resolveHost, resolveHostWithoutGuess } from './lookup.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
@@ -142,7 +143,7 @@ async function readFiles(
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > BYTES_MAX) return `sends more than ${BYTES_MAX} bytes`;
-    chunks.push(chunk);
+    appendChunk(chunks, chunk);
   }
   const files = parseFiles(Buffer.concat(chunks).toString());
   const isMatch = files !== null && clusterFingerprint(files.genesis, files.epochs) === fingerprint;

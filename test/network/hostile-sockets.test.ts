@@ -1,7 +1,7 @@
 /** L2: the other end of a socket cannot make this end wait or buffer without a limit. */
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Socket } from 'node:net';
-import { Duplex } from 'node:stream';
+import { Duplex, Readable } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -146,4 +146,22 @@ test('L2: a client limits its unsent pongs, and answers again once they are sent
   expect(pongs).toBe(1_024);
   node.ping('hello');
   expect(String(await once(node, 'pong'))).toBe('hello');
+});
+
+test('G5: a download joins short chunks', async () => {
+  const reads = vi.spyOn(Readable.prototype, 'read').mock;
+  const countReads = (): number =>
+    reads.results.filter(({ value }) => String(value) === '~').length;
+  const server = createHttpServer();
+  onTestFinished(() => void server.close());
+  const files = fetchPublicFiles(await listenOnLoopback(server), 'f', AbortSignal.timeout(30_000));
+  const [, response] = (await once(server, 'request')) as [unknown, Duplex];
+  for (let sent = 1; sent <= 5; sent++) {
+    response.write('~');
+    await until(() => countReads() === sent);
+  }
+  const joined = vi.spyOn(Buffer, 'concat').mock;
+  response.end();
+  expect(await files).toBe('sent files that do not match the fingerprint');
+  expect(joined.calls.map(([chunks]) => chunks.map(String))).toContainEqual(['~~~~~']);
 });
