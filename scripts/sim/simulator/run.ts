@@ -72,7 +72,10 @@ export class SimFailure extends Error {
 
   readonly protocol: ProtocolName;
 
-  constructor(seed: number, fixed: SimPlanOverrides, cause: unknown, world: SimCluster) {
+  constructor(seed: number, fixed: SimPlanOverrides, thrown: unknown, world: SimCluster) {
+    // A node or client that catches a checker's violation reports it as the cause of a bug.
+    const inner = thrown instanceof Error ? thrown.cause : undefined;
+    const cause = inner instanceof InvariantViolation ? inner : thrown;
     const replay = formatReplayCommand(seed, fixed);
     const isViolation = cause instanceof InvariantViolation;
     const stack = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
