@@ -32,7 +32,7 @@ import {
   FREQUENT_SNAPSHOTS,
 } from './faultless-cluster.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
-import { sampled, sized, TEST_SEED } from '../support/size.ts';
+import { sized, TEST_SEED } from '../support/size.ts';
 
 const JOINING = 'm1' as NodeId;
 const BOUND_MS = 120_000;
@@ -295,7 +295,7 @@ const TASKS: readonly (readonly [string, string, (world: SimCluster, node: SimNo
   ];
 
 for (const [task, line, prepare] of TASKS)
-  test.for(sampled(1, [false, true]))(
+  test.for([false, true])(
     `a voter restarts after each write of ${task}; it has missed a term: %s`,
     async (missesTerm) => {
       for (let writes = 0; ; writes++) {
