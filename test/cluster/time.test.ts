@@ -48,8 +48,9 @@ test("commands report that the log's time is ahead, and a restore inherits neith
   expect(await said('status -c new')).not.toMatch(ahead);
 
   cpSync(path.join(cluster.cwd, 'new/genesis.json'), path.join(cluster.directory, 'genesis.json'));
-  const flags = '--cluster kv --key c/clients/admin.key';
+  const flags = '--cluster FOLDER --key c/clients/admin.key';
   expect(await said('restore kv --to newer')).toContain(flags);
+  cpSync(path.join(cluster.cwd, 'kv/genesis.json'), path.join(cluster.cwd, 'FOLDER/genesis.json'));
   expect(await said(`restore kv --to newer ${flags}`)).toContain('made a cluster');
 });
 
