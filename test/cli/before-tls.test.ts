@@ -19,7 +19,7 @@ test('--plain is advised for nodes without certificates, and not for those that 
   await using stage = await BackupFixture.make();
   await stage.start('old');
   await stage.do('cert', 'create');
-  const { err } = await stage.run('status');
+  const { err } = await stage.run('status', '--timeout', '3s');
   expect(err).toContain('node1 cannot be reached: it has no certificates, and answers without TLS');
   expect(err).toContain('while the cluster moves to TLS, add --plain');
   const written = await stage.run('put', 'a', 'b', '--timeout', '3s');
@@ -33,8 +33,8 @@ test('--plain is advised for nodes without certificates, and not for those that 
   const ports = voters.map(({ address }) => Number(address.split(':').at(-1)));
   expect(ports).toHaveLength(NODE_NAMES.length);
   const servers = await Promise.all(ports.map(occupy));
-  for (const command of [['status'], ['put', 'a', 'b', '--timeout', '3s']]) {
-    const refused = await stage.run(...command);
+  for (const command of [['status'], ['put', 'a', 'b']]) {
+    const refused = await stage.run(...command, '--timeout', '3s');
     expect(refused.err).not.toContain('--plain');
     expect(refused.err).toMatch(/temporarily refusing this address|connection reset/u);
   }

@@ -5,9 +5,11 @@
  */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, assert, beforeAll, expect, test, vi } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { sized } from '../support/size.ts';
 import { until } from '../support/wait.ts';
 
 const LIMIT_MS = 600_000;
@@ -144,6 +146,8 @@ test('four nodes are replaced by new ones, and back, under load, and each acknow
     while (isMoving) {
       await client.increment('visits');
       acknowledged++;
+      // Each new node replays all earlier writes, so a full load takes minutes.
+      await sleep(sized(500, 0));
     }
   };
   const load = Promise.all(Array.from({ length: 8 }, worker));

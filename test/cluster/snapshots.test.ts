@@ -14,6 +14,7 @@ import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryKeyRange } from '../../src/storage/log-records.ts';
 import { stampStateWithRelease } from '../../src/storage/outdated-state.ts';
 import { classicLevel } from '../storage/fixtures.ts';
+import { sized } from '../support/size.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 
 const LIMIT_MS = 600_000;
@@ -86,13 +87,13 @@ test(
     await using cluster = await RealCluster.make();
     await cluster.start();
     await using client = await cluster.client('writer');
-    await write(client, 3);
+    await write(client, sized(2, 3));
     await cluster.convergedDigests();
     await cluster.end('SIGTERM', 'node3');
     const directory = cluster.dataDirectory('node3');
     rmSync(path.join(directory, 'state'), { recursive: true });
     rmSync(path.join(directory, 'snapshots'), { recursive: true });
-    await write(client, 4);
+    await write(client, sized(2, 4));
     await cluster.start('node3');
     expect(new Set(await cluster.convergedDigests()).size).toBe(1);
     expect(cluster.log('node3')).toMatch(/"code":"restoring"/u);
@@ -102,7 +103,7 @@ test(
     const entries = await log.keys(entryKeyRange(0)).all();
     await log.del(entries[Math.floor(entries.length / 2)] as Uint8Array);
     await log.close();
-    await write(client, 4);
+    await write(client, sized(2, 4));
     await cluster.start('node4');
     expect(new Set(await cluster.convergedDigests()).size).toBe(1);
     expect(cluster.log('node4')).toMatch(/"code":"repairing"/u);

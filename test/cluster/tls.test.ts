@@ -12,6 +12,7 @@ import { openClient, type ClientTls } from '../../src/network/client-transport.t
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { run } from '../cli/fake-world.ts';
+import { sized } from '../support/size.ts';
 
 const LIMIT_MS = 900_000;
 /** Enough for a busy host, because these tests do not measure time. */
@@ -70,7 +71,7 @@ async function count(client: TangaroaClient, until: AbortSignal): Promise<bigint
   while (!until.aborted) {
     await client.increment('visits');
     sum++;
-    await sleep(5);
+    await sleep(sized(100, 5));
   }
   return sum;
 }
