@@ -31,6 +31,8 @@ const GET = encodeCommand({ type: 'get', key: utf8('key') });
 const LOCAL = { ...PATIENT, consistency: 'local' } as const;
 /** C8, C9: nodes keep waiting queries and subscriptions for ten seconds. */
 const SUBSCRIPTION_MS = 11_000;
+/** C14: a client keeps an abandoned request in its window for up to four seconds. */
+const ABANDONED_MS = 5_000;
 
 let cluster: SoakCluster;
 let options: Awaited<ReturnType<typeof readCluster>>;
@@ -122,8 +124,14 @@ const OTHERS: Record<string, Operation> = {
   'a refused put': { run: () => failsWith(reader.put('key', VALUE), 'forbidden') },
   'a failed increment': calling((client) => failsWith(client.increment('key'), 'wrong-type')),
   'an invalid query': asking(Uint8Array.of(0x7f, ...VALUE)),
-  'an aborted get': calling((client) => aborted((signal) => client.get('key', { signal }))),
-  'an aborted put': calling((client) => aborted((signal) => client.put('key', VALUE, { signal }))),
+  'an aborted get': {
+    ...calling((client) => aborted((signal) => client.get('key', { signal }))),
+    lingerMs: ABANDONED_MS,
+  },
+  'an aborted put': {
+    ...calling((client) => aborted((signal) => client.put('key', VALUE, { signal }))),
+    lingerMs: ABANDONED_MS,
+  },
   'a query for an entry that never comes': {
     callers: 25,
     lingerMs: SUBSCRIPTION_MS,
