@@ -11,8 +11,8 @@ const TOOLS = ['hypothesis==4.56.3', 'mock==5.2.0', 'pytest==9.2.0', 'tenacity==
 const ETCDCTL = 'go.etcd.io/etcd/etcdctl/v3';
 const ETCD_VERSION = 'v3.6.1';
 
-/** These tests always use 127.0.0.1:2379. If another etcd runs there, they would set alarms and passwords on it. */
-const LEFT_OUT = ['TestAlarms', 'TestClient::test_user_pwd_auth'];
+/** These tests always use 127.0.0.1:2379. If another etcd runs there, they would compact it, and set alarms and passwords. */
+const LEFT_OUT = ['TestAlarms', 'TestClient::test_compact', 'TestClient::test_user_pwd_auth'];
 
 /** @type {import('./suite.mjs').Suite} */
 export const pythonClientSuite = {
