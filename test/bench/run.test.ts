@@ -30,7 +30,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 const bench = (args: readonly string[], env = process.env) =>
   promisify(execFile)(process.execPath, [MAIN, ...args], { env });
 
-test('the benchmark finds that Tangaroa syncs more often than plain Raft', async () => {
+test('the benchmark finds that Tangaroa syncs more often than plain Raft', LONG, async () => {
   const [json, csv] = ['result.json', 'result.csv'].map((name) => join(directory, name)) as [
     string,
     string,
