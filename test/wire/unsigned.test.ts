@@ -85,5 +85,7 @@ test('M1: only liveness, round trips, the delivery of large answers and the anno
     'network/connection.ts',
     'network/peer-traffic.ts',
     'network/send-queue.ts',
+    // It only echoes pings, in place of `ws`.
+    'network/web-socket.ts',
   ]);
 });
