@@ -7,9 +7,13 @@ import { runSeed } from '../../scripts/sim/simulator/run.ts';
 
 const run = () => runSeed(2, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, censorship: true });
 
-test('S4: the debts of other clients do not keep a censoring leader in office', async () => {
-  await expect(run()).resolves.toMatchObject({ elections: 2, boundMs: 4_000 });
-});
+test(
+  'S4: the debts of other clients do not keep a censoring leader in office',
+  { tags: 'long' },
+  async () => {
+    await expect(run()).resolves.toMatchObject({ elections: 2, boundMs: 4_000 });
+  },
+);
 
 test(
   'negative control: a censorship seed fails if a throttled client waits forever',
