@@ -147,13 +147,13 @@ function showsKeyAt(revision: number, { revision: newest, answer }: SingleNodeAn
  * faulty node cannot stall the listing by always ending at the first key.
  */
 export function agreedRange(
-  { at, keys, withValues, isCounting }: RangeQuery & { readonly at: WriteId },
+  { at, keys, withValues, isCounting, resume }: RangeQuery & { readonly at: WriteId },
   results: readonly VoterQueryResult[],
   faults: number,
 ): EtcdAnswerOfType<'range'> | 'apart' | null {
-  const claims = decodeVoterAnswers(results).filter(
-    ({ revision }) => revision >= minRevisionForWriteId(at),
-  );
+  // W3: to a node that lacks the write `resume`, that write looks compacted, so the node omits its key.
+  const needed = Math.max(minRevisionForWriteId(at), resume?.revision ?? 0);
+  const claims = decodeVoterAnswers(results).filter(({ revision }) => revision >= needed);
   const same = findAgreeingAnswers(claims, faults, hasSameContent)[0]?.answer;
   if (same?.type === 'range') return same;
   if (claims.length <= 2 * faults) return null;
@@ -166,12 +166,11 @@ export function agreedRange(
       : answer.writes.map((one) => ({ ...one, previous: null }));
     return [{ ...answer, writes, revision: 0, compacted: 0, swept: 0, resume: null }];
   });
-  const start = keys.isRange ? keys.start : keys.key;
   // Only page ends after the first key count. A page may also end within that key's history, but only the node that
-  // sent it could continue there.
+  // sent it could continue there. No key follows a single one.
   const ends = answers
     .map(({ next }) => next)
-    .filter((next) => next === null || compareBytes(next, start) > 0);
+    .filter((next) => next === null || (keys.isRange && compareBytes(next, keys.start) > 0));
   const shared = longestAgreedPrefix(answers, faults, ends.sort(byEnd), truncatePage);
   return shared ?? (isCounting ? 'apart' : null);
 }

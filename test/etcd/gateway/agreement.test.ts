@@ -298,3 +298,27 @@ test('W19: a page of history that ends before the first revision proves nothing'
   expect(agreedHistory([lie, say(page)], FAULTS)).toBeNull();
   expect(agreedHistory([lie, say(page), say(page)], FAULTS)?.history).toEqual(page);
 });
+
+const page = { type: 'range', ...state, writes: [], count: 0, next: null, resume: null } as const;
+const oldRange = {
+  type: 'range',
+  at: endOfRevision(2),
+  limit: 9,
+  withValues: true,
+  isCounting: false,
+} as const;
+
+test('W19: a node that lacks the write at which a page resumes does not count', () => {
+  const query = { ...oldRange, keys: range('', null), resume: { revision: 7, place: 0 } };
+  const [behind, current] = [say({ ...page, revision: 6 }), say({ ...page, revision: 7 })];
+  expect(agreedRange(query, [behind, current], FAULTS)).toBe(null);
+  expect(agreedRange(query, [current, current], FAULTS)).toMatchObject({ count: 0 });
+});
+
+test('W19: a faulty node cannot give a single key a further page', () => {
+  const query = { ...oldRange, keys: singleKey('a'), resume: null };
+  const whole = { ...page, revision: 9 };
+  const unfinished = { ...whole, next: Uint8Array.of(0x61), resume: { revision: 7, place: 0 } };
+  const answers = [say(whole), say(unfinished), say({ ...whole, next: Uint8Array.of(0x62) })];
+  expect(agreedRange(query, answers, FAULTS)).toBe(null);
+});
