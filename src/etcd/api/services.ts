@@ -19,6 +19,7 @@ import { EtcdValueSealer } from './state/sealing.ts';
 import type { ServerClock } from './state/clock.ts';
 import { createWatchService } from './watch/calls.ts';
 import { WatchHub } from './watch/hub.ts';
+import type { EtcdServerSizes } from './sizes.ts';
 
 export interface EtcdServiceOptions {
   readonly node: EtcdBackend;
@@ -34,6 +35,7 @@ export interface EtcdServiceOptions {
   readonly time: ServerClock;
   /** W21: seals the values that callers write. Without a sealer, values are stored unchanged. */
   readonly sealer?: Sealer | null | undefined;
+  readonly sizes?: EtcdServerSizes;
 }
 
 export interface RunningEtcdServices {
@@ -54,7 +56,7 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
     options.sealer ?? null,
     () => options.client.known?.sealed ?? [],
   );
-  const state = new EtcdStateReader(node, committed, pools.answers, time, sealing);
+  const state = new EtcdStateReader(node, committed, pools.answers, time, sealing, options.sizes);
   const cluster = new CommandProposer(options.client, state, time);
   const headers = new ResponseHeaderBuilder(state, clusterName, own);
   const hub = new WatchHub({ state, headers, time, log });

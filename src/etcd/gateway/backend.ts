@@ -2,6 +2,7 @@
  * W19: the backend of an etcd server that runs without a node. While clients watch, it follows the cluster's history.
  */
 import { reportBug, type BugLogger } from '../../base/bug.ts';
+import { limits } from '../../base/limits.ts';
 import type { TangaroaClient } from '../../client/client.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import type { EtcdAnswer, EtcdDataQuery } from '../machine/query.ts';
@@ -25,6 +26,8 @@ export interface GatewayBackendDeps {
   readonly leadership: () => Pick<BackendProgress, 'leader' | 'term'>;
   readonly time: ServerClock;
   readonly log?: BugLogger;
+  /** The size of the cache of recent writes. Only tests set it. */
+  readonly historyBytesMax?: number;
 }
 
 export class GatewayBackend implements EtcdBackend {
@@ -145,7 +148,8 @@ export class GatewayBackend implements EtcdBackend {
     if (this.#recent === null || this.#epoch !== epoch) {
       await this.#state.ask({ type: 'state' }, this.applied);
       this.#epoch = epoch;
-      this.#recent = new RecentHistoryCache(this.#state.known);
+      const { historyBytesMax = limits.gatewayHistoryBytesMax } = this.#deps;
+      this.#recent = new RecentHistoryCache(this.#state.known, historyBytesMax);
       this.#followed = 0;
     }
     const from = this.#recent.next;

@@ -2,7 +2,6 @@
  * Caches the newest part of the history. A gateway receives it with each new log entry, so synced watches cause no
  * further queries.
  */
-import { limits } from '../../base/limits.ts';
 import type { RevisionCounters, EtcdAnswerOfType } from '../machine/query.ts';
 import { endOfRevision, isEarlierWrite, type KeyWrite, type WriteId } from '../machine/write.ts';
 
@@ -21,8 +20,10 @@ export class RecentHistoryCache {
   #state: RevisionCounters;
   #writes: KeyWrite[] = [];
   #bytes = 0;
+  readonly #bytesMax: number;
 
-  constructor(state: RevisionCounters) {
+  constructor(state: RevisionCounters, bytesMax: number) {
+    this.#bytesMax = bytesMax;
     this.#from = endOfRevision(state.revision);
     this.#state = state;
   }
@@ -44,12 +45,12 @@ export class RecentHistoryCache {
       this.#writes.push(own);
       this.#bytes += bytesOf(own);
     }
-    if (this.#bytes > limits.gatewayHistoryBytesMax) this.#evict();
+    if (this.#bytes > this.#bytesMax) this.#evict();
   }
 
   /** Evicts whole revisions, and more than necessary, because each eviction moves all other writes. */
   #evict(): void {
-    const bytesMax = SHARE_AFTER_EVICTION * limits.gatewayHistoryBytesMax;
+    const bytesMax = SHARE_AFTER_EVICTION * this.#bytesMax;
     let count = 0;
     for (const write of this.#writes) {
       if (this.#bytes <= bytesMax && !isEarlierWrite(write, this.#from)) break;

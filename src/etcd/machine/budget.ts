@@ -9,13 +9,9 @@ import {
   type EtcdFormatVersion,
 } from './transaction-layout.ts';
 import type { EtcdQuery } from './query.ts';
-import {
-  TRANSACTION_RANGES_MAX,
-  transactionRanges,
-  RECORD_READS_MAX,
-  valueReadCost,
-} from './ranges.ts';
+import { TRANSACTION_RANGES_MAX, transactionRanges, valueReadCost } from './ranges.ts';
 import { transactionSize } from './transaction.ts';
+import { RECORD_READS_MAX } from './sizes.ts';
 
 /** How many operations of a transaction are charged as one operation to the budget of the client's request. */
 function operationsPerCount(format: EtcdFormatVersion): number {

@@ -20,6 +20,7 @@ import {
 import { findNewestWrite } from './stored-writes.ts';
 import type { RevisionCounters } from './query.ts';
 import type { KeyWrite, WriteId } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 export function compactHistory(revision: number, state: RevisionCounters, store: RawStore): void {
   if (revision > state.revision) throw new Rejected('future-revision', String(state.revision));
@@ -30,11 +31,6 @@ export function compactHistory(revision: number, state: RevisionCounters, store:
   );
 }
 
-/** After this many writes, a sweep stops at the end of the present revision. */
-const SWEEP_WRITES_MAX = 1_024;
-/** A sweep also stops after this many bytes of keys and values, because it has to read them. */
-const SWEEP_BYTES_MAX = 4_194_304;
-
 /**
  * Deletes a batch, and returns whether there is more to sweep. If `from` is not the end of the last sweep, another
  * server has continued it, and this command deletes nothing.
@@ -43,6 +39,7 @@ export async function sweepCompactedWrites(
   from: number,
   state: RevisionCounters,
   { state: store, budget }: RawContext,
+  sizes: EtcdMachineSizes,
 ): Promise<boolean> {
   const { compacted, swept } = state;
   if (from !== swept || swept === compacted) return swept < compacted;
@@ -56,7 +53,7 @@ export async function sweepCompactedWrites(
     if (revision > compacted) break;
     // The sweep first repeats the revision `swept`. Unless the entry is metered (A9), a large one ends every sweep.
     const mayStop = revision > reached && (reached > swept || !budget.isMetered);
-    isMore = mayStop && (scanned >= SWEEP_WRITES_MAX || bytes >= SWEEP_BYTES_MAX);
+    isMore = mayStop && (scanned >= sizes.sweepWritesMax || bytes >= sizes.sweepBytesMax);
     if (isMore) break;
     // A7: a space limit reads each write that is deleted. So a sweep may stop within a revision, which the next one
     // repeats.

@@ -7,7 +7,6 @@ import type { RawContext } from '../../machine/raw.ts';
 import type { RevisionWriter } from './revision-writer.ts';
 import type { EtcdCommand } from './command.ts';
 import { checkLeaseAccess } from './permission.ts';
-import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX } from './ranges.ts';
 import {
   leaseAttachmentRange,
   findEtcdRecord,
@@ -17,6 +16,7 @@ import {
   encodeEtcdRecord,
 } from './records.ts';
 import { findNewestWrite } from './stored-writes.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 type Of<T extends EtcdCommand['type']> = Extract<EtcdCommand, { readonly type: T }>;
 
@@ -51,13 +51,14 @@ export async function endLease(
   { lease, renewed }: Of<'end'>,
   { state, client }: RawContext,
   change: RevisionWriter,
+  sizes: EtcdMachineSizes,
 ): Promise<readonly number[]> {
   const at = leaseKey(lease);
   const found = findEtcdRecord(state, at, LEASE_RECORD);
   if (found === null && renewed === null) throw new Rejected('lease-not-found');
   if (found !== null) checkLeaseAccess(client.role, 'write', found);
   if (found === null || (renewed !== null && renewed !== found.renewed)) return [];
-  const { keys, isMore } = await keysOf(lease, state);
+  const { keys, isMore } = await keysOf(lease, state, sizes);
   for (const key of keys) change.delete(key);
   // The keys are deleted in batches, and the lease accepts no new keys meanwhile.
   if (isMore) state.put(at, encodeEtcdRecord(LEASE_RECORD, { ...found, hasEnded: true }));
@@ -69,6 +70,7 @@ export async function endLease(
 async function keysOf(
   lease: bigint,
   state: RawContext['state'],
+  sizes: EtcdMachineSizes,
 ): Promise<{ readonly keys: readonly Uint8Array[]; readonly isMore: boolean }> {
   const keys: Uint8Array[] = [];
   let bytes = 0;
@@ -76,7 +78,7 @@ async function keysOf(
   for await (const [at] of state.scan(start, end)) {
     const key = parseLeaseAttachmentKey(at);
     bytes += findNewestWrite(state, key)?.bytes ?? 0;
-    if (keys.length === CHANGED_KEYS_MAX || (bytes > CHANGED_BYTES_MAX && keys.length > 0))
+    if (keys.length === sizes.changedKeysMax || (bytes > sizes.changedBytesMax && keys.length > 0))
       return { keys, isMore: true };
     keys.push(key);
   }

@@ -45,12 +45,7 @@ import {
   type EtcdDataQuery,
   type RevisionCounters,
 } from './query.ts';
-import {
-  PrefetchedRanges,
-  transactionRanges,
-  scanExistingKeys,
-  RECORD_READS_MAX,
-} from './ranges.ts';
+import { PrefetchedRanges, transactionRanges, scanExistingKeys } from './ranges.ts';
 import {
   answerHistoryQuery,
   answerRangeQuery,
@@ -75,6 +70,7 @@ import {
 } from './records.ts';
 import { txnCompareOutcomes, resolveBranches, runTransaction } from './transaction.ts';
 import type { KeySelector } from './write.ts';
+import { ETCD_MACHINE_SIZES, type EtcdMachineSizes } from './sizes.ts';
 
 type Result<T> = T | Promise<T>;
 
@@ -84,12 +80,14 @@ class EtcdMachine implements RawMachine {
   readonly name = ETCD_FORMAT_NAME;
   readonly sizeOf = sizeOf;
   readonly #format: EtcdFormatVersion;
+  readonly #sizes: EtcdMachineSizes;
   /** Caches the last decoded state record, because the next command of an entry usually reads the same record. */
   #record: Uint8Array | null = null;
   #state: RevisionCounters = INITIAL_REVISION_COUNTERS;
 
-  constructor(format: EtcdFormatVersion) {
+  constructor(format: EtcdFormatVersion, sizes: EtcdMachineSizes) {
     this.#format = format;
+    this.#sizes = sizes;
   }
 
   #stateOf({ state }: RawQueryContext): RevisionCounters {
@@ -109,7 +107,7 @@ class EtcdMachine implements RawMachine {
     const refusal = chargeCommandBudget(command.value, context, this.#format);
     if (refusal !== null) return encodeError(refusal);
     return encodeOutcome(
-      () => execute(command.value, this.#stateOf(context), context, this.#format),
+      () => execute(command.value, this.#stateOf(context), context, this.#format, this.#sizes),
       commandResultWriter,
       () => context.undo(),
     );
@@ -136,7 +134,7 @@ class EtcdMachine implements RawMachine {
       () =>
         query.value.type === 'nothing'
           ? null
-          : answerQuery(query.value, context, readRevisionCounters(context)),
+          : answerQuery(query.value, context, readRevisionCounters(context), this.#sizes),
       etcdAnswerWriter,
       () => undefined,
     );
@@ -172,6 +170,7 @@ function execute(
   state: RevisionCounters,
   context: RawContext,
   format: EtcdFormatVersion,
+  sizes: EtcdMachineSizes,
 ): Result<EtcdCommandResult> {
   const change = new RevisionWriter(context.state, state, context.client.role);
   switch (command.type) {
@@ -184,15 +183,15 @@ function execute(
       const refusal = chargeTransactionBudget(whole, context, format);
       if (refusal === 'busy') throw new ReadBudgetError(REVISION_COUNTERS_KEY);
       if (refusal !== null) throw new Rejected(refusal);
-      return execute(whole, state, context, format);
+      return execute(whole, state, context, format, sizes);
     }
     case 'transaction':
       if (writesKeyTwice([command.then, command.else], format)) throw new Rejected('duplicate-key');
       if (writesUnsealedValue(command, context.sealed)) throw new Rejected('not-sealed');
-      return withRanges(command, context, (ranges) =>
+      return withRanges(command, context, sizes, (ranges) =>
         finishCommand(
           change,
-          runTransaction(resolveBranches(command, ranges), ranges, change, format),
+          runTransaction(resolveBranches(command, ranges), ranges, change, format, sizes),
         ),
       );
     case 'grant':
@@ -204,11 +203,13 @@ function execute(
       compactHistory(command.revision, state, context.state);
       return finishCommand(change, []);
     case 'delete-some':
-      return deleteSome(command.keys, context, change);
+      return deleteSome(command.keys, context, change, sizes);
     case 'end':
-      return endLease(command, context, change).then((steps) => finishCommand(change, steps));
+      return endLease(command, context, change, sizes).then((steps) =>
+        finishCommand(change, steps),
+      );
     case 'sweep':
-      return sweepCompactedWrites(command.from, state, context).then((isMore) =>
+      return sweepCompactedWrites(command.from, state, context, sizes).then((isMore) =>
         finishCommand(change, [isMore ? 1 : 0]),
       );
   }
@@ -222,13 +223,14 @@ function finishCommand(change: RevisionWriter, steps: readonly number[]): EtcdCo
 function withRanges<T>(
   transaction: EtcdTransaction,
   context: RawQueryContext,
+  sizes: EtcdMachineSizes,
   work: (ranges: PrefetchedRanges) => T,
 ): Result<T> {
   const ranges = transactionRanges(transaction);
   // A transaction without ranges runs synchronously.
   return ranges.length === 0
-    ? work(new PrefetchedRanges(context))
-    : PrefetchedRanges.read(ranges, context).then(work);
+    ? work(new PrefetchedRanges(context, sizes.commandReadsMax))
+    : PrefetchedRanges.read(ranges, context, sizes).then(work);
 }
 
 /** W5: deletes as many keys as one command may. */
@@ -236,9 +238,10 @@ async function deleteSome(
   keys: KeySelector,
   context: RawContext,
   change: RevisionWriter,
+  sizes: EtcdMachineSizes,
 ): Promise<EtcdCommandResult> {
   if (!keys.isRange) return finishCommand(change, [change.delete(keys.key) ? 1 : 0]);
-  const { found, next } = await scanExistingKeys(keys, context, RECORD_READS_MAX);
+  const { found, next } = await scanExistingKeys(keys, context, sizes);
   for (const { key } of found) change.delete(key);
   return { ...finishCommand(change, [found.length]), next };
 }
@@ -266,37 +269,41 @@ export function answerLocalQuery(
 ): Result<EtcdAnswer> {
   const refusal = chargeQueryBudget(query, context, format);
   if (refusal !== null) throw new Rejected(refusal);
-  return answerQuery(query, context, state);
+  return answerQuery(query, context, state, ETCD_MACHINE_SIZES);
 }
 
 function answerQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): Result<EtcdAnswer> {
   switch (query.type) {
     case 'state':
       return { type: 'state', ...state };
     case 'range':
-      return answerRangeQuery(query, context, state);
+      return answerRangeQuery(query, context, state, sizes);
     case 'history':
-      return answerHistoryQuery(query, context, state);
+      return answerHistoryQuery(query, context, state, sizes);
     case 'writes':
-      return answerWritesQuery(query, context, state);
+      return answerWritesQuery(query, context, state, sizes);
     case 'judge':
-      return withRanges(query.transaction, context, (ranges) => {
+      return withRanges(query.transaction, context, sizes, (ranges) => {
         const steps = txnCompareOutcomes(resolveBranches(query.transaction, ranges));
         return { type: 'judge', ...state, steps };
       });
     case 'leases':
-      return answerLeasesQuery(query, context, state);
+      return answerLeasesQuery(query, context, state, sizes);
     case 'lease':
-      return answerLeaseQuery(query, context, state);
+      return answerLeaseQuery(query, context, state, sizes);
   }
 }
 
-export function etcdMachine(format: EtcdFormatVersion): RawMachine {
-  return new EtcdMachine(format);
+export function etcdMachine(
+  format: EtcdFormatVersion,
+  sizes: EtcdMachineSizes = ETCD_MACHINE_SIZES,
+): RawMachine {
+  return new EtcdMachine(format, sizes);
 }
 
 /**

@@ -1,8 +1,9 @@
 /** Bounds the work and size of one page of an answer, so that other clients do not wait long. */
 import { limits } from '../../base/limits.ts';
 import type { RawQueryContext } from '../../machine/raw.ts';
-import { chargeLookupBudget, RECORD_READS_MAX, valueReadCost } from './ranges.ts';
+import { chargeLookupBudget, valueReadCost } from './ranges.ts';
 import type { KeyWrite } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 /**
  * The bytes that each write adds to an answer, besides its key and value. `ANSWER_BYTES` is the fixed overhead of the
@@ -17,14 +18,15 @@ const LOOKUP_READS = 8;
 
 /** Tracks how many more reads and bytes a page may use. The first write always fits, however large it is. */
 export class PageBudget {
-  #reads = RECORD_READS_MAX;
+  #reads: number;
   #bytes: number;
   #isEmpty = true;
   readonly #context: RawQueryContext;
 
-  constructor(context: RawQueryContext) {
+  constructor(context: RawQueryContext, sizes: EtcdMachineSizes) {
     this.#context = context;
-    this.#bytes = context.budget.room() - ANSWER_BYTES;
+    this.#reads = sizes.pageReadsMax;
+    this.#bytes = Math.min(context.budget.room() - ANSWER_BYTES, sizes.pageBytesMax);
   }
 
   get isExhausted(): boolean {

@@ -12,6 +12,7 @@ import {
 } from './records.ts';
 import { readNewestWriteOfKey } from './stored-writes.ts';
 import type { KeySelector, KeyWrite, WriteId } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 type Result<T> = T | Promise<T>;
 type RangeAnswer = EtcdAnswerOfType<'range'>;
@@ -27,15 +28,17 @@ export class RangePageBuilder {
   readonly #at: WriteId;
   readonly #context: RawQueryContext;
   readonly #budget: PageBudget;
+  readonly #searchesMax: number;
   readonly #writes: KeyWrite[] = [];
   #count = 0;
   #resume: WriteId | null;
 
-  constructor(query: RangeQuery, at: WriteId, context: RawQueryContext) {
+  constructor(query: RangeQuery, at: WriteId, context: RawQueryContext, sizes: EtcdMachineSizes) {
     this.#query = query;
     this.#at = at;
     this.#context = context;
-    this.#budget = new PageBudget(context);
+    this.#budget = new PageBudget(context, sizes);
+    this.#searchesMax = sizes.searchesMax;
     this.#resume = query.resume;
   }
 
@@ -72,7 +75,7 @@ export class RangePageBuilder {
         let ended: PageEnd | null = null;
         if (past instanceof Promise || searching.length > 0) {
           searching.push({ key, newest, past: Promise.resolve(past) });
-          if (searching.length === SEARCHES_MAX) ended = await this.#addAll(searching);
+          if (searching.length === this.#searchesMax) ended = await this.#addAll(searching);
         } else ended = this.#add(key, newest, past);
         if (ended !== null) return ended;
       }
@@ -143,11 +146,6 @@ interface VersionSearch {
   readonly newest: NewestWrite;
   readonly past: Promise<PastVersionResult>;
 }
-
-/**
- * How many searches for old versions run at once. They are limited, because other work needs the same storage threads.
- */
-const SEARCHES_MAX = 32;
 
 const NO_VALUE = new Uint8Array();
 

@@ -16,15 +16,8 @@ import {
 } from './records.ts';
 import { findNewestWrite, readNewestWriteOfKey } from './stored-writes.ts';
 import type { KeySelector } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
-/**
- * W5: the most keys that a command may change, and the most bytes of their values. They are limited, because a watch
- * sends all changes of one command at once.
- */
-export const CHANGED_KEYS_MAX = 1_024;
-export const CHANGED_BYTES_MAX = 16_777_216;
-/** The most records that a command or a query reads, so that other clients do not wait long for it. */
-export const RECORD_READS_MAX = 16_384;
 /**
  * The most ranges in a transaction. An entry's unused read budget is enough to start this many scans and then read
  * `RECORD_READS_MAX` records.
@@ -59,14 +52,11 @@ export interface ExistingKeyPage {
   readonly next: Uint8Array | null;
 }
 
-/**
- * Returns one page of the range's existing keys. By default, a page has at most as many keys as one command may change.
- */
+/** Returns one page of the range's existing keys, with at most as many keys as one command may change. */
 export async function scanExistingKeys(
   range: KeySelector & { readonly isRange: true },
   context: Pick<RawQueryContext, 'state'>,
-  readsMax: number,
-  changesMax: number = CHANGED_KEYS_MAX,
+  { commandReadsMax, changedKeysMax, changedBytesMax }: EtcdMachineSizes,
 ): Promise<ExistingKeyPage & { readonly reads: number }> {
   const { start, end } = newestWriteRecordRange(range.start, range.end);
   const found: ExistingKey[] = [];
@@ -76,8 +66,8 @@ export async function scanExistingKeys(
     const key = parseNewestWriteRecordKey(at);
     const newest = decodeEtcdRecord(at, NEWEST_WRITE_RECORD, record);
     bytes += newest.bytes;
-    const isFull = found.length === changesMax || (bytes > CHANGED_BYTES_MAX && found.length > 0);
-    if (isFull || reads === readsMax) return { found, next: key, reads };
+    const isFull = found.length === changedKeysMax || (bytes > changedBytesMax && found.length > 0);
+    if (isFull || reads === commandReadsMax) return { found, next: key, reads };
     reads++;
     if (!newest.isDeleted) found.push({ key, newest });
   }
@@ -91,8 +81,8 @@ export class PrefetchedRanges {
 
   constructor(
     context: RawQueryContext,
+    left: number,
     pages: ReadonlyMap<KeySelector, ExistingKeyPage> = new Map(),
-    left: number = RECORD_READS_MAX,
   ) {
     this.#context = context;
     this.#pages = pages;
@@ -102,16 +92,18 @@ export class PrefetchedRanges {
   static async read(
     ranges: readonly KeySelector[],
     context: RawQueryContext,
+    sizes: EtcdMachineSizes,
   ): Promise<PrefetchedRanges> {
     const pages = new Map<KeySelector, ExistingKeyPage>();
-    let left = RECORD_READS_MAX;
+    let left = sizes.commandReadsMax;
     for (const range of ranges) {
       if (!range.isRange) continue;
-      const page = await scanExistingKeys(range, context, left, RECORD_READS_MAX);
+      const rest = { ...sizes, commandReadsMax: left, changedKeysMax: Infinity };
+      const page = await scanExistingKeys(range, context, rest);
       left -= page.reads;
       pages.set(range, page);
     }
-    return new PrefetchedRanges(context, pages, left);
+    return new PrefetchedRanges(context, left, pages);
   }
 
   /** All existing keys of a range. Throws if there are too many, because an incomplete list would be wrong. */

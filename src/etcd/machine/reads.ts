@@ -31,6 +31,7 @@ import {
 } from './records.ts';
 import { findNewestWrite, findWriteInHistory } from './stored-writes.ts';
 import { endOfRevision, type KeyWrite } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 type Of<T extends EtcdQuery['type']> = Extract<EtcdQuery, { readonly type: T }>;
 
@@ -44,11 +45,12 @@ export function answerRangeQuery(
   query: RangeQuery,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): Result<EtcdAnswerOfType<'range'>> {
   const at = query.at ?? endOfRevision(state.revision);
   checkReadable(at.revision - 1, state);
   const { keys } = query;
-  const listing = new RangePageBuilder(query, at, context);
+  const listing = new RangePageBuilder(query, at, context, sizes);
   if (keys.isRange) return listing.readRange(keys).then((end) => listing.answer(state, end));
   // A single key is read synchronously, so no database snapshot is needed.
   const newest = findNewestWrite(context.state, keys.key);
@@ -64,9 +66,10 @@ export async function answerHistoryQuery(
   { from }: Of<'history'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): Promise<EtcdAnswerOfType<'history'>> {
   if (from.revision < state.compacted) throw new Rejected('compacted', String(state.compacted));
-  const budget = new PageBudget(context);
+  const budget = new PageBudget(context, sizes);
   const writes: KeyWrite[] = [];
   const isShown = readableKeyFilter(context.client.role);
   const first = historyRecordKey(from);
@@ -90,8 +93,9 @@ export function answerWritesQuery(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): EtcdAnswerOfType<'writes'> {
-  const budget = new PageBudget(context);
+  const budget = new PageBudget(context, sizes);
   const writes: (KeyWrite | null)[] = [];
   const isShown = readableKeyFilter(context.client.role);
   for (const id of ids) {
@@ -108,8 +112,9 @@ export async function answerLeasesQuery(
   { from }: Of<'leases'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): Promise<EtcdAnswerOfType<'leases'>> {
-  const budget = new PageBudget(context);
+  const budget = new PageBudget(context, sizes);
   const leases: EtcdAnswerOfType<'leases'>['leases'][number][] = [];
   const first = leaseKey(from);
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
@@ -127,13 +132,14 @@ export async function answerLeaseQuery(
   { lease, from }: Of<'lease'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  sizes: EtcdMachineSizes,
 ): Promise<EtcdAnswerOfType<'lease'>> {
   const stored = findEtcdRecord(context.state, leaseKey(lease), LEASE_RECORD);
   const found = stored && { lease, ...stored };
   const { role } = context.client;
   if (found !== null) checkLeaseAccess(role, 'read', found);
   if (found !== null && from !== null) await checkSkippedKeys(lease, from, context);
-  const budget = new PageBudget(context);
+  const budget = new PageBudget(context, sizes);
   const keys: Uint8Array[] = [];
   const { start, end } = leaseAttachmentRange(lease, from ?? undefined);
   for await (const [at] of context.state.scan(start, end)) {

@@ -11,8 +11,9 @@ import type {
   EtcdTransaction,
   EtcdFormatVersion,
 } from './transaction-layout.ts';
-import { CHANGED_BYTES_MAX, CHANGED_KEYS_MAX, type PrefetchedRanges } from './ranges.ts';
+import type { PrefetchedRanges } from './ranges.ts';
 import { selectsKey, type KeySelector, type KeyWrite } from './write.ts';
+import type { EtcdMachineSizes } from './sizes.ts';
 
 export interface ResolvedTransaction {
   readonly type: 'resolved';
@@ -90,6 +91,7 @@ export function runTransaction(
   ranges: PrefetchedRanges,
   change: RevisionWriter,
   format: EtcdFormatVersion,
+  sizes: EtcdMachineSizes,
 ): readonly number[] {
   const steps: number[] = [];
   const puts: Uint8Array[] = [];
@@ -100,7 +102,7 @@ export function runTransaction(
     for (const operation of operations) {
       if (operation.type === 'resolved') runOne(operation);
       else if (operation.type === 'put') {
-        // Only format version 1 counts puts against `CHANGED_KEYS_MAX`. Later versions limit them only by the number of
+        // Only format version 1 counts puts against `changedKeysMax`. Later versions limit them only by the number of
         // operations.
         if (format === 1) keys++;
         puts.push(operation.key);
@@ -109,7 +111,7 @@ export function runTransaction(
         const found = ranges.all(operation.keys);
         keys += found.length;
         bytes += found.reduce((sum, { newest }) => sum + newest.bytes, 0);
-        if (keys > CHANGED_KEYS_MAX || bytes > CHANGED_BYTES_MAX)
+        if (keys > sizes.changedKeysMax || bytes > sizes.changedBytesMax)
           throw new Rejected('too-many-operations');
         const named = [...found.map(({ key }) => key), ...putsIn(operation.keys, puts, format)];
         steps.push(named.filter((key) => change.delete(key)).length);

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { EtcdOperation } from '../../../src/etcd/machine/transaction-layout.ts';
-import { CHANGED_KEYS_MAX } from '../../../src/etcd/machine/ranges.ts';
+import { ETCD_MACHINE_SIZES } from '../../../src/etcd/machine/sizes.ts';
 import {
   EtcdMachineFixture,
   singleKey,
@@ -11,6 +11,8 @@ import {
   textOf,
   txn,
 } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+
+const { changedKeysMax } = ETCD_MACHINE_SIZES;
 
 let etcd: EtcdMachineFixture;
 beforeEach(async () => {
@@ -105,7 +107,7 @@ test('a put may keep the value or the lease of an existing key', async () => {
 
 describe('W5: batches', () => {
   test('a deletion reports where it stopped, even after many deleted keys', async () => {
-    const count = 2 * CHANGED_KEYS_MAX + 10;
+    const count = 2 * changedKeysMax + 10;
     const names = Array.from({ length: count }, (_, i) => `k${String(i).padStart(5, '0')}`);
     for (let i = 0; i < count; i += 128)
       await etcd.run(txn(names.slice(i, i + 128).map((name) => put(name, ''))));
@@ -121,8 +123,8 @@ describe('W5: batches', () => {
       from = outcome.next;
     }
     expect(portions).toEqual([
-      [1, CHANGED_KEYS_MAX],
-      [2, CHANGED_KEYS_MAX],
+      [1, changedKeysMax],
+      [2, changedKeysMax],
       [3, 10],
     ]);
     expect(await etcd.read(range('', null))).toEqual([]);
@@ -152,14 +154,14 @@ describe('W6: leases', () => {
 
   test('a lease that is being revoked in batches accepts no renewals and no keys', async () => {
     await etcd.run({ type: 'grant', lease: -1n, ttl: 5 });
-    const count = CHANGED_KEYS_MAX + 3;
+    const count = changedKeysMax + 3;
     for (let i = 0; i < count; i += 128)
       await etcd.run(
         txn(Array.from({ length: Math.min(128, count - i) }, (_, k) => put(`k${i + k}`, '', -1n))),
       );
     const { revision } = await etcd.ask({ type: 'state' });
     const end = { type: 'end', lease: -1n, renewed: null } as const;
-    expect(await etcd.run(end)).toEqual(done(revision + 1, CHANGED_KEYS_MAX, 1));
+    expect(await etcd.run(end)).toEqual(done(revision + 1, changedKeysMax, 1));
     expect(await etcd.run({ type: 'renew', lease: -1n })).toBe('lease-not-found');
     expect(await etcd.run(txn([put('late', '', -1n)]))).toBe('lease-not-found');
     expect(await etcd.run(end)).toEqual(done(revision + 2, 3, 0));

@@ -45,10 +45,11 @@ interface Deletion {
 
 export class KeyValueService {
   readonly #deps: KeyValueServiceDeps;
-  readonly #counts = new PageCountCache();
+  readonly #counts: PageCountCache;
 
   constructor(deps: KeyValueServiceDeps) {
     this.#deps = deps;
+    this.#counts = new PageCountCache(deps.state.sizes.cachedCountsMax);
   }
 
   #answersFrom(view: RevisionView): WriteResponseBuilder {

@@ -5,9 +5,6 @@
 import type { KeySelector, WriteId } from '../../machine/write.ts';
 import { nextPossibleKey } from './keys.ts';
 
-/** If a count was evicted from the cache, the next page counts its keys again. */
-const CACHED_COUNTS_MAX = 1_024;
-
 export interface KeyCountStateVersion {
   readonly at: WriteId;
   /**
@@ -30,11 +27,16 @@ function cacheKey(
 export class PageCountCache {
   /** Ordered by insertion, oldest first. */
   readonly #counts = new Map<string, number>();
+  readonly #countsMax: number;
+
+  constructor(countsMax: number) {
+    this.#countsMax = countsMax;
+  }
 
   /** Caches that `count` keys of the range `keys` follow `last`, the last key of a page. */
   keep(keys: KeySelector, state: KeyCountStateVersion, last: Uint8Array, count: number): void {
     if (!keys.isRange) return;
-    if (this.#counts.size >= CACHED_COUNTS_MAX) {
+    if (this.#counts.size >= this.#countsMax) {
       const [oldest = ''] = this.#counts.keys();
       this.#counts.delete(oldest);
     }

@@ -1,6 +1,5 @@
 /** Reads writes by their ids, in as many pages as necessary. */
 import { pushAll } from '../../../base/collections.ts';
-import { QUERY_WRITE_IDS_MAX } from '../../machine/query.ts';
 import type { KeyWrite, WriteId } from '../../machine/write.ts';
 import { etcdError, RevisionViewLostError } from '../errors.ts';
 import type { RevisionView } from '../state/view.ts';
@@ -12,7 +11,7 @@ export async function readWritesById(
 ): Promise<readonly (KeyWrite | null)[]> {
   const found: (KeyWrite | null)[] = [];
   while (found.length < ids.length) {
-    const next = ids.slice(found.length, found.length + QUERY_WRITE_IDS_MAX);
+    const next = ids.slice(found.length, found.length + view.sizes.writeIdsMax);
     const { writes } = await view.ask({ type: 'writes', ids: next });
     pushAll(found, writes);
   }
@@ -28,7 +27,7 @@ export async function* readValuesInPages(
   while (read < writes.length) {
     const answer = await view.ask({
       type: 'writes',
-      ids: writes.slice(read, read + QUERY_WRITE_IDS_MAX),
+      ids: writes.slice(read, read + view.sizes.writeIdsMax),
     });
     read += answer.writes.length;
     yield answer.writes.map((write) => {

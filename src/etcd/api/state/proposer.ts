@@ -10,7 +10,6 @@ import { TangaroaError } from '../../../client/errors.ts';
 import {
   decodeCommandResult,
   encodeEtcdCommand,
-  TRANSACTION_PIECE_BYTES_MAX,
   type EtcdCommandResult,
   type UnsplitEtcdCommand,
 } from '../../machine/command.ts';
@@ -21,6 +20,7 @@ import { transactionRanges } from '../../machine/ranges.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { CALL_CANCELLED, EtcdError, etcdError } from '../errors.ts';
 import type { ClusterClient } from '../ports.ts';
+import type { EtcdServerSizes } from '../sizes.ts';
 import { CallQueue } from './call-queue.ts';
 import type { EtcdStateReader } from './state-reader.ts';
 import { buildGuardedTransaction } from './sealed-compares.ts';
@@ -160,7 +160,7 @@ export class CommandProposer {
         throw etcdError('not-sealed');
       if (command.type === 'transaction') this.#state.sealing.checkCompares(command);
       countWrites(caller, 1);
-      const { index, result } = await this.#pieces.send(bytes, propose);
+      const { index, result } = await this.#pieces.send(bytes, propose, this.#state.sizes);
       if (isScan) this.#countScan();
       const done = decodeCommandResult(result);
       if (!done.ok)
@@ -203,8 +203,6 @@ function countWrites(caller: WaitingEtcdCaller | undefined, change: number): voi
 type Answer = ReturnType<ClusterClient['propose']>;
 type Propose = (command: Uint8Array) => Answer;
 
-/** The largest command that fits into a request together with the request's other fields. */
-const COMMAND_BYTES_MAX: number = limits.requestBytesMax - 4_096;
 /** etcd's limit for a request, 1.5 MiB. */
 const TRANSACTION_BYTES_MAX = 1_572_864;
 
@@ -217,21 +215,21 @@ class LargeTransactionSender {
   #last: Promise<unknown> = Promise.resolve();
 
   /** Proposes a command, in pieces if necessary. @throws EtcdError if the command exceeds etcd's size limit */
-  send(command: Uint8Array, propose: Propose): Answer {
-    if (command.length <= COMMAND_BYTES_MAX) return propose(command);
+  send(command: Uint8Array, propose: Propose, sizes: EtcdServerSizes): Answer {
+    if (command.length <= sizes.commandBytesMax) return propose(command);
     if (command.length > TRANSACTION_BYTES_MAX) return Promise.reject(etcdError('too-large'));
-    const sent = this.#last.then(() => sendAll(command, propose));
+    const sent = this.#last.then(() => sendAll(command, propose, sizes.pieceBytesMax));
     this.#last = sent.catch(() => undefined);
     return sent;
   }
 }
 
-async function sendAll(command: Uint8Array, propose: Propose): Answer {
+async function sendAll(command: Uint8Array, propose: Propose, pieceBytesMax: number): Answer {
   const of = randomBytes(8).readBigInt64BE();
   let pieces = 0;
   try {
-    for (let at = 0; at < command.length; at += TRANSACTION_PIECE_BYTES_MAX) {
-      const bytes = command.subarray(at, at + TRANSACTION_PIECE_BYTES_MAX);
+    for (let at = 0; at < command.length; at += pieceBytesMax) {
+      const bytes = command.subarray(at, at + pieceBytesMax);
       await propose(encodeEtcdCommand({ type: 'piece', of, place: pieces++, bytes }));
     }
     return await propose(encodeEtcdCommand({ type: 'assemble', of, pieces }));

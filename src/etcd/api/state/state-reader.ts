@@ -13,6 +13,7 @@ import type { WaitingEtcdCaller } from '../calls.ts';
 import { CALL_CANCELLED, etcdError, rejectionToEtcdError } from '../errors.ts';
 import { MemoryPool } from '../pool.ts';
 import type { EtcdBackend, BackendProgress } from '../ports.ts';
+import { ETCD_SERVER_SIZES, type EtcdServerSizes } from '../sizes.ts';
 import { CallQueue } from './call-queue.ts';
 import type { CommitIndexReader } from './commit-index.ts';
 import { evaluateTxnBranches } from './sealed-compares.ts';
@@ -67,6 +68,7 @@ export class EtcdStateReader {
   readonly pool: MemoryPool;
   readonly #time: ServerClock;
   readonly sealing: EtcdValueSealer;
+  readonly sizes: EtcdServerSizes;
   readonly #stop: () => void;
   /** Calls that wait until the node has applied an entry, in no particular order. */
   readonly #waiting = new Set<ApplyWaiter>();
@@ -91,12 +93,14 @@ export class EtcdStateReader {
     pool: MemoryPool = new MemoryPool(limits.apiAnswersBytesMax),
     time: ServerClock = REAL_SERVER_CLOCK,
     sealing: EtcdValueSealer = new EtcdValueSealer(null),
+    sizes: EtcdServerSizes = ETCD_SERVER_SIZES,
   ) {
     this.#node = node;
     this.#committed = committed;
     this.pool = pool;
     this.#time = time;
     this.sealing = sealing;
+    this.sizes = sizes;
     this.#keyQueries = new CallQueue(() => KEY_QUERIES_MAX, time);
     const lists = LIST_QUERIES_MAX[node.newest === undefined ? 'node' : 'gateway'];
     this.#listQueries = new CallQueue(() => lists, time);

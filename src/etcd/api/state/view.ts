@@ -5,6 +5,7 @@ import type { WaitingEtcdCaller } from '../calls.ts';
 import { etcdError, isEtcdError, RevisionViewLostError } from '../errors.ts';
 import type { MemoryPool } from '../pool.ts';
 import type { BackendProgress } from '../ports.ts';
+import type { EtcdServerSizes } from '../sizes.ts';
 
 /** How up to date a read must be. */
 export type ReadFreshness =
@@ -15,6 +16,7 @@ export type ReadFreshness =
 
 interface ViewSource {
   readonly pool: MemoryPool;
+  readonly sizes: EtcdServerSizes;
   readonly progress: BackendProgress;
   ask<Q extends EtcdDataQuery>(
     query: Q,
@@ -39,6 +41,10 @@ export class RevisionView {
     this.#freshness = freshness;
     this.#caller = caller;
     this.statesInstalled = state.progress.statesInstalled;
+  }
+
+  get sizes(): EtcdServerSizes {
+    return this.#state.sizes;
   }
 
   get pool(): MemoryPool {

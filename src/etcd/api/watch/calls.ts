@@ -50,7 +50,7 @@ class WatchStream {
   constructor(deps: WatchServiceDeps, exchange: WatchCallStream) {
     this.#deps = deps;
     this.#exchange = exchange;
-    this.#outbox = new WatchOutbox(exchange.send);
+    this.#outbox = new WatchOutbox(exchange.send, deps.state.sizes.outboxBytesMax);
   }
 
   async run(): Promise<void> {

@@ -8,8 +8,6 @@ import { SharedMessagePart } from '../chunked-message.ts';
 import type { PreviousValuesByWrite } from './history.ts';
 import type { EtcdWatch } from './watch.ts';
 
-/** Larger responses are fragmented if the client allows it. The size is etcd's limit for a request. */
-const FRAGMENT_BYTES_MAX = 1_572_864;
 const EVENT_BYTES = 64;
 
 interface Event {
@@ -34,13 +32,15 @@ function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
 /** The events of a batch. All watches share them, so each event is encoded, held and counted only once. */
 export class SharedWatchEvents {
   readonly #previous: PreviousValuesByWrite;
+  readonly #fragmentBytesMax: number;
   readonly #memory: MemoryReservation;
   /** A reference count: one for each unsent response, plus one that the hub holds until it has served all watches. */
   #unsent = 1;
   readonly #bare = new Map<KeyWrite, Event>();
   readonly #withPrevious = new Map<KeyWrite, Event>();
 
-  constructor(previous: PreviousValuesByWrite, pool: MemoryPool) {
+  constructor(previous: PreviousValuesByWrite, pool: MemoryPool, fragmentBytesMax: number) {
+    this.#fragmentBytesMax = fragmentBytesMax;
     this.#previous = previous;
     // The callback does nothing, because the pool must not drop these events for one slow client: other watches share
     // them.
@@ -74,7 +74,7 @@ export class SharedWatchEvents {
   ): void {
     const { id, withPrevious, mayFragment } = watch.options;
     const events = writes.map((write) => this.#of(write, withPrevious));
-    const parts = mayFragment ? divide(events) : [events];
+    const parts = mayFragment ? divide(events, this.#fragmentBytesMax) : [events];
     for (const [at, some] of parts.entries()) {
       const first = { header, watch_id: toProtoInt64(id), fragment: at < parts.length - 1 };
       const bytes = some.reduce((sum, event) => sum + event.bytes, 0);
@@ -86,11 +86,11 @@ export class SharedWatchEvents {
   }
 }
 
-function divide(events: readonly Event[]): readonly (readonly Event[])[] {
+function divide(events: readonly Event[], bytesMax: number): readonly (readonly Event[])[] {
   const parts: Event[][] = [];
   let bytes = Infinity;
   for (const one of events) {
-    if (bytes + one.bytes > FRAGMENT_BYTES_MAX) {
+    if (bytes + one.bytes > bytesMax) {
       parts.push([]);
       bytes = 0;
     }

@@ -8,9 +8,6 @@ import type { HistoryBatch } from './history.ts';
 import { END_OF_KEYS, RangeIndex, type StringRange } from './range-index.ts';
 import type { EtcdWatch } from './watch.ts';
 
-/** A batch ends with the revision in which its writes have matched this many ranges. It bounds time and memory. */
-const MATCHES_MAX = 262_144;
-
 /** The writes to the keys of some watches, in the order of the history. */
 export interface WatchMatch {
   readonly watches: readonly EtcdWatch[];
@@ -64,7 +61,10 @@ export class WatchGroup {
   }
 
   /** Finds the watches of the batch's writes. `to` is the first revision that the matches do not cover. */
-  match(batch: HistoryBatch): { readonly matches: readonly WatchMatch[]; readonly to: number } {
+  match(
+    batch: HistoryBatch,
+    matchesMax: number,
+  ): { readonly matches: readonly WatchMatch[]; readonly to: number } {
     const found = new Map<ReadonlySet<EtcdWatch>, KeyWrite[]>();
     let { to } = batch;
     let count = 0;
@@ -74,7 +74,7 @@ export class WatchGroup {
         const writes = found.get(watches);
         if (writes === undefined) found.set(watches, [write]);
         else writes.push(write);
-        if (++count === MATCHES_MAX) to = write.revision + 1;
+        if (++count === matchesMax) to = write.revision + 1;
       }
     }
     const matches = Array.from(found, ([watches, writes]) => ({ watches: [...watches], writes }));

@@ -4,11 +4,6 @@ import type { KeyWrite } from '../../machine/write.ts';
 import { readWritesById } from '../kv/values.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 
-/**
- * The maximum bytes of previous values to read for one batch. The batch's first revision is read in full even if it
- * exceeds this.
- */
-const PREVIOUS_BYTES_MAX = 4_194_304;
 const AT_ONCE = 64;
 
 export interface HistoryBatch {
@@ -73,7 +68,8 @@ export async function readPreviousValues(
   for (let start = 0; start < replacing.length; start += AT_ONCE) {
     const some = replacing.slice(start, start + AT_ONCE);
     const revision = some[0]?.revision ?? 0;
-    if (bytes > PREVIOUS_BYTES_MAX && revision !== first) return { previous, to: revision };
+    if (bytes > state.sizes.previousBytesMax && revision !== first)
+      return { previous, to: revision };
     const ids = some.flatMap((write) => write.previous ?? []);
     for (const [at, found] of (await readWritesById(view, ids)).entries()) {
       const write = some[at];

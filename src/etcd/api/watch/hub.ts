@@ -265,7 +265,7 @@ export class WatchHub {
 
   /** Sends a group its events of the batch, and advances it. Watches that cannot take their events leave the group. */
   async #serve(group: WatchGroup, batch: HistoryBatch): Promise<void> {
-    const { matches, to } = group.match(batch);
+    const { matches, to } = group.match(batch, this.#deps.state.sizes.matchesMax);
     group.next = await sendWatchEvents(matches, to, {
       ...this.#deps,
       onSkipped: (watch) => {

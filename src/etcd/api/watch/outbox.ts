@@ -5,9 +5,8 @@
 import type { CallStream } from '../calls.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import type { MemoryPool } from '../pool.ts';
+import { ETCD_SERVER_SIZES } from '../sizes.ts';
 
-/** A stream with this many queued bytes gets no more events. */
-const WAITING_BYTES_MAX = 1_048_576;
 /** The memory of a reply that waits to be sent. Nearly all of it is promises and callbacks. */
 const REPLY_BYTES = 1_024;
 
@@ -18,14 +17,16 @@ export type WatchCallStream = CallStream<
 
 export class WatchOutbox {
   readonly #send: WatchCallStream['send'];
+  readonly #bytesMax: number;
   #bytes = 0;
   #replyBytes = 0;
   #lastReply: Promise<void> = Promise.resolve();
   /** Called when the outbox is no longer full. */
   onDrain: () => void = () => undefined;
 
-  constructor(send: WatchCallStream['send']) {
+  constructor(send: WatchCallStream['send'], bytesMax: number = ETCD_SERVER_SIZES.outboxBytesMax) {
     this.#send = send;
+    this.#bytesMax = bytesMax;
   }
 
   get bytes(): number {
@@ -33,7 +34,7 @@ export class WatchOutbox {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= WAITING_BYTES_MAX;
+    return this.#bytes >= this.#bytesMax;
   }
 
   /** Sends the reply to a request of the stream, and charges `pool` until it is sent. */
@@ -48,7 +49,7 @@ export class WatchOutbox {
 
   /** W17: resolves when the stream may read its next request. A caller that takes no replies gets no further ones. */
   async whenReady(pool: MemoryPool): Promise<void> {
-    if (this.#replyBytes >= WAITING_BYTES_MAX || !pool.hasCapacity) await this.#lastReply;
+    if (this.#replyBytes >= this.#bytesMax || !pool.hasCapacity) await this.#lastReply;
   }
 
   /** Sends a response after all earlier ones, and resolves when it is sent. `bytes` is its approximate size. */

@@ -10,8 +10,7 @@ import type { WatchMatch } from './group.ts';
 import { readPreviousValues } from './history.ts';
 import type { EtcdWatch } from './watch.ts';
 
-/** W22: the sender yields to the event loop after this many events. A response costs as much as `RESPONSE_COST`. */
-const EVENTS_PER_TURN = 16_384;
+/** W22: a response takes as much of a turn as this many events. */
 const RESPONSE_COST = 16;
 
 export interface WatchEventSenderDeps {
@@ -60,7 +59,7 @@ export async function sendWatchEvents(
   const { previous, to: fitting } = await readPreviousValues(state, replacingWrites(matches));
   const to = Math.min(end, fitting);
   const header = headers.of(to - 1);
-  const events = new SharedWatchEvents(previous, state.pool);
+  const events = new SharedWatchEvents(previous, state.pool, state.sizes.fragmentBytesMax);
   const send = (watch: EtcdWatch, due: readonly KeyWrite[]): void => {
     watch.notifiedMs = time.now();
     const unopened = due.find((write) => unsealErrorOf(write) !== null);
@@ -88,7 +87,7 @@ export async function sendWatchEvents(
         cost += due.length;
         send(watch, due);
       }
-      if (cost < EVENTS_PER_TURN) continue;
+      if (cost < state.sizes.eventsPerTurn) continue;
       cost = 0;
       await yieldToEventLoop(time);
     }
