@@ -129,7 +129,7 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
   return [
     `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
     `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
-    `Tangaroa reaches ${describeShare(min)} to ${describeShare(max)} of plain Raft's throughput, depending on [the load](#speed).`,
+    `Tangaroa reaches ${describeShare(min)} to ${describeShare(max)} of plain Raft's throughput, depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft).`,
   ].join('\n');
 }
 
@@ -148,13 +148,13 @@ export function publishedBlocks(result: BenchResult): Record<string, Record<stri
   return {
     'README.md': {
       headline: headline(rows, result.machine.cores),
+    },
+    'docs/measurements.md': {
+      conditions: conditions(result),
       throughput: ratioMatrix(
         rows,
         PUBLISHED_PAIRS.map((pair, at) => [titles[at] ?? '', pair, 'perSecond']),
       ),
-    },
-    'docs/measurements.md': {
-      conditions: conditions(result),
       rates: markdownTable(figureMatrix(rows, 'perSecond')),
       latencies: markdownTable(figureMatrix(rows, 'p50Ms')),
       cost: ratioMatrix(rows, [
