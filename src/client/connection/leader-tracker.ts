@@ -26,19 +26,19 @@ const CHECK_INTERVAL_MS = 3_000;
 /** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
-/**
- * C2: whether a node reports that the cluster supports per-process sessions. `not-yet` means that the node cannot tell,
- * because it is not connected to a quorum.
- */
-type SessionSupport = 'yes' | 'no' | 'not-yet';
+/** C2: the session reads the same status reports. */
+export interface StatusReportReader {
+  readonly awaitsReports: boolean;
+  onReport(node: NodeId, report: StatusReport): void;
+}
 
 export class LeaderTracker {
   readonly #deps: ClientComponentDeps;
   readonly #reads: NodeQuerySender;
+  readonly #session: StatusReportReader;
   readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
-  readonly #supportByNode = new Map<NodeId, SessionSupport>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
   #presumed: LeaderAndTerm | null | undefined;
@@ -50,9 +50,10 @@ export class LeaderTracker {
   /** How many requests in a row were late. */
   #delays = 0;
 
-  constructor(deps: ClientComponentDeps, reads: NodeQuerySender) {
+  constructor(deps: ClientComponentDeps, reads: NodeQuerySender, session: StatusReportReader) {
     this.#deps = deps;
     this.#reads = reads;
+    this.#session = session;
   }
 
   /** The link to the presumed leader. If it is null, requests go to all nodes. */
@@ -77,31 +78,8 @@ export class LeaderTracker {
     return quorumMs + 2 * (quorumMs - minOf(this.#minRoundTripsMs.values()));
   }
 
-  /** C2: whether f+1 nodes, and so an honest one, report that the cluster supports per-process sessions. */
-  get supportsSessions(): boolean {
-    return this.#isReported('yes');
-  }
-
-  /**
-   * C2: whether it is still unknown if the cluster supports per-process sessions: some node cannot tell yet, and
-   * neither answer has f+1 reports.
-   */
-  get isUndecided(): boolean {
-    const isAwaited = [...this.#supportByNode.values()].includes('not-yet');
-    return isAwaited && !this.#isReported('yes') && !this.#isReported('no');
-  }
-
-  #isReported(answer: SessionSupport): boolean {
-    const agreeing = [...this.#supportByNode].filter(([, each]) => each === answer);
-    return this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id));
-  }
-
   onRoundTrip(node: NodeId, tookMs: number): void {
     this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
-  }
-
-  hasReported(node: NodeId): boolean {
-    return this.#supportByNode.has(node);
   }
 
   /**
@@ -150,9 +128,7 @@ export class LeaderTracker {
     this.#askAll(this.#deps.clock.monotonicMs());
   }
 
-  /** Forgets whether per-process sessions are supported, because the new epoch may have nodes of an earlier release. */
   onNewEpoch(): void {
-    this.#supportByNode.clear();
     this.#presumed = undefined;
   }
 
@@ -170,7 +146,7 @@ export class LeaderTracker {
 
   tick(nowMs: number, isBusy: boolean): void {
     if (!isBusy) return;
-    const isSearching = this.#presumedLeader() === null || this.isUndecided;
+    const isSearching = this.#presumedLeader() === null || this.#session.awaitsReports;
     // Time alone is no reason to doubt the leader, however long the client was idle.
     if (this.#isConfirmed && !isSearching) return;
     const intervalMs = isSearching ? SEARCH_INTERVAL_MS : CHECK_INTERVAL_MS;
@@ -191,7 +167,7 @@ export class LeaderTracker {
       const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
       this.onRoundTrip(node, this.#deps.clock.monotonicMs() - askedMs);
       const report = parseStatusReport(status.report);
-      this.#supportByNode.set(node, this.#sessionSupport(node, report));
+      this.#session.onReport(node, report);
       if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
       this.#presumed = undefined;
     } catch (error) {
@@ -200,12 +176,6 @@ export class LeaderTracker {
     } finally {
       this.#polled.delete(node);
     }
-  }
-
-  #sessionSupport(node: NodeId, { takesSessions, links }: StatusReport): SessionSupport {
-    if (takesSessions !== false) return takesSessions === true ? 'yes' : 'no';
-    const linked = links.flatMap(({ peer, connected }) => (connected ? [peer] : []));
-    return this.#deps.identity.isQuorum(new Set([node, ...linked])) ? 'no' : 'not-yet';
   }
 
   #isDistrusted(led: LeaderAndTerm): boolean {

@@ -1,141 +1,139 @@
 /**
- * C2: the session of this process under its client key. Its sequence numbers are timestamps in microseconds, raised
- * above every number that was used with the key. While a cluster still has a node of an earlier release, all processes
- * with the same key share one session, and their numbers may collide.
+ * C2, C6: the session of this process under its client key. It numbers the requests, and it alone decides whether an
+ * abandoned write can still take effect. It does no I/O.
+ *
+ * Each request acknowledges all numbers below the oldest outstanding one. Once the cluster has executed it, nodes void
+ * these numbers in its session. The first request of a per-process session voids them in all such sessions, but not in
+ * the shared one, which a cluster uses while it has a node of an earlier release. So an executed acknowledgement settles
+ * every write up to its number, provided that:
+ *
+ * 1. a session begins only while no request is outstanding, so that its first request covers all earlier sessions;
+ * 2. the process leaves the shared session only once its writes there are settled, and never returns to it.
+ *
+ * Each parameter `oldest` is the lowest number whose result or receipt (R2) is outstanding.
  */
-import { reportBug } from '../../base/bug.ts';
-import { backoffMs } from '../../base/backoff.ts';
 import { toHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
-import { isReadOnlyRole } from '../../base/role.ts';
+import { isReadOnlyRole, mayWrite } from '../../base/role.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import type { RequestStatement } from '../../consensus/model/statement.ts';
+import { lastSequenceNumber } from '../../consensus/model/request.ts';
 import { SESSION_ID_BYTES } from '../../consensus/model/signing.ts';
-import { decodeBuiltInQueryResult, encodeBuiltInQuery } from '../../machine/built-in-query.ts';
-import { clientClosedError } from '../error-messages.ts';
-import { TangaroaError } from '../errors.ts';
-import type { LeaderTracker } from '../connection/leader-tracker.ts';
+import type { RequestStatement } from '../../consensus/model/statement.ts';
+import type { StatusReport } from '../../wire/report.ts';
+import { isReadCommand, type CommandType } from '../answers.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
-import type { NodeQuerySender } from '../reads/local-reads.ts';
-
-const SESSION_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
-/** How long the first round of queries waits for a quorum. Each later one waits twice as long, up to a limit. */
-const ROUND_TIMEOUT = { minMs: 1_000, maxMs: 8_000 } as const;
 
 export type RequestSequenceNumbers = Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>;
 
+export interface ClientProcessSessionDeps extends Pick<ClientComponentDeps, 'randomBytes'> {
+  readonly identity: Pick<ClientComponentDeps['identity'], 'client' | 'isBlockingSet' | 'isQuorum'>;
+  readonly clock: Pick<ClientComponentDeps['clock'], 'wallMs'>;
+}
+
+/** Whether the cluster supports per-process sessions. A node that is not linked to a quorum cannot tell. */
+type SessionSupport = 'yes' | 'no' | 'unknown';
+
 export class ClientProcessSession {
-  readonly #deps: ClientComponentDeps;
-  readonly #reads: NodeQuerySender;
-  readonly #leader: LeaderTracker;
-  #state: 'closed' | 'opening' | 'open' = 'closed';
+  readonly #deps: ClientProcessSessionDeps;
+  readonly #supportByNode = new Map<NodeId, SessionSupport>();
+  /**
+   * - `closed`: the process must ask which numbers are free.
+   * - `lost`: closed, and nodes no longer know the session's requests.
+   * - `undecided`: closed, and too few nodes agree on the kind of session.
+   */
+  #state: 'open' | 'closed' | 'lost' | 'undecided' = 'closed';
   #id: string | undefined;
-  /** The next free sequence number, above all used ones. */
+  /**
+   * Whether the session began under a role that can only read. Other processes then have no writes to void, so it
+   * acknowledges only this process's numbers.
+   */
+  #isReadOnly = false;
+  /** The next free sequence number: a time in microseconds, raised above all used numbers. */
   #next = 1n;
   /** The requests that the nodes still remember, from the oldest unacknowledged one on. */
   #unacknowledged: readonly { readonly first: bigint; readonly last: bigint }[] = [];
   /** The last number of this process's newest acknowledged request. */
   #ownAcknowledged = 0n;
-  #isReadOnly = false;
+  /** The highest number of an abandoned write that can still take effect, or 0. */
+  #abandoned = 0n;
+  #hasVoidedEarlierProcesses = false;
 
-  constructor(deps: ClientComponentDeps, reads: NodeQuerySender, leader: LeaderTracker) {
+  constructor(deps: ClientProcessSessionDeps) {
     this.#deps = deps;
-    this.#reads = reads;
-    this.#leader = leader;
   }
 
-  get isOpen(): boolean {
-    return this.#state === 'open';
-  }
-
-  /** The id of the session; undefined for the session of the key, which all processes share. */
+  /** The id of the session; undefined for the shared one. */
   get id(): string | undefined {
     return this.#id;
   }
 
-  get isPerProcess(): boolean {
-    return this.#id !== undefined;
+  get isLost(): boolean {
+    return this.#state === 'lost';
   }
 
-  /**
-   * C2: whether the session began under a role that can only read. Such a key has no writes to void, so the session
-   * acknowledges only its own numbers, and leaves the requests of other processes alone.
-   */
-  get isReadOnly(): boolean {
-    return this.#isReadOnly && this.isPerProcess;
+  /** Whether only newer status reports can let the session open. */
+  get awaitsReports(): boolean {
+    return this.#state === 'undecided' && !this.#isDecided;
   }
 
-  /**
-   * Whether this process needs a new session: it uses the shared one although the cluster now supports per-process
-   * sessions, or a read-only one although its role now permits more.
-   */
-  get isOutdated(): boolean {
-    if (!this.isOpen) return false;
-    return this.isPerProcess
-      ? this.#isReadOnly && !this.#hasReadOnlyRole
-      : this.#leader.supportsSessions;
+  /** C6: true if no abandoned write can still take effect, neither of this process nor of an earlier one with its key. */
+  get isSettled(): boolean {
+    if (this.#abandoned > 0n) return false;
+    return this.#hasVoidedEarlierProcesses || !mayWrite(this.#deps.identity.client.role);
   }
 
-  get #hasReadOnlyRole(): boolean {
-    return isReadOnlyRole(this.#deps.identity.client.role);
+  /** What the caller must do with waiting commands. For `open`, it asks for the highest used number. */
+  nextStep(oldest: bigint | undefined): 'send' | 'open' | 'wait' {
+    if (this.awaitsReports || this.#mustDrain(oldest)) return 'wait';
+    return this.#state === 'open' && !this.#needsNewId ? 'send' : 'open';
   }
 
-  /**
-   * Opens the session by asking the nodes which sequence numbers are free. Returns false if the session is already open
-   * or opening. Also returns false while it is unknown whether the cluster supports per-process sessions, so that the
-   * process does not needlessly fall back to the shared session.
-   */
-  async open(): Promise<boolean> {
-    if (this.#state !== 'closed' || this.#leader.isUndecided) return false;
-    this.#state = 'opening';
-    try {
-      const used = await this.#highestUsed();
-      if (this.#leader.isUndecided) return false;
-      if (this.#isReadOnly && !this.#hasReadOnlyRole) this.#id = undefined;
-      if (this.#leader.supportsSessions && this.#id === undefined) {
-        this.#id = toHex(this.#deps.randomBytes(SESSION_ID_BYTES));
-        this.#isReadOnly = this.#hasReadOnlyRole;
-      }
-      // A whole session window is skipped, because another process may have outstanding requests with numbers in that
-      // window.
-      this.#advancePast(used + BigInt(limits.sessionWindow));
-      this.#state = 'open';
-      return true;
-    } finally {
-      if (!this.isOpen) this.#state = 'closed';
+  /** Continues above `used`, if necessary in a new session. Returns false if it must wait after all. */
+  open(used: bigint, oldest: bigint | undefined): boolean {
+    if (this.#mustDrain(oldest)) return false;
+    if (!this.#isDecided) {
+      this.#state = 'undecided';
+      return false;
     }
+    if (this.#needsNewId) {
+      this.#id = toHex(this.#deps.randomBytes(SESSION_ID_BYTES));
+      this.#isReadOnly = isReadOnlyRole(this.#deps.identity.client.role);
+    }
+    // Another process may have outstanding requests in the window above `used`.
+    this.#advancePast(used + BigInt(limits.sessionWindow));
+    this.#state = 'open';
+    return true;
   }
 
-  /**
-   * Closes the session, so that the next `open` must look for unused sequence numbers. Pass `isForgotten` if the nodes
-   * have evicted the session; the next session then gets a new id.
-   */
-  close({ isForgotten }: { readonly isForgotten: boolean }): void {
-    if (this.isOpen) this.#state = 'closed';
-    if (isForgotten) this.#id = undefined;
+  /** Condition 1. */
+  #mustDrain(oldest: bigint | undefined): boolean {
+    return oldest !== undefined && (this.isLost || this.#needsNewId);
   }
 
-  #advancePast(number: bigint): void {
-    const micros = BigInt(Math.max(0, Math.floor(this.#deps.clock.wallMs() * 1_000)));
-    this.#next = [number + 1n, micros].reduce((a, b) => (a > b ? a : b), this.#next);
+  get #needsNewId(): boolean {
+    // Condition 2.
+    if (this.#id === undefined) return this.#abandoned === 0n && this.#isReported('yes');
+    return this.isLost || (this.#isReadOnly && !isReadOnlyRole(this.#deps.identity.client.role));
   }
 
-  /**
-   * How many commands the next request may have; 0 if it must wait. Nodes remember a limited number of requests per
-   * process, and beyond that limit would treat the oldest pending request as too old. `oldest` is the lowest sequence
-   * number that must not be acknowledged yet.
-   */
+  /** C2: the shared session voids nothing in the others, so no single node may send a process there. */
+  get #isDecided(): boolean {
+    return this.#id !== undefined || this.#isReported('yes') || this.#isReported('no');
+  }
+
+  /** How many commands the next request may have; 0 if it must wait. */
   capacity(oldest: bigint | undefined): number {
     if (oldest === undefined) return limits.commandsPerRequestMax;
-    if (this.#id === undefined) return Number(oldest + BigInt(limits.sessionWindow) - this.#next);
+    // C6: each request must acknowledge the abandoned writes, so that its reads and writes come after them.
+    if (oldest <= this.#abandoned) return 0;
+    if (this.#id === undefined)
+      return Math.max(0, Number(oldest + BigInt(limits.sessionWindow) - this.#next));
+    // Beyond this limit, nodes would treat the oldest request as too old.
     const isFull = this.unacknowledged(oldest) >= limits.processRequestsMax;
     return isFull ? 0 : limits.commandsPerRequestMax;
   }
 
-  /**
-   * The number of requests that the nodes still have to remember. `oldest` is the lowest sequence number that must not
-   * be acknowledged yet.
-   */
+  /** The number of requests that the nodes still have to remember. */
   unacknowledged(oldest: bigint | undefined): number {
     if (oldest === undefined) return 0;
     return this.#unacknowledged.filter(({ first }) => first >= oldest).length;
@@ -149,46 +147,59 @@ export class ClientProcessSession {
     this.#ownAcknowledged = passed?.last ?? this.#ownAcknowledged;
     const kept = this.#unacknowledged.filter((each) => each.first >= oldest);
     this.#unacknowledged = [...kept, { first, last: this.#next - 1n }];
-    const numbers = { first, acknowledged: this.isReadOnly ? this.#ownAcknowledged : oldest - 1n };
+    const numbers = { first, acknowledged: this.#isReadOnly ? this.#ownAcknowledged : oldest - 1n };
     return this.#id === undefined ? numbers : { session: this.#id, ...numbers };
   }
 
-  /**
-   * The highest used sequence number that f+1 nodes confirm, so that a faulty node cannot inflate it. If honest nodes
-   * lag, the number may be too low. Then the cluster voids the next request, and this process asks again.
-   */
-  async #highestUsed(): Promise<bigint> {
-    const reports = new Map<NodeId, bigint>();
-    for (let round = 0; !this.#reads.isClosed; round++) {
-      await this.#askAll(reports, backoffMs(ROUND_TIMEOUT, round));
-      const descending = [...reports].sort(([, a], [, b]) => (a < b ? 1 : a > b ? -1 : 0));
-      const reaching = new Set<NodeId>();
-      for (const [node, number] of descending)
-        if (this.#deps.identity.isBlockingSet(reaching.add(node))) return number;
-    }
-    throw clientClosedError('not-applied');
+  #advancePast(number: bigint): void {
+    const micros = BigInt(Math.max(0, Math.floor(this.#deps.clock.wallMs() * 1_000)));
+    this.#next = [number + 1n, micros].reduce((a, b) => (a > b ? a : b), this.#next);
   }
 
-  /** Waits until a quorum has answered, or until every node has answered or timed out. */
-  #askAll(reports: Map<NodeId, bigint>, timeoutMs: number): Promise<void> {
-    const { identity, links } = this.#deps;
-    return new Promise((resolve) => {
-      const answers = links.all.map(async ({ id }) => {
-        const asked = this.#reads.ask(id, SESSION_QUERY, { timeoutMs }, { isOwn: true });
-        // The client also needs to know whether the node supports per-process sessions. Otherwise it would fall back to
-        // the shared session.
-        const [{ result }] = await Promise.all([asked, this.#leader.poll(id)]);
-        if (!this.#leader.hasReported(id)) return;
-        const decoded = decodeBuiltInQueryResult(result);
-        if (!decoded.ok || decoded.value.type !== 'session') return;
-        const { acknowledged, executed } = decoded.value;
-        reports.set(id, acknowledged > executed ? acknowledged : executed);
-        if (identity.isQuorum(reports.keys())) resolve();
-      });
-      const onError = (error: unknown): void => {
-        if (!(error instanceof TangaroaError)) reportBug(this.#deps.log, 'a session query', error);
-      };
-      void Promise.all(answers.map((answer) => answer.catch(onError))).then(() => resolve());
-    });
+  /** C6: notes that nobody waits for a command of this request, and returns what is known about its effect. */
+  abandon(request: RequestStatement, type: CommandType): 'not-applied' | 'unknown' {
+    if (isReadCommand(type)) return 'not-applied';
+    const last = lastSequenceNumber(request);
+    if (last > this.#abandoned) this.#abandoned = last;
+    return 'unknown';
+  }
+
+  /** Called when the cluster has executed an outstanding request. One that was signed before an abandonment settles nothing. */
+  onExecuted(request: RequestStatement): void {
+    if (request.acknowledged >= this.#abandoned) this.#abandoned = 0n;
+    this.#hasVoidedEarlierProcesses ||= !this.#isReadOnly;
+  }
+
+  /**
+   * C2: called when an outstanding request is void with this error, and so is not executed from now on. Returns whether
+   * it may have been executed before.
+   */
+  onVoid(code: string | null): 'not-applied' | 'unknown' {
+    this.#state = code === 'superseded' && !this.isLost ? 'closed' : 'lost';
+    return code === 'superseded' || code === 'sequence-reused' ? 'not-applied' : 'unknown';
+  }
+
+  onReport(
+    node: NodeId,
+    { takesSessions, links }: Pick<StatusReport, 'takesSessions' | 'links'>,
+  ): void {
+    const linked = links.flatMap(({ peer, connected }) => (connected ? [peer] : []));
+    const canTell = takesSessions !== false || this.#deps.identity.isQuorum([node, ...linked]);
+    this.#supportByNode.set(node, takesSessions === true ? 'yes' : canTell ? 'no' : 'unknown');
+  }
+
+  hasReportOf(node: NodeId): boolean {
+    return this.#supportByNode.has(node);
+  }
+
+  /** The new epoch may have nodes of an earlier release. */
+  onNewEpoch(): void {
+    this.#supportByNode.clear();
+  }
+
+  /** Whether f+1 voters, and so an honest one, give this answer. */
+  #isReported(answer: SessionSupport): boolean {
+    const agreeing = [...this.#supportByNode].filter(([, each]) => each === answer);
+    return this.#deps.identity.isBlockingSet(agreeing.map(([id]) => id));
   }
 }
