@@ -12,7 +12,7 @@ interface Session {
   floor: bigint;
   /**
    * The first sequence number of each executed request above `floor`, the highest number that the client has
-   * acknowledged.
+   * acknowledged. The set must stay small, because a client can choose numbers whose hashes collide.
    */
   readonly used: Set<bigint>;
 }
@@ -50,5 +50,8 @@ export class ExecutedSequenceNumbers {
       if (number > session.floor && session.used.size <= limits.sessionWindow) return;
       if (number <= session.floor) session.used.delete(number);
     }
+    // The floor alone is no bound: it stays 0 if the state evicts the session after each request.
+    const [earliest] = session.used;
+    if (session.used.size > limits.sessionWindow) session.used.delete(earliest as bigint);
   }
 }

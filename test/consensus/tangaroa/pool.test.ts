@@ -204,6 +204,14 @@ describe('C2, L2: an executed request', () => {
     expect(['x', '0'].map(isNews)).toEqual([true, false]);
   });
 
+  test('is forgotten after a window of later ones, if its session is evicted and so has no floor', () => {
+    const pool = poolOf();
+    for (let first = 1; first <= 600; first++)
+      pool.executed(executed(requestOf('a', first), 0), INDEX, 0);
+    expect(pool.sizes['numbers']).toBe(limits.sessionWindow);
+    expect(news(pool, 1, 600)).toEqual([true, false]);
+  });
+
   test('needs memory for at most a window of each client', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(255), { minLength: 1, maxLength: 600 }), (steps) => {
