@@ -277,7 +277,8 @@ export function onFetchedEntries(
   const usable = body.entries.filter(({ header }) => header.index <= highestIndex(proofs));
   const certified = highestIndex(proofs.filter(({ proof }) => proof !== 'leader'));
   const before = s.ticket;
-  const last = storeEntries(s, usable, certified > 0 ? certified : uncertifiedIndexLimit(s));
+  const ceiling = certified > 0 ? certified : uncertifiedIndexLimit(s);
+  const last = storeEntries(s, usable, ceiling, certified > 0);
   const start = nextStart(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
   const isUseful = last !== null && (s.ticket !== before || last.header.index > reached);

@@ -211,3 +211,27 @@ test('D5, N3: a flood does not queue up without limit while the disk hangs', () 
   p.appends([p.batch(opening)]);
   expect(stored).toBe(before + 1);
 });
+
+test.each(['writes', 'hangs'])(
+  'D5: a voter whose disk %s keeps few rival chains, and still stores a certified one',
+  (disk) => {
+    const p = new ScriptedPeers(2);
+    const opening = p.termEntry(1);
+    p.appends([opening]);
+    const length = 20;
+    // Entries from the future are stored, but not accepted.
+    const rival = (): readonly Entry[] => {
+      const content = { kind: 'batch', requests: [makeRequest()] } as const;
+      return p.above([p.entry(opening, 1, content, p.now.wallMs + 3_600_000)], length);
+    };
+    if (disk === 'hangs') p.hold(2);
+    for (let i = 0; i < 16; i++) p.appends(rival());
+    const certified = rival();
+    p.shows(4, p.certificate('commit', certified.slice(-1)));
+    if (disk === 'writes') expect(p.self.disk.entries.size).toBeLessThan(3 * length);
+    p.serves({ entries: certified });
+    expect(p.self.core.state.chain.sizes.held).toBeLessThan(4 * length);
+    p.sync(2);
+    expect(p.status.committed).toEqual(positionOf(certified.at(-1)!));
+  },
+);
