@@ -86,9 +86,18 @@ export class ByteReader {
 
   /** Reads a 32-bit length of at most `max`, and returns that many bytes as a view of the input. */
   bytes(max: number): Uint8Array {
+    return this.raw(this.#length(max));
+  }
+
+  /** Like `bytes`, but creates no view. */
+  skipBytes(max: number): void {
+    this.#take(this.#length(max));
+  }
+
+  #length(max: number): number {
     const length = this.u32();
     if (length > max) throw new DecodeError(`a field has ${length} bytes, but the limit is ${max}`);
-    return this.raw(length);
+    return length;
   }
 
   text(max = 255): string {

@@ -164,24 +164,26 @@ export interface ListBounds {
 }
 
 /** A 32-bit count, then the items. Decoding does not preallocate, because a faulty peer may send any count. */
-export function list<T, C>(
-  item: Codec<T, C>,
-  { min, max, what }: ListBounds,
-): Codec<readonly T[], C> {
+export function list<T, C>(item: Codec<T, C>, bounds: ListBounds): Codec<readonly T[], C> {
   return {
     write: (writer, items) => {
       writer.u32(items.length);
       for (const each of items) item.write(writer, each);
     },
     read: (reader, context) => {
-      const count = reader.u32();
-      if (count < min || count > max)
-        throw new DecodeError(`found ${count} ${what}, expected ${min} to ${max}`);
+      const count = readListLength(reader, bounds);
       const items: T[] = [];
       for (let i = 0; i < count; i++) items.push(item.read(reader, context));
       return items;
     },
   };
+}
+
+export function readListLength(reader: ByteReader, { min, max, what }: ListBounds): number {
+  const count = reader.u32();
+  if (count < min || count > max)
+    throw new DecodeError(`found ${count} ${what}, expected ${min} to ${max}`);
+  return count;
 }
 
 type Fields<T, C> = { readonly [K in keyof T]-?: Codec<T[K], C> };

@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { DiskWriteTicket } from '../consensus/core.ts';
+import { memoryBytesOf } from '../consensus/model/entry.ts';
 import type { StoreRecord } from '../consensus/model/record.ts';
 import type { ReplicaComponentDeps } from './replica-deps.ts';
 
@@ -21,7 +22,7 @@ export interface GroupCommitWriterDeps extends Pick<
 export class GroupCommitWriter {
   readonly #deps: GroupCommitWriterDeps;
   #waiting: StoreRecord[] = [];
-  /** The payload bytes of queued entries. They use memory even if the core has dropped these entries. */
+  /** The memory of queued entries. They take it even if the core has dropped them. */
   #waitingBytes = 0;
   #writingBytes = 0;
   #highest: DiskWriteTicket = 0;
@@ -58,7 +59,7 @@ export class GroupCommitWriter {
     this.#highest = ticket;
     for (const record of records) {
       this.#waiting.push(record);
-      if (record.type === 'entry') this.#waitingBytes += record.entry.payload.length;
+      if (record.type === 'entry') this.#waitingBytes += memoryBytesOf(record.entry);
     }
   }
 

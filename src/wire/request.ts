@@ -4,9 +4,9 @@
  * store, forward and order its bytes unchanged.
  */
 import { assert } from '../base/assert.ts';
-import { DecodeError, decode, type DecodeResult, type ByteReader } from '../base/binary.ts';
+import { DecodeError, decode, type DecodeResult, ByteReader } from '../base/binary.ts';
 import { ByteWriter } from '../base/writer.ts';
-import { bytes, encode, list, struct, type Codec } from '../base/codec.ts';
+import { bytes, encode, list, readListLength, struct, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
 import type { Hash, Signature } from '../consensus/model/ids.ts';
 import { SIGNATURE_BYTES, signatureCodec } from '../consensus/model/layout.ts';
@@ -20,11 +20,11 @@ import {
 } from '../consensus/model/signing.ts';
 import type { ClientWireContext } from './context.ts';
 
-export const commandsCodec: Codec<readonly Uint8Array[]> = list(bytes(limits.requestBytesMax), {
-  min: 1,
-  max: limits.commandsPerRequestMax,
-  what: 'commands',
-});
+const COMMANDS = { min: 1, max: limits.commandsPerRequestMax, what: 'commands' };
+export const commandsCodec: Codec<readonly Uint8Array[]> = list(
+  bytes(limits.requestBytesMax),
+  COMMANDS,
+);
 const layout: Codec<Pick<ClientRequest, 'statement' | 'signature' | 'commands'>> = struct({
   statement: STATEMENT_CODECS['client-request'],
   signature: signatureCodec,
@@ -102,16 +102,38 @@ function readRequest(
     throw new DecodeError(
       `a request has ${encoded.length} bytes, but the limit is ${limits.requestBytesMax}`,
     );
-  const { statement, signature: signed, commands } = layout.read(reader, null);
+  const statement = STATEMENT_CODECS['client-request'].read(reader, null);
+  const signature = signatureCodec.read(reader, null);
+  const count = readListLength(reader, COMMANDS);
+  for (let i = 0; i < count; i++) reader.skipBytes(limits.requestBytesMax);
   reader.end();
-  if (commands.length !== statement.count)
-    throw new DecodeError(`${commands.length} commands, but ${statement.count} are signed`);
+  if (count !== statement.count)
+    throw new DecodeError(`${count} commands, but ${statement.count} are signed`);
   if (statement.first === 0n) throw new DecodeError('sequence numbers must start at 1');
   if (lastSequenceNumber(statement) > SEQUENCE_MAX)
     throw new DecodeError('a sequence number exceeds 64 bits');
-  const commandsAt = COMMANDS_AT + (statement.session === undefined ? 0 : SESSION_ID_BYTES);
-  if (context.digest(encoded.subarray(commandsAt)) !== statement.commandsDigest)
+  if (context.digest(encodedCommandsOf(statement, encoded)) !== statement.commandsDigest)
     throw new DecodeError('the commands do not match the signed digest');
-  const digest = requestDigest(statement, context);
-  return { statement, signature: signed, commands, bytes: encoded, digest };
+  const request = {
+    statement,
+    signature,
+    bytes: encoded,
+    digest: requestDigest(statement, context),
+  };
+  return Object.defineProperty(request, 'commands', COMMANDS_ON_USE) as ClientRequest;
+}
+
+/**
+ * D5: a request keeps no views of its commands, because each takes 100 bytes of heap, even an empty one. All requests
+ * share this getter. One in an object literal would cost a closure and a property dictionary for each.
+ */
+const COMMANDS_ON_USE: PropertyDescriptor = {
+  enumerable: true,
+  get(this: ClientRequest): readonly Uint8Array[] {
+    return commandsCodec.read(new ByteReader(encodedCommandsOf(this.statement, this.bytes)), null);
+  },
+};
+
+function encodedCommandsOf({ session }: RequestStatement, request: Uint8Array): Uint8Array {
+  return request.subarray(COMMANDS_AT + (session === undefined ? 0 : SESSION_ID_BYTES));
 }

@@ -40,10 +40,6 @@ const unsigned = { signature: new Uint8Array(64) };
 describe('C1, C2: a request', () => {
   const two = [utf8('a'), utf8('b')];
   const good = requestOf(cluster, { first: 5n, acknowledged: 4n }, two);
-  const saying = (change: Partial<RequestStatement>): ClientRequest => ({
-    ...good,
-    statement: { ...good.statement, ...change },
-  });
   /** Bytes with another statement under the same signature. */
   const forged = (
     request: ClientRequest,
@@ -77,8 +73,6 @@ describe('C1, C2: a request', () => {
     ['has a signature over the acknowledged number', forged(good, { acknowledged: 3n }), bad],
     ['has a signature over its commands', forged(good, {}, two.toReversed()), bad],
     ['has a signature over its session', forged(inSession(9n), { session: 'f'.repeat(16) }), bad],
-    ['contains all its commands', { ...good, commands: two.slice(1) }, /2 commands, but has 1/u],
-    ['contains at least one command', { ...saying({ count: 0 }), commands: [] }, /0 commands/u],
     [
       'may use 256 numbers above the acknowledged one',
       requestOf(cluster, { first: 255n }, two),

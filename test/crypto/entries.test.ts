@@ -1,5 +1,6 @@
 /** N2, F4: tests served entries, and which node is to blame for errors. Each case changes one thing. */
 import { describe, expect, it } from 'vitest';
+import { limits } from '../../src/base/limits.ts';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import {
   positionOf,
@@ -34,6 +35,7 @@ import {
   badEntries,
   badlySignedEntries,
   misshapenEntries,
+  makeAppendEntries,
 } from './bad-entries.ts';
 
 describe('N2, F4: Entries', () => {
@@ -141,6 +143,33 @@ describe('N2, F4: Entries', () => {
     for (const proven of [lastEntry, elsewhere, beside])
       expect(entries(longer, [positionOf(proven)])).toMatchObject({ type: 'unknown' });
     expect(entries(all(tail), [positionOf(elsewhere)])).toMatchObject({ type: 'accused' });
+  });
+
+  const empty = requestOf(cluster, {}, [new Uint8Array()]);
+  const sized = (bytes: number) =>
+    requestOf(cluster, {}, [new Uint8Array(bytes - empty.bytes.length)]);
+  const most = Array.from({ length: limits.requestsPerBatchTarget }, () => empty);
+  const halfBytes = limits.batchBytesTarget / 2 - 4;
+  const [half, largest] = [sized(halfBytes), sized(limits.requestBytesMax)];
+
+  it.each([
+    ['one more request', most, [...most, empty]],
+    ['one more byte', [half, half], [half, sized(halfBytes + 1)]],
+    ['a request beside the largest one', [largest], [largest, empty]],
+  ])('N2: a full batch with %s is valid only if a quorum has accepted it', (_, fitting, more) => {
+    const full = entryOn(lastEntry, { ...batchOf(...fitting), isMetered: true });
+    const over = entryOn(lastEntry, batchOf(...more));
+    for (const send of [
+      (one: Entry) => verify(makeAppendEntries([one])),
+      (one: Entry) => entries(all(one)),
+    ]) {
+      expect(send(full)).toHaveProperty('type', 'verified');
+      expect(send(over)).toEqual(expectedAccusation(/a batch may have 512 with 524288/u));
+    }
+    expect(entries({ ...all(over), leader: null })).toHaveProperty('type', 'unknown');
+    expect(entries(all(over), [positionOf(over)])).toHaveProperty('type', 'verified');
+    const committed = certificateOf(cluster, 'commit', [over]);
+    expect(entries({ ...all(over), commit: committed })).toHaveProperty('type', 'verified');
   });
 
   it("begin each term with its term entry, and terms neither fall nor exceed the leader's", () => {

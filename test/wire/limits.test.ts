@@ -197,6 +197,8 @@ describe('C1: requests', () => {
     const writer = writeStatement(new ByteWriter(), { ...request.statement, count: 1 });
     const fewer = writer.raw(request.bytes.subarray(82)).finish();
     expect(decoded(fewer)).toBe('2 commands, but 1 are signed');
+    const none = writeStatement(new ByteWriter(), request.statement).raw(request.signature).u32(0);
+    expect(decoded(none.finish())).toBe('found 0 commands, expected 1 to 256');
   });
 });
 

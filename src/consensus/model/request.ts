@@ -7,7 +7,7 @@ import type { RequestStatement } from './statement.ts';
 export interface ClientRequest {
   readonly statement: RequestStatement;
   readonly signature: Signature;
-  /** Opaque to consensus; the state machine decodes them. */
+  /** Opaque to consensus; the state machine decodes them. Each access splits `bytes` again (D5). */
   readonly commands: readonly Uint8Array[];
   /** The whole request as the client encoded it. Nodes never encode it again. */
   readonly bytes: Uint8Array;
@@ -35,4 +35,15 @@ export function sessionMapKey({
 /** S4: how many bytes each voter may keep and forward. A share holds the largest request, so that it can be ordered. */
 export function shareBytesOf(capacityBytes: number, voters: number): number {
   return Math.max(limits.requestBytesMax, Math.floor(capacityBytes / voters));
+}
+
+/** The size of a request in a batch, including its length prefix. */
+export function batchedBytesOf({ bytes }: ClientRequest): number {
+  return bytes.length + 4;
+}
+
+/** N1, N2: whether a leader may propose this many requests in one entry. `bytes` is the sum of their `batchedBytesOf`. */
+export function fitsBatch(requests: number, bytes: number): boolean {
+  if (requests === 1) return true;
+  return requests <= limits.requestsPerBatchTarget && bytes <= limits.batchBytesTarget;
 }

@@ -1,7 +1,7 @@
 /** The queues of the request pool. The cost of taking requests does not depend on the size of the pool. */
 import { limits } from '../../base/limits.ts';
 import type { ClientId, Hash, NodeId, Term } from '../model/ids.ts';
-import type { ClientRequest } from '../model/request.ts';
+import { batchedBytesOf, fitsBatch, type ClientRequest } from '../model/request.ts';
 
 export interface PendingRequest {
   readonly request: ClientRequest;
@@ -10,11 +10,6 @@ export interface PendingRequest {
   readonly arrivedAtMs: number;
   /** The term in which this node, as leader, put the request into an entry or found it in one; null until then. */
   orderedIn: Term | null;
-}
-
-/** The size of a request in a batch, including its length prefix. */
-function batchedBytes({ request }: PendingRequest): number {
-  return request.bytes.length + 4;
 }
 
 /** Requests that are in no entry of this term yet, taken round-robin by client. */
@@ -37,7 +32,7 @@ export class UnorderedRequests {
     const lane = this.#lanes.get(client) ?? new Map<Hash, PendingRequest>();
     this.#lanes.set(client, lane.set(pending.request.digest, pending));
     this.#requests++;
-    this.#bytes += batchedBytes(pending);
+    this.#bytes += batchedBytesOf(pending.request);
   }
 
   delete(pending: PendingRequest): void {
@@ -46,7 +41,7 @@ export class UnorderedRequests {
     if (lane?.delete(pending.request.digest) !== true) return;
     if (lane.size === 0) this.#lanes.delete(client);
     this.#requests--;
-    this.#bytes -= batchedBytes(pending);
+    this.#bytes -= batchedBytesOf(pending.request);
   }
 
   clear(): void {
@@ -67,11 +62,9 @@ export class UnorderedRequests {
     for (let [next] = this.#lanes; next !== undefined; [next] = this.#lanes) {
       const [client, lane] = next;
       const pending = lane.values().next().value as PendingRequest;
-      const size = batchedBytes(pending);
-      const fits = bytes + size <= limits.batchBytesTarget;
-      if (batch.length > 0 && !(fits && batch.length < limits.requestsPerBatchTarget)) break;
+      bytes += batchedBytesOf(pending.request);
+      if (!fitsBatch(batch.length + 1, bytes)) break;
       batch.push(pending);
-      bytes += size;
       this.delete(pending);
       // Moves the client to the end of the round-robin order.
       if (this.#lanes.delete(client)) this.#lanes.set(client, lane);

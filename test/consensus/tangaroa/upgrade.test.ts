@@ -1,9 +1,10 @@
 /**
- * L3, N2: older versions accepted signatures with a point of small order added to R. One node runs this version. The
- * others are a traitor that makes such signatures, and honest nodes of an older version that accepted them.
+ * L3, N2: older versions accepted signatures with a point of small order added to R, and larger batches. One node runs
+ * this version. The others are a traitor that makes such entries, and honest nodes of an older version that accepted them.
  */
 import { describe, expect, test } from 'vitest';
 import { smallOrderSigner } from '../../../scripts/attack/attacker/small-order-signer.ts';
+import { limits } from '../../../src/base/limits.ts';
 import type { Effect } from '../../../src/consensus/core.ts';
 import {
   electionBaseOf,
@@ -61,8 +62,7 @@ const aboutTerm2 = ({ rank, position }: ElectionBase) =>
   ({ epoch: cluster.epoch, term: 2 as Term, baseRank: rank, base: position }) as const;
 
 const opening = termEntryOn(cluster, cluster.genesis, 1);
-/** The entry that the traitor proposed in term 1, and that honest nodes of the older version accepted. */
-const odd = entryOn(opening, batchOf(oddRequest()));
+const tooMany = Array(limits.requestsPerBatchTarget + 1).fill(requestOf(cluster));
 
 class Upgraded extends SigningCoreHarness {
   readonly self: TestNode;
@@ -119,7 +119,11 @@ class Upgraded extends SigningCoreHarness {
   }
 }
 
-describe('L3, N2: a node that refuses a signature that older nodes accepted', () => {
+// The traitor proposed `odd` in term 1, and honest nodes of the older version accepted it.
+describe.each([
+  ['a signature', entryOn(opening, batchOf(oddRequest()))],
+  ['a batch size', entryOn(opening, batchOf(...tooMany))],
+])('L3, N2: a node that refuses %s that older nodes accepted', (_, odd) => {
   test('follows the entry that they committed, and accuses only its proposer', () => {
     const upgraded = new Upgraded(fourth);
     upgraded.hearAppend(traitor, [opening], 1);
