@@ -25,9 +25,10 @@ export function onAppendEntries(s: RaftState, from: NodeId, message: RaftAppendE
   if (!appendNew(s, entries)) return;
   if (s.verified === null || entryId.index > s.verified.index) s.verified = entryId;
   const hasAdvanced = takeCommitIndex(s, message.committed, entryId);
-  // `sendResponseIfDue` acknowledges the new entries once they are durable. The log up to `previous` needs no Response
-  // of its own.
-  if (entries.length > 0) s.responded = Math.max(s.responded, previous.index) as LogIndex;
+  // `sendResponseIfDue` acknowledges the new entries once they are durable. The durable log up to `previous` needs no
+  // Response of its own. Entries that are still being synced do, or steady load would postpone every Response.
+  const durable = Math.min(previous.index, s.log.durable);
+  if (entries.length > 0) s.responded = Math.max(s.responded, durable) as LogIndex;
   // A message that only moves the commit index is not answered, because the leader would learn nothing.
   else if (!hasAdvanced) s.owesResponse = true;
 }
