@@ -5,12 +5,13 @@
 import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
-import type { LogIndex } from '../model/ids.ts';
+import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model/statement.ts';
 import { NO_POSITION, samePosition, type Position } from '../model/position.ts';
 import type { Verified } from '../model/verified.ts';
 import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
+import { recordCommitCertificate } from './commit.ts';
 import { chargePeerRateLimit } from './peer-rate-limit.ts';
 import { isAwaitingRollbackCheck } from './rollback.ts';
 import { durablePosition, type TangaroaState } from './state.ts';
@@ -26,7 +27,11 @@ const IDLE_REPEAT_MS = 10_000;
 const NOBODY: VotersAwaitingCommit = new Set();
 
 /** N2, M2: handles entries or a heartbeat of this term's leader. */
-export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntries>): void {
+export function onAppendEntries(
+  s: TangaroaState,
+  from: NodeId,
+  message: Verified<AppendEntries>,
+): void {
   const { signed, entries, commit } = message;
   const { sequence } = signed.statement;
   if (sequence > s.leader.sequence) {
@@ -37,9 +42,33 @@ export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntrie
     if (entries.length === 0) answerHeartbeat(s, s.chain.committed.index > known);
   }
   recordLeaderStatement(s, signed);
-  if (!s.leader.proven) return;
+  if (s.leader.proven) storeLeaderEntries(s, message);
+  // F7: a peer that relays the message could attach a large certificate, and so displace other messages.
+  if (from === signed.signer && entries.length > 0 && isEarly(s, message))
+    s.leader.early.add(message);
+}
+
+function storeLeaderEntries(s: TangaroaState, { signed, entries }: Verified<AppendEntries>): void {
   storeEntries(s, entries, uncertifiedIndexLimit(s));
   recordLeaderHeadIfStored(s, signed);
+}
+
+/** F7: whether the entries have to wait for the proof of their leader, for their parent, or for a higher commit index. */
+function isEarly(s: TangaroaState, { signed }: AppendEntries): boolean {
+  const { previous, head } = signed.statement;
+  if (head.index <= s.chain.committed.index) return false;
+  return !s.leader.proven || !s.chain.holds(previous) || head.index > uncertifiedIndexLimit(s);
+}
+
+/** F7: handles the lowest waiting AppendEntries, unless it is still early. Returns whether it did. */
+export function storeEarlyEntries(s: TangaroaState): boolean {
+  const message = s.leader.early.lowest;
+  if (message === undefined || isEarly(s, message)) return false;
+  s.leader.early.dropLowest();
+  storeLeaderEntries(s, message);
+  // N6: a node that is behind keeps few certificates, so it has probably dropped this one.
+  if (message.commit !== null) recordCommitCertificate(s, message.commit);
+  return true;
 }
 
 /**

@@ -62,6 +62,7 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     'fetching.turns.peers': voters,
     'fetching.turns.unanswered': UNANSWERED_REQUESTS_MAX,
     'fetching.starts': (2 * voters + 1) * voters,
+    'leader.early.bytes': limits.earlyAppendsBytesMax,
     'acceptance.accepted': held,
     'acceptance.prepared': held,
     // E3: a candidate asks for votes with at most n + 1 different bases.
