@@ -36,6 +36,7 @@ export interface SeekingIterator extends DatabaseIterator {
 export interface StateDatabase extends MachineDatabase {
   clear(range: DatabaseKeyRange): Promise<void>;
   iterator(options: StateIteratorOptions): SeekingIterator;
+  approximateSize?(start: Uint8Array, end: Uint8Array): Promise<number>;
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
 }
 
