@@ -10,29 +10,24 @@ import {
   makeTangaroaTrustModel,
   type MakeTrust,
 } from '../../src/client/trust.ts';
-import { configurationOfEntry } from '../../src/consensus/model/entry.ts';
-import { createRaft } from '../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { Keyring } from '../../src/crypto/keyring.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
-import { peersWithFeature } from '../../src/replica/features.ts';
 import type { NodeMetrics } from '../../src/replica/node-metrics.ts';
 import type { PeerMessageCodec } from '../../src/replica/protocol.ts';
-import { raftMessageCodec } from '../../src/replica/raft.ts';
 import { Replica } from '../../src/replica/replica.ts';
 import { DirectRequestTracker } from '../../src/replica/clients/direct-requests.ts';
+import { createReplicaFactory } from '../../src/server/node-components.ts';
 import {
-  createReplicaFactory,
+  createRaftProtocol,
   tangaroaReplicaFactory,
   type ReplicaFactory,
 } from '../../src/server/protocols.ts';
 import type { NodeStorage } from '../../src/storage/node-storage.ts';
 import { encodeBody } from '../../src/wire/body.ts';
-import { encodeEntryContent } from '../../src/wire/payload.ts';
-import { entryHasherOf } from '../../src/wire/protocol.ts';
 import { withPeerSignatures, withRequestVerification } from './signed-wire.ts';
 
 type RaftWire = PeerMessageCodec<RaftMessage>;
@@ -66,11 +61,11 @@ function unsignedSigner({ self, keys, genesis: { clusterId } }: NodeStorage) {
 }
 
 /** Counts signatures in the node's report, as Tangaroa's own signer does. */
-function countingSignatures(ed25519: Ed25519, metrics: NodeMetrics | undefined): Ed25519 {
+function countingSignatures(ed25519: Ed25519, metrics: NodeMetrics): Ed25519 {
   return {
     ...ed25519,
     sign: (message, secretKey) => {
-      if (metrics !== undefined) metrics.counters.signatures++;
+      metrics.counters.signatures++;
       return ed25519.sign(message, secretKey);
     },
   };
@@ -87,33 +82,15 @@ function chainedRaft({
   verifier?: (data: NodeStorage, ed25519: Ed25519) => MessageVerifier;
   responses?: 'leader' | 'all';
 }): AblationStep['compose'] {
-  return (data, ed25519) => {
-    const naming = entryHasherOf('tangaroa', digest);
+  return (data, ed25519) => (recovered, deps) => {
     const random = new Random(randomBytes(4).readUInt32LE());
-    return {
-      naming,
-      makeReplica: (recovered, deps) => {
-        const options = { self: data.self, configuration: configurationOfEntry(recovered.genesis) };
-        return new Replica(options, {
-          ...deps,
-          core: createRaft(
-            { ...options, responses },
-            {
-              naming,
-              encodeContent: encodeEntryContent,
-              random,
-              peersWithReadIndex: () => peersWithFeature('read-index', deps),
-            },
-            recovered,
-            deps.clock.now(),
-          ),
-          wire: wrap(raftMessageCodec(deps), data, countingSignatures(ed25519, deps.metrics)),
-          verifier: verifier(data, ed25519),
-          signer: unsignedSigner(data),
-          replyPolicy: new DirectRequestTracker(),
-        });
-      },
-    };
+    const raft = createRaftProtocol(data, recovered, deps, { random, responses });
+    return new Replica(raft.options, {
+      ...deps,
+      ...raft,
+      wire: wrap(raft.wire, data, countingSignatures(ed25519, deps.metrics)),
+      verifier: verifier(data, ed25519),
+    });
   };
 }
 

@@ -13,6 +13,7 @@ import {
   encodeSnapshotFrame,
   type SnapshotFrame,
 } from '../../src/wire/snapshot.ts';
+import { overrideLinks } from '../lib/protocol/links.ts';
 import {
   isTriggerActive,
   type TriggeredAttack,
@@ -220,15 +221,10 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
 
   wrapLinks(links: Links): Links {
     this.#links = links;
-    return {
-      enter: (proof) => links.enter(proof),
-      isClientConnected: (client) => links.isClientConnected(client),
-      closePeer: (peer, reason) => links.closePeer(peer, reason),
-      closeClient: (client, reason) => links.closeClient(client, reason),
-      peers: () => links.peers(),
+    return overrideLinks(links, {
       sendToPeer: (peer, frame) => this.#sendToPeer(links, peer, frame),
       sendToClient: (client, frame) => this.#sendToClient(links, client, frame),
-    };
+    });
   }
 
   wrapSnapshotLinks(links: Links): Pick<Links, 'sendToPeer'> {

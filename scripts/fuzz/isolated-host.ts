@@ -12,16 +12,19 @@ import { makeClientSigner } from '../../src/crypto/sign.ts';
 import type { ReplicaHostFailure } from '../../src/replica/failure.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
 import type { AnyReplica } from '../../src/replica/host.ts';
-import type { Clock, Links, Logger } from '../../src/replica/ports.ts';
+import type { Clock, Links } from '../../src/replica/ports.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
+import { ReplyModeRegistry } from '../../src/replica/clients/reply-mode-registry.ts';
+import { NodeMetrics } from '../../src/replica/node-metrics.ts';
 import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { decodeNodeToClientMessage, encodeClientMessage } from '../../src/wire/client.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { fakeEd25519 } from '../lib/fixtures/crypto.ts';
+import { WITHOUT_SEND_QUEUES } from '../lib/protocol/links.ts';
 import { fuzzClusterOf } from './fuzz-cluster.ts';
 import { FuzzInvariantError } from './target.ts';
 
@@ -124,15 +127,27 @@ export class IsolatedHost {
     const recovered = await recover(machine.applied as Position, null);
     await replayCommitted({ recovered, epochs }, { machine, store });
     const present = { secretKey: keys.secretOf(SELF) ?? new Uint8Array(32), publicKey };
-    const member = { self: SELF, keys: { present, pairOf: () => present }, genesis };
-    const { makeReplica } =
+    const member = { self: SELF, keys: { present, pairOf: () => present } };
+    const makeReplica =
       this.protocol === 'raft'
-        ? raftReplicaFactory(member, (honest) => honest, new Random(7))
+        ? raftReplicaFactory(member, { random: new Random(7) })
         : tangaroaReplicaFactory(member, fakeEd25519);
-    const log: Logger = () => undefined;
     this.#host = makeReplica(
       { ...recovered, applied: recovered.committed.index },
-      { epochs, machine, store, links: this.#links(), clock: this.clock, log, context },
+      {
+        epochs,
+        machine,
+        store,
+        links: this.#links(),
+        clock: this.clock,
+        log: () => undefined,
+        context,
+        knownEpochs: epochs,
+        metrics: new NodeMetrics(),
+        replyModes: new ReplyModeRegistry(),
+        onState: () => undefined,
+        onSettled: () => undefined,
+      },
     );
     this.#host.stopped.catch((failure: ReplicaHostFailure) => (this.#failure = failure));
     this.#host.start();
@@ -152,6 +167,7 @@ export class IsolatedHost {
         this.#answers.push(decoded.value);
         return 1;
       },
+      ...WITHOUT_SEND_QUEUES,
       isClientConnected: (client) => !this.#closed.has(client),
       closePeer: (peer) => void this.#closed.add(peer),
       closeClient: (client) => void this.#closed.add(client),

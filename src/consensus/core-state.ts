@@ -21,17 +21,17 @@ import { BatchScheduler } from './pool/batches.ts';
 export interface CoreOptions {
   readonly self: NodeId;
   readonly configuration: Configuration;
-  /**
-   * Whether this node holds the key that the configuration lists for it, without which it cannot vote. Defaults to
-   * true.
-   */
-  readonly votes?: boolean;
-  /** G7: whether this node holds the key with which the configuration says it will vote next. Defaults to true. */
-  readonly holdsNextVotingKey?: boolean;
   /** N1: a leader delays small batches while this many entries are in flight; default `limits.eagerEntries`. */
   readonly eagerEntries?: number;
+}
+
+export interface TangaroaOptions extends CoreOptions {
+  /** Whether this node holds the key that the configuration lists for it, without which it cannot vote. */
+  readonly votes: boolean;
+  /** G7: whether this node holds the key with which the configuration says it will vote next. */
+  readonly holdsNextVotingKey: boolean;
   /** B6: whether this node detects that its data directory was rolled back, and helps its peers to detect the same. */
-  readonly detectsRollback?: boolean;
+  readonly detectsRollback: boolean;
 }
 
 export class CoreState<M> {
@@ -72,13 +72,18 @@ export class CoreState<M> {
   /** A9: whether this core has committed or inherited a metered batch, which the node may not have applied yet. */
   hasMeteredBatch = false;
 
-  constructor(options: CoreOptions, { committed }: RecoveredState, now: ClockReadings, term: Term) {
-    const { self, configuration, votes = true, eagerEntries = limits.eagerEntries } = options;
+  constructor(
+    options: Omit<TangaroaOptions, 'detectsRollback'>,
+    { committed }: RecoveredState,
+    now: ClockReadings,
+    term: Term,
+  ) {
+    const { self, configuration, votes, eagerEntries = limits.eagerEntries } = options;
     const { voters, parameters } = configuration;
     this.self = self;
     this.configuration = configuration;
     this.isVoter = votes && voters.includes(self);
-    this.holdsNextVotingKey = options.holdsNextVotingKey ?? true;
+    this.holdsNextVotingKey = options.holdsNextVotingKey;
     this.peers = configuration.members.map(({ id }) => id).filter((id) => id !== self);
     this.eagerEntries = eagerEntries;
     this.now = now;

@@ -16,7 +16,6 @@ import { acceptsChangeWith, acceptsProcessSessions } from './features.ts';
 import { FetchServer } from './peers/fetch-server.ts';
 import { GroupCommitWriter } from './group-writer.ts';
 import { createClientRoleLookup } from './machine-entry.ts';
-import type { NodeMetrics } from './node-metrics.ts';
 import { PeerOutbox } from './peers/outbox.ts';
 import { PeerRateLimiter } from './peers/peer-rate-limiter.ts';
 import { PeerHandler } from './peers/peer-handler.ts';
@@ -24,7 +23,6 @@ import { StuckVoterDetector, type AcceptanceClaim } from './peers/stuck-voters.t
 import type { AnyPeerMessage } from './protocol.ts';
 import { ReceiptHandler, type ReceiptHandlerDeps } from './clients/receipt-handler.ts';
 import type { ReplicaComponentDeps, ReplicaDeps, ReplicaOptions } from './replica-deps.ts';
-import { ReplyModeRegistry } from './clients/reply-mode-registry.ts';
 import { SharedReplySender } from './clients/shared-replies.ts';
 import type { LocalNodeStatus } from './clients/status.ts';
 import { WORK_COST_US } from './work.ts';
@@ -78,14 +76,13 @@ type CommonDeps<M extends AnyPeerMessage> = ReplicaComponentDeps & ReplicaDeps<M
 export function createReplicaComponents<M extends AnyPeerMessage>(
   options: ReplicaOptions,
   deps: ReplicaDeps<M>,
-  metrics: NodeMetrics,
   replica: ComponentCallbacks<M>,
 ): ReplicaComponents<M> {
-  const { machine, store, clock, replyModes = new ReplyModeRegistry() } = deps;
+  const { machine, store, clock, metrics } = deps;
   const { epoch } = options.configuration;
   const nowMs = (): number => clock.now().monotonicMs;
   const roleOf = createClientRoleLookup(options.configuration);
-  const common = { ...deps, ...options, ...metrics, epoch, replyModes, roleOf, nowMs };
+  const common = { ...deps, ...options, ...metrics, epoch, roleOf, nowMs };
   const onMachineFailure = (error: unknown): void => replica.onFailure('machine-failed', error);
   const onStoreFailure = (error: unknown): void => replica.onFailure('store-failed', error);
 
@@ -136,7 +133,7 @@ function createPeerSide<M extends AnyPeerMessage>(
   const outbox = new PeerOutbox<M>({ others }, deps);
   const fetches = new FetchServer({
     ...deps,
-    mayRead: deps.mayRead ?? (() => true),
+    mayRead: (peer, epoch) => deps.knownEpochs.isListedSince(peer, epoch),
     rateLimiter,
     send: (to, body, after) =>
       outbox.send({ type: 'send', to, message: deps.wire.entries(body), after }, writer.durable),
@@ -186,14 +183,14 @@ function createClientSide<M extends AnyPeerMessage>(
       addedGatedFeatures(configuration, next).find(
         (feature) => !acceptsChangeWith(feature, { self, ...configuration }, deps),
       ),
-    isOfLaterEpoch: (client) => (deps.linkKeys?.('client', client) ?? []).length > 0,
+    isOfLaterEpoch: (client) => deps.knownEpochs.keysOf('client', client).length > 0,
     onRequest: (request) => {
       replyPolicy?.onRequest(request);
       early.onRequest(request);
       shared.onRequest(request);
       onEvent({ type: 'requested', request });
     },
-    shouldHold: (client, bytes) => core.shouldHold?.(client, bytes) ?? false,
+    shouldHold: (client, bytes) => core.shouldHold(client, bytes),
     isPastEpoch: () => core.basicStatus().isPastEpoch === true,
     prepared: () => core.basicStatus().prepared,
     // N3: if this voter has not yet told the others about an entry that it prepared, make it do so now, because a
@@ -231,7 +228,7 @@ export function runEffect<M extends AnyPeerMessage>(
     case 'load':
       return components.load(effect);
     case 'settled':
-      return deps.onSettled?.();
+      return deps.onSettled();
     case 'read-index':
       return components.clients.onReadIndex(effect.index);
     case 'repeated':

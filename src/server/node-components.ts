@@ -1,38 +1,28 @@
 /** Creates and connects the components of a node, in dependency order. */
+import { randomInt } from 'node:crypto';
 import type { Hint } from '../base/hint.ts';
-import type { Epoch, Hash, NodeId } from '../consensus/model/ids.ts';
+import { Random } from '../base/random.ts';
 import { errorText } from '../base/text.ts';
+import type { Ed25519 } from '../crypto/ed25519.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
-import { makeSigner } from '../crypto/sign.ts';
 import type { ReplicaHost } from '../replica/host.ts';
-import type { Clock, Links } from '../replica/ports.ts';
-import { ReplyModeRegistry } from '../replica/clients/reply-mode-registry.ts';
-import { NodeMetrics, recordRefusal } from '../replica/node-metrics.ts';
+import type { Clock } from '../replica/ports.ts';
 import type { ProcessStatus } from '../replica/replica-deps.ts';
 import type { OwnClientStatus } from '../wire/report.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
-import type { RawMachine, RequestingClient } from '../machine/raw.ts';
-import { encodeBody } from '../wire/body.ts';
+import type { RawMachine } from '../machine/raw.ts';
 import type { WireContext } from '../wire/context.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
-import {
-  generateNextSigningKey,
-  linkKeyOf,
-  publicKeysOf,
-  completeKeyRotation,
-  whyNodeRemoved,
-} from './membership.ts';
+import { linkKeyOf } from './membership.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
-import { openNodeFiles, type NodeFilesDeps, type OpenedNodeFiles } from './startup/node-files.ts';
+import { openNodeFiles, type NodeFilesDeps } from './startup/node-files.ts';
 import { EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { DiskUsageMonitor } from '../storage/disk-use.ts';
 import { DiskWatchdog } from '../storage/disk-watchdog.ts';
-import { NodeProgressFeed } from './progress.ts';
-import { createCatchUpResponder } from './catch-up/catch-up-responder.ts';
-import { NodeSnapshots } from './snapshots.ts';
+import type { NodeProgressFeed } from './progress.ts';
 import { RemovedError } from './removal-detector.ts';
-import { createReplicaHost } from './create-host.ts';
-import type { SharedReplicaDeps } from './protocols.ts';
+import { createHost } from './create-host.ts';
+import { raftReplicaFactory, tangaroaReplicaFactory, type ReplicaFactory } from './protocols.ts';
 import { describeMissingSodium, secureRandomBytes } from '../platform/native-crypto.ts';
 import { RELEASE } from '../platform/release.ts';
 import { NodeLinks } from '../network/node-links.ts';
@@ -41,6 +31,7 @@ import type { NodeNetworkOptions } from './node-options.ts';
 import { measureThreadTimes } from '../platform/clock.ts';
 import { openNodeTlsIfIssued, openNodeTls, type NodeTlsOptions } from '../network/tls/node-tls.ts';
 import { parseListenAddress } from '../network/user-address.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from '../replica/snapshots/ports.ts';
 
 /** The components of a running node. They are closed in reverse order. */
 export interface NodeComponents {
@@ -67,6 +58,15 @@ export interface NodeComponentDeps extends NodeFilesDeps {
   readonly clock: Clock;
   /** Aborts a start that waits for peers (D6). */
   readonly stop: AbortSignal;
+  /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
+  readonly compose?: typeof createReplicaFactory | undefined;
+}
+
+/** Uses the protocol that the genesis document names. */
+export function createReplicaFactory(data: NodeStorage, ed25519: Ed25519): ReplicaFactory {
+  return data.genesis.document.protocol === 'raft'
+    ? raftReplicaFactory(data, { random: new Random(randomInt(2 ** 32)) })
+    : tangaroaReplicaFactory(data, ed25519);
 }
 
 /** Opens and connects the components of a node. If this throws, the caller must close `data`. */
@@ -101,8 +101,17 @@ export async function openNodeComponents(
   const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
   const useClient = (client: OwnClientStatus): void => void (ownClient = client);
   try {
-    const parts = { ...files, data, links, log, clock, ed25519 };
-    const { host, progress } = await createHost(parts, options.machine.name, status);
+    const { host, progress } = await createHost({
+      ...deps,
+      ...files,
+      data,
+      links,
+      status,
+      machineName: options.machine.name,
+      makeReplica: (deps.compose ?? createReplicaFactory)(data, ed25519),
+      sizes: data.genesis.document.protocol === 'raft' ? null : DEFAULT_SNAPSHOT_SIZES,
+      threadTimes: measureThreadTimes,
+    });
     await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));
     await startHost(host, deps.stop);
@@ -146,97 +155,6 @@ async function createLinks(
         return (message) => deps.ed25519.sign(message, secretKey);
       },
     },
-  );
-}
-
-interface HostParts extends OpenedNodeFiles, Pick<NodeComponentDeps, 'log' | 'clock' | 'ed25519'> {
-  readonly data: NodeStorage;
-  readonly links: Links & Partial<Pick<NodeLinks, 'onConnectionLimit'>>;
-}
-
-/** Creates everything of a node that lies behind its links. */
-export async function createHost(
-  parts: HostParts,
-  machineName: RawMachine['name'],
-  status: () => ProcessStatus,
-): Promise<Pick<NodeComponents, 'host' | 'progress'>> {
-  const { data, machine, clock, context, ed25519, knownEpochs, loaded } = parts;
-  const { self, keys, genesis } = data;
-  const progress = new NodeProgressFeed({
-    applied: () => machine.applied.index,
-    // Called only after the host has applied an entry.
-    leader: () => host.status().core.leader,
-    defer: (callback) => clock.defer(callback),
-  });
-  const onEmptied = (): void => progress.stateEmptied();
-  const isRaft = genesis.document.protocol === 'raft';
-  const kept = isRaft ? null : await NodeSnapshots.open(data, { ...parts, onEmptied });
-  const processStatus = (): ProcessStatus => ({ ...status(), ...kept?.manager?.status });
-  const mayRead = (peer: NodeId, epoch: Epoch): boolean => knownEpochs.isListedSince(peer, epoch);
-  // L1: keys and snapshots may be newer than the log, so the role in the log's epoch gives no access to them.
-  const withNewestRole = ({ id }: RequestingClient): RequestingClient => ({
-    id,
-    role: knownEpochs.configuration.clients.find((client) => client.id === id)?.role ?? '',
-  });
-  // G5: an epoch that the log lacks is saved at once, or a restart would give removed parties their access back.
-  knownEpochs.watch(() => {
-    if (knownEpochs.configuration.epoch > loaded.epochs.configuration.epoch) saveKnownEpochs(parts);
-  });
-  const metrics = new NodeMetrics();
-  parts.links.onConnectionLimit = (client, detail) =>
-    recordRefusal(
-      metrics,
-      client,
-      { code: 'too-many-connections', detail },
-      clock.now().monotonicMs,
-    );
-  const shared: Omit<SharedReplicaDeps, 'onSettled'> = {
-    ...parts,
-    store: loaded.store,
-    epochs: loaded.epochs,
-    replyModes: new ReplyModeRegistry(),
-    metrics,
-    publicKeys: () => publicKeysOf(data, knownEpochs),
-    threadTimes: measureThreadTimes,
-    linkKeys: (role, id) => knownEpochs.keysOf(role, id),
-    mayRead,
-    processStatus,
-    answerNextKey: (requester, nonce) =>
-      generateNextSigningKey(data, withNewestRole(requester), nonce, parts),
-    answerSnapshot: (query, requester) =>
-      kept?.manager?.backups.answer(query, withNewestRole(requester), machineName),
-    onState: (entry, isForBackup) => {
-      kept?.manager?.applied(entry, machine.stateDigest as Hash, isForBackup);
-      progress.applied(entry.header.term);
-    },
-  };
-  const { secretKey } = keys.present;
-  const { host }: { readonly host: ReplicaHost } = await createReplicaHost({
-    ...parts,
-    mayRead,
-    kept,
-    signer: makeSigner({ self, secretKey, ...context }, { ed25519, encodeBody }),
-    whileAbsent: createCatchUpResponder(data, { ...parts, processStatus }),
-    makeReplica: (of, onSettled) => parts.makeReplica(of, { ...shared, onSettled }),
-    whyRemoved: (epochs, settled) => whyNodeRemoved({ self, keys, epochs, settled }),
-    onInstalled: () => progress.stateInstalled(),
-    onSettled: () => settleEpoch(parts),
-  });
-  return { host, progress };
-}
-
-function saveKnownEpochs({ data, knownEpochs, log }: HostParts): void {
-  data
-    .saveEpochs(knownEpochs.proofsAfter(data.genesis.configuration.epoch))
-    .catch((error: unknown) => log('warn', 'epochs-unsaved', errorText(error)));
-}
-
-/** G8: saves the epochs and erases the old key, once no data of the previous epoch is needed any more. */
-function settleEpoch(parts: HostParts): void {
-  const { data, loaded, log } = parts;
-  saveKnownEpochs(parts);
-  completeKeyRotation(data, loaded.epochs.current).catch((error: unknown) =>
-    log('error', 'key-not-erased', `cannot erase the old node key: ${errorText(error)}`),
   );
 }
 

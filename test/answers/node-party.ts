@@ -1,5 +1,6 @@
 /** A real node, reduced to frames in and frames out. Equal inputs give equal outputs. */
 import type { MemoryLevel } from 'memory-level';
+import { WITHOUT_SEND_QUEUES } from '../../scripts/lib/protocol/links.ts';
 import { utf8 } from '../../src/base/bytes.ts';
 import { Random } from '../../src/base/random.ts';
 import { LINK_VERSION } from '../../src/consensus/model/handshake.ts';
@@ -14,7 +15,7 @@ import { deriveKeyPair } from '../../src/platform/native-crypto.ts';
 import type { ReplicaHost } from '../../src/replica/host.ts';
 import type { Links } from '../../src/replica/ports.ts';
 import { SnapshotRangeTracker } from '../../src/replica/snapshots/snapshot-layout.ts';
-import { createHost } from '../../src/server/node-components.ts';
+import { createHost } from '../../src/server/create-host.ts';
 import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';
 import { openNodeLog } from '../../src/storage/level-log.ts';
 import { openInMemoryStorage } from '../../src/storage/memory-storage.ts';
@@ -22,6 +23,7 @@ import { NodeKeys } from '../../src/storage/node-keys.ts';
 import type { NodeStorage } from '../../src/storage/node-storage.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import { keyValueAndEtcdMachine } from '../../scripts/sim/simulator/combined-machine.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from '../../src/replica/snapshots/ports.ts';
 import {
   ed25519,
   isNode,
@@ -65,13 +67,20 @@ export class NodeParty {
     });
     const loaded = await openNodeLog(data, { machine, context });
     const links = party.#links();
-    const { makeReplica } =
-      cluster.genesis.document.protocol === 'raft'
-        ? raftReplicaFactory(data, undefined, new Random(VOTERS.indexOf(name)))
-        : tangaroaReplicaFactory(data, ed25519);
+    const isRaft = cluster.genesis.document.protocol === 'raft';
+    const makeReplica = isRaft
+      ? raftReplicaFactory(data, { random: new Random(VOTERS.indexOf(name)) })
+      : tangaroaReplicaFactory(data, ed25519);
     const files = { context, makeReplica, machine, layout, loaded, knownEpochs: party.knownEpochs };
     const parts = { ...files, data, links, log: () => undefined, clock, ed25519 };
-    party.host = (await createHost(parts, service.name, () => ({}))).host;
+    const sizes = isRaft ? null : DEFAULT_SNAPSHOT_SIZES;
+    const { host } = await createHost({
+      ...parts,
+      sizes,
+      machineName: service.name,
+      status: () => ({}),
+    });
+    party.host = host;
     party.host.start();
     await party.host.ready;
     for (const peer of links.peers().keys()) party.connected(peer);
@@ -92,6 +101,7 @@ export class NodeParty {
         send(nameOf(cluster, client), frame);
         return 1;
       },
+      ...WITHOUT_SEND_QUEUES,
       isClientConnected: () => true,
       closePeer: () => undefined,
       closeClient: () => undefined,

@@ -47,6 +47,7 @@ function equivocator(honest: ConsensusProtocol<PeerMessage>): ConsensusProtocol<
   return {
     ...honest,
     core: {
+      shouldHold: () => false,
       wants: (message, from) => core.wants(message, from),
       proven: () => core.proven(),
       certified: () => core.certified(),

@@ -2,6 +2,7 @@
  * A node that follows the consensus rules, but lies to clients that read from it (C5, C8). It runs in this process. Its
  * answers are nearly true: they come from another log index, name another index, or omit something.
  */
+import { overrideLinks } from '../../scripts/lib/protocol/links.ts';
 import { Random } from '../../src/base/random.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
@@ -76,31 +77,22 @@ export async function startLyingNode(
       told.lies++;
       return { kind: 'read-reply', signed: signer.sign(lie), result };
     };
-    const { naming, makeReplica } = tangaroaReplicaFactory(data, ed25519);
+    const makeReplica = tangaroaReplicaFactory(data, ed25519);
     const context = createWireContext(genesis, nativeDigest);
-    const lying = (links: Links): Links => ({
-      sendToPeer: (peer, frame) => links.sendToPeer(peer, frame),
-      isClientConnected: (...args) => links.isClientConnected(...args),
-      closePeer: (peer, reason) => links.closePeer(peer, reason),
-      closeClient: (...args) => links.closeClient(...args),
-      enter: (proof) => links.enter(proof),
-      peers: () => links.peers(),
-      sendToClient: (client, frame, to) => {
-        const decoded = decodeNodeToClientMessage(frame, context);
-        const message: NodeToClientMessage | null = decoded.ok ? decoded.value : null;
-        const isRead = message?.kind === 'read-reply' && message.result.length > 0;
-        return links.sendToClient(
-          client,
-          isRead ? encodeNodeToClientMessage(lieAbout(message), nativeDigest) : frame,
-          to,
-        );
-      },
-    });
-    return {
-      naming,
-      makeReplica: (recovered, deps) =>
-        makeReplica(recovered, { ...deps, links: lying(deps.links) }),
-    };
+    const lying = (links: Links): Links =>
+      overrideLinks(links, {
+        sendToClient: (client, frame, to) => {
+          const decoded = decodeNodeToClientMessage(frame, context);
+          const message: NodeToClientMessage | null = decoded.ok ? decoded.value : null;
+          const isRead = message?.kind === 'read-reply' && message.result.length > 0;
+          return links.sendToClient(
+            client,
+            isRead ? encodeNodeToClientMessage(lieAbout(message), nativeDigest) : frame,
+            to,
+          );
+        },
+      });
+    return (recovered, deps) => makeReplica(recovered, { ...deps, links: lying(deps.links) });
   };
   return startNode({ directory }, { compose, log: () => undefined });
 }

@@ -90,6 +90,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   server: {
     imports: [
       ...HOST,
+      'consensus/core-state',
       'etcd/machine',
       'etcd/api',
       'etcd/gateway',
@@ -117,7 +118,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: [],
   },
   // Entries, signatures, proofs and queries, for the simulator, the adversary and the fixtures.
-  'scripts/lib/protocol': { imports: HOST, packages: [] },
+  'scripts/lib/protocol': { imports: [...HOST, 'replica'], packages: [] },
   // Whole clusters in one process, for tests and demonstrations. No node needs it.
   'scripts/sim/simulator': {
     imports: [

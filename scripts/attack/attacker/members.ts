@@ -24,6 +24,7 @@ import { HaltedError } from '../../../src/storage/log-errors.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
 import { createWireContext } from '../../../src/wire/context.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
+import { overrideLinks } from '../../lib/protocol/links.ts';
 import type { MemberAttack } from '../attack.ts';
 import type { AttackRecorder } from './recorder.ts';
 
@@ -205,7 +206,10 @@ function raftMembers(
     });
     const compose: Member['compose'] = (data) =>
       tapped(
-        raftReplicaFactory(data, (honest) => ({ ...honest, core: traitor.wrapCore(honest.core) })),
+        raftReplicaFactory(data, { random: random.fork() }, (honest) => ({
+          ...honest,
+          core: traitor.wrapCore(honest.core),
+        })),
         {
           onReceive: (from, frame) => {
             const message = tryDecodeRaftMessage(frame, context);
@@ -232,33 +236,24 @@ interface Tap {
 
 /** Lets the attacker read what its member receives, and what it sends after the attacks have changed it. */
 function tapped(
-  { naming, makeReplica }: ReplicaFactory,
+  makeReplica: ReplicaFactory,
   { onEpochStart, onReceive, onSend, wrap }: Tap,
 ): ReplicaFactory {
-  return {
-    naming,
-    makeReplica: (recovered, surroundings) => {
-      onEpochStart?.(recovered.genesis);
-      const { links } = surroundings;
-      const listening: Links = {
-        sendToPeer: (peer, frame) => {
-          onSend(peer, frame);
-          return links.sendToPeer(peer, frame);
-        },
-        sendToClient: (...args) => links.sendToClient(...args),
-        isClientConnected: (...args) => links.isClientConnected(...args),
-        closePeer: (peer, reason) => links.closePeer(peer, reason),
-        closeClient: (...args) => links.closeClient(...args),
-        enter: (proof) => links.enter(proof),
-        peers: () => links.peers(),
-      };
-      const replica = makeReplica(recovered, { ...surroundings, links: wrap(listening) });
-      const hear = replica.peerFrame.bind(replica);
-      replica.peerFrame = (from, frame) => {
-        onReceive(from, frame);
-        hear(from, frame);
-      };
-      return replica;
-    },
+  return (recovered, surroundings) => {
+    onEpochStart?.(recovered.genesis);
+    const { links } = surroundings;
+    const listening = overrideLinks(links, {
+      sendToPeer: (peer, frame) => {
+        onSend(peer, frame);
+        return links.sendToPeer(peer, frame);
+      },
+    });
+    const replica = makeReplica(recovered, { ...surroundings, links: wrap(listening) });
+    const hear = replica.peerFrame.bind(replica);
+    replica.peerFrame = (from, frame) => {
+      onReceive(from, frame);
+      hear(from, frame);
+    };
+    return replica;
   };
 }

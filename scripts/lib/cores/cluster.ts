@@ -99,7 +99,11 @@ export function signAs<S extends NodeStatement>(signer: NodeId, statement: S): S
   return { signer, statement, signature: new Uint8Array(64) };
 }
 
-export function depsOf(self: NodeId): Omit<CoreDeps, 'proofOf'> {
+/** The dependencies that do not come from a node's disk. By default, a node knows of no later epoch. */
+export type TestCoreDeps = Omit<CoreDeps, 'proofOf' | 'keySince' | 'knownEpochEnd'> &
+  Partial<CoreDeps>;
+
+export function depsOf(self: NodeId): TestCoreDeps {
   return {
     digest,
     // The requests are enough to identify a batch.
@@ -170,7 +174,7 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
     this.#options = options;
   }
 
-  abstract depsOf(id: NodeId): Omit<CoreDeps, 'proofOf'>;
+  abstract depsOf(id: NodeId): TestCoreDeps;
 
   /** A node without a core is a traitor, whose links are up. */
   override heard({ id: to }: TestNode): PeerActivity {
@@ -190,11 +194,11 @@ export abstract class TangaroaCoreHarness extends CoreHarness {
     const { eagerEntries = limits.window, detectsRollback = false, ...given } = this.#options;
     const listed = memberOf(configuration, id)?.publicKey;
     // G4: a node votes only with the listed key.
-    const key =
-      publicKey === null ? {} : { votes: listed !== undefined && equalBytes(listed, publicKey) };
+    const votes = publicKey === null || (listed !== undefined && equalBytes(listed, publicKey));
     return createTangaroa(
-      { self: id, configuration, eagerEntries, detectsRollback, ...key },
+      { self: id, configuration, eagerEntries, detectsRollback, votes, holdsNextVotingKey: true },
       {
+        knownEpochEnd: () => null,
         ...this.depsOf(id),
         ...given,
         keySince: (node) => epochOfCurrentKey(history, node),
@@ -274,7 +278,7 @@ export class TangaroaTestCluster extends TangaroaCoreHarness {
     for (const id of configuration.voters) this.join(id);
   }
 
-  depsOf(id: NodeId): Omit<CoreDeps, 'proofOf'> {
+  depsOf(id: NodeId): TestCoreDeps {
     return depsOf(id);
   }
 

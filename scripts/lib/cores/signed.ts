@@ -1,11 +1,10 @@
 /** Cores with keys, and a verifier in front of each, as in hosts. */
-import type { CoreDeps } from '../../../src/consensus/core.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../../src/platform/native-crypto.ts';
 import type { MessageVerifier } from '../../../src/crypto/verify.ts';
 import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import type { TestCluster } from '../fixtures/crypto.ts';
-import { TangaroaCoreHarness } from './cluster.ts';
+import { TangaroaCoreHarness, type TestCoreDeps } from './cluster.ts';
 import type { SentMessage } from './cores.ts';
 import type { TestNode } from './node.ts';
 
@@ -21,7 +20,7 @@ export abstract class SigningCoreHarness extends TangaroaCoreHarness {
   /** Called when a verifier drops a message, or accuses a node. */
   abstract faulty(to: NodeId, sent: SentMessage, reason: string): void;
 
-  depsOf(id: NodeId): Omit<CoreDeps, 'proofOf'> {
+  depsOf(id: NodeId): TestCoreDeps {
     return { digest: nativeDigest, encodeContent: encodeEntryContent, ...this.keys.signer(id) };
   }
 

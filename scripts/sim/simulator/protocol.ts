@@ -10,11 +10,10 @@ import type { RaftMessage } from '../../../src/consensus/raft/message.ts';
 import type { RaftState } from '../../../src/consensus/raft/state.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
 import type { MessageVerifier } from '../../../src/crypto/verify.ts';
-import type { ReplicaDeps, ReplicaOptions } from '../../../src/replica/replica-deps.ts';
-import type { AnyPeerMessage, ConsensusProtocol } from '../../../src/replica/protocol.ts';
 import type { LocalNodeStatus } from '../../../src/replica/clients/status.ts';
 import type { AnyReplica } from '../../../src/replica/host.ts';
 import type { Links } from '../../../src/replica/ports.ts';
+import type { ReplicaOwner, SharedReplicaDeps } from '../../../src/server/protocols.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import type { ScriptedAttacks } from '../../adversary/script.ts';
@@ -49,11 +48,8 @@ export interface SimContext {
 }
 
 /** The parts of a process that do not depend on the protocol. */
-export interface SimReplicaDeps extends Omit<
-  ReplicaDeps<AnyPeerMessage>,
-  keyof ConsensusProtocol<AnyPeerMessage>
-> {
-  readonly options: ReplicaOptions;
+export interface SimReplicaDeps extends SharedReplicaDeps {
+  readonly owner: ReplicaOwner;
   readonly address: ProcessAddress;
   readonly recovered: RecoveredState;
   readonly watch: NodeObserverDeps;

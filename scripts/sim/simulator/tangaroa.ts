@@ -14,24 +14,14 @@ import {
   faultsTolerated,
   quorumSize,
 } from '../../../src/consensus/model/quorum.ts';
-import type { ClientStatement, Signed } from '../../../src/consensus/model/statement.ts';
-import { createTangaroa } from '../../../src/consensus/tangaroa/core.ts';
+import type { ClientStatement } from '../../../src/consensus/model/statement.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
 import { Keyring } from '../../../src/crypto/keyring.ts';
-import {
-  makeClientSigner,
-  makeSigner,
-  type NodeSigner,
-  type SignerOptions,
-} from '../../../src/crypto/sign.ts';
-import type { SignatureCheckerOptions } from '../../../src/crypto/signatures.ts';
-import { ReplyModeRegistry } from '../../../src/replica/clients/reply-mode-registry.ts';
+import { makeClientSigner, makeSigner } from '../../../src/crypto/sign.ts';
 import { Replica } from '../../../src/replica/replica.ts';
 import type { Links } from '../../../src/replica/ports.ts';
-import { tangaroaMessageCodec } from '../../../src/replica/tangaroa.ts';
-import { signingKeys } from '../../../src/server/membership.ts';
+import { createTangaroaProtocol } from '../../../src/server/protocols.ts';
 import { encodeBody } from '../../../src/wire/body.ts';
-import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import { fakeEd25519 } from '../../lib/protocol/fake-ed25519.ts';
 import { ProofVerifier } from '../../lib/protocol/proof-verifier.ts';
 import { TangaroaAdversary } from '../../adversary/adversary.ts';
@@ -58,12 +48,6 @@ import { withCoreCheckers } from './node/observed.ts';
  */
 const EPOCHS_TO_END = 6;
 
-/**
- * C10: an entry with at least this many requests gets shared replies. The threshold is low, because simulated entries
- * have few requests.
- */
-const SHARED_REPLY_REQUESTS_MIN = 2;
-
 export class SimTangaroa implements SimProtocol {
   readonly adversary: TangaroaAdversary;
   readonly checkers: CheckerSet<PeerMessage, TangaroaState>;
@@ -76,7 +60,10 @@ export class SimTangaroa implements SimProtocol {
     this.adversary = new TangaroaAdversary(sim, (node, key) => {
       const keys = sim.keysOf(node);
       const { secretKey } = (key && keys.stolen(key)) ?? keys.present;
-      return this.#makeSigner(node, { secretKey });
+      return makeSigner(
+        { self: node, secretKey, ...sim.context },
+        { ed25519: fakeEd25519, encodeBody },
+      );
     });
     const isHonest = (node: NodeId): boolean => !this.adversary.ids.has(node);
     const { history } = sim;
@@ -124,51 +111,24 @@ export class SimTangaroa implements SimProtocol {
     ];
   }
 
-  run({ options, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
-    const { context, clock } = deps;
-    const { isChecked } = this.#sim;
-    const eagerEntries = this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window;
-    const { self, configuration } = options;
-    // B6: only honest nodes halt when they detect that their disk was rolled back. In the playground no node halts,
-    // because any node may become a traitor later and must behave identically until then.
+  run({ owner, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
+    const { isChecked, plan } = this.#sim;
+    const { self } = owner;
     const isHonest = !this.adversary.ids.has(self);
-    const detectsRollback = isChecked && isHonest;
-    const { epochs, linkKeys } = deps;
-    const verifier = this.#verifierOf(recovered.genesis, {
-      linkKeys,
-      pastConfiguration: (epoch) =>
-        epoch < configuration.epoch ? epochs.configurationOf(epoch) : null,
-    });
     const checkers = watch.isWatched ? this.checkers : null;
-    const { votes, holdsNextVotingKey, ...secrets } = signingKeys(
-      self,
-      configuration,
-      this.#sim.keysOf(self),
-    );
-    const signer = this.#makeSigner(self, secrets, (signed) =>
-      checkers?.notify('signed', self, signed),
-    );
-    const replyModes = new ReplyModeRegistry(SHARED_REPLY_REQUESTS_MIN);
-    const nodes = this.#sim.plan.areBesideNodes ? assignClientsToNodes(configuration) : NO_NODES;
-    const core = createTangaroa(
-      { ...options, votes, holdsNextVotingKey, eagerEntries, detectsRollback },
-      {
-        digest: context.digest,
-        encodeContent: encodeEntryContent,
-        sign: signer.sign,
-        signBody: signer.signBody,
-        proofOf: (epoch) => epochs.proofOf(epoch),
-        knownEpochEnd: () => deps.knownEpochs?.endOf(configuration.epoch) ?? null,
-        awaitedBy: (entries) => replyModes.awaitedBy(entries, nodes),
-        keySince: (node) => epochs.keySince(node),
-      },
-      recovered,
-      clock.now(),
-    );
+    const protocol = createTangaroaProtocol(owner, recovered, deps, {
+      ed25519: fakeEd25519,
+      eagerEntries: plan.batchesWait ? limits.eagerEntries : limits.window,
+      // B6: only honest nodes halt when they detect that their disk was rolled back. In the playground no node halts,
+      // because any node may become a traitor later and must behave identically until then.
+      detectsRollback: isChecked && isHonest,
+      ownerNodes: plan.areBesideNodes ? assignClientsToNodes : undefined,
+      onSigned: (signed) => checkers?.notify('signed', self, signed),
+    });
+    const { options, core, wire } = protocol;
     const honest = withCoreCheckers(core, watch, checkers);
     this.adversary.enter(self, recovered.genesis);
     const wrapper = this.adversary.wrapperFor(address);
-    const wire = tangaroaMessageCodec({ context, verifier, signer });
     const encode: typeof wire.encode = (message) => {
       if (isChecked && isHonest)
         this.checkers.guard(() => this.#specification.sent(self, message, watch.isWatched));
@@ -176,12 +136,10 @@ export class SimTangaroa implements SimProtocol {
     };
     const replica = new Replica<PeerMessage>(options, {
       ...deps,
-      replyModes,
+      ...protocol,
       core: wrapper?.wrapCore(honest) ?? honest,
       links: wrapper?.wrapLinks(deps.links) ?? deps.links,
       wire: { ...wire, encode },
-      verifier,
-      signer,
     });
     return {
       running: { protocol: 'tangaroa', core },
@@ -193,17 +151,6 @@ export class SimTangaroa implements SimProtocol {
 
   snapshotLinks(address: ProcessAddress, links: Links): Pick<Links, 'sendToPeer'> {
     return this.adversary.wrapperFor(address)?.wrapSnapshotLinks(links) ?? links;
-  }
-
-  #makeSigner(
-    self: NodeId,
-    secrets: Pick<SignerOptions, 'secretKey' | 'readyKey'>,
-    onSigned: (signed: Signed) => void = () => undefined,
-  ): NodeSigner {
-    return makeSigner(
-      { self, ...secrets, ...this.#sim.context },
-      { ed25519: fakeEd25519, encodeBody, onSigned },
-    );
   }
 
   repliesNeeded(voters: number): number {
@@ -220,19 +167,12 @@ export class SimTangaroa implements SimProtocol {
   }
 
   makeVerifier(genesis: Entry): ProofVerifier {
-    return this.#verifierOf(genesis, {});
-  }
-
-  #verifierOf(
-    genesis: Entry,
-    known: Pick<SignatureCheckerOptions, 'linkKeys' | 'pastConfiguration'>,
-  ): ProofVerifier {
     const { clusterId, digest } = this.#sim.context;
     const keyring = new Keyring({
       configuration: configurationOfEntry(genesis),
       epochStart: genesis,
     });
-    return new ProofVerifier({ keyring, clusterId, digest, ...known }, { ed25519: fakeEd25519 });
+    return new ProofVerifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
   }
 
   makeClientSigner(self: ClientId): (statement: ClientStatement) => Signature {
@@ -251,8 +191,6 @@ export class SimTangaroa implements SimProtocol {
     return epochs * tangaroaLivenessBoundMs(parameters, voters.length, lowestBackoff);
   }
 }
-
-const NO_NODES: ReadonlyMap<ClientId, NodeId> = new Map();
 
 /** Assigns each client to a node, in round-robin order. */
 function assignClientsToNodes({ clients, voters }: Configuration): ReadonlyMap<ClientId, NodeId> {

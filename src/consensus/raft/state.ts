@@ -103,7 +103,13 @@ export class RaftState extends CoreState<RaftMessage> {
 
   constructor(options: RaftOptions, deps: RaftDeps, recovered: RecoveredState, now: ClockReadings) {
     const { vote, genesis, committed } = recovered;
-    super(options, recovered, now, vote?.term ?? genesis.header.term);
+    // Plain Raft never changes a key.
+    super(
+      { ...options, votes: true, holdsNextVotingKey: true },
+      recovered,
+      now,
+      vote?.term ?? genesis.header.term,
+    );
     this.responses = options.responses ?? 'leader';
     this.deps = deps;
     this.votedFor = vote?.votedFor ?? null;

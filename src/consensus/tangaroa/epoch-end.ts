@@ -23,7 +23,7 @@ export function contradictsKnownEnd(
   position: Position,
   end: Entry | null,
 ): boolean {
-  const known = s.deps.knownEpochEnd?.() ?? null;
+  const known = s.deps.knownEpochEnd();
   if (known === null) return false;
   return end === null ? position.index >= known.index : !samePosition(positionOf(end), known);
 }

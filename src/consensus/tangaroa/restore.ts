@@ -1,7 +1,7 @@
 /** The state of a node when it starts: new, or restored from its store (D1, E6, V3). */
 import type { CoreDeps, ClockReadings } from '../core.ts';
 import type { AcceptedPositionRecord, RecoveredState } from '../model/record.ts';
-import { CoreState, type CoreOptions } from '../core-state.ts';
+import { CoreState, type TangaroaOptions } from '../core-state.ts';
 import { electionBaseOf, certifiedPosition, type ElectionBase } from '../model/certificate.ts';
 import { leaderRotation } from '../model/configuration.ts';
 import { positionOf } from '../model/entry.ts';
@@ -13,7 +13,7 @@ import { EpochState, TermState, type TangaroaState } from './state.ts';
 import { applyTermProof } from './term.ts';
 
 export function createTangaroaState(
-  options: CoreOptions,
+  options: TangaroaOptions,
   deps: CoreDeps,
   recovered: RecoveredState,
   now: ClockReadings,

@@ -4,7 +4,7 @@
  * Response, and does not remember signing it, knows that it has lost data.
  */
 import type { Effect, ClockReadings } from '../core.ts';
-import { haltCore, emitSendEffect, type CoreOptions } from '../core-state.ts';
+import { haltCore, emitSendEffect, type TangaroaOptions } from '../core-state.ts';
 import type { NodeId } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage } from '../model/message.ts';
 import { NO_POSITION } from '../model/position.ts';
@@ -18,7 +18,7 @@ import { signResponse } from './term.ts';
 
 /** Returns null if rollback detection is off. */
 export function createResponseHistory(
-  { detectsRollback = false, configuration, votes = true, self }: CoreOptions,
+  { detectsRollback, configuration, votes, self }: TangaroaOptions,
   recovered: RecoveredState,
   { wallMs }: ClockReadings,
 ): ResponseHistory | null {

@@ -52,8 +52,8 @@ export class DeferredReads {
   /** Returns false if the read may run now. Otherwise it waits, is refused, or is dropped as a copy (C4). */
   #holdsBack(read: DeferrableRead): boolean {
     const { links } = this.#deps;
-    if (links.isAnswerInTransit?.(read.from, read.answerId) === true) return true;
-    if (links.isBacklogged?.(read.from) !== true) return false;
+    if (links.isAnswerInTransit(read.from, read.answerId)) return true;
+    if (!links.isBacklogged(read.from)) return false;
     const key = connectionKeyOf(read.from);
     const waiting = this.#waiting.get(key) ?? new Map<string, DeferrableRead>();
     if (waiting.has(read.answerId)) return true;
@@ -70,7 +70,7 @@ export class DeferredReads {
   }
 
   #resumeWhenDrained(from: ClientConnection): void {
-    this.#deps.links.whenDrained?.(from, () => {
+    this.#deps.links.whenDrained(from, () => {
       for (const read of this.#take(from)) this.add(read);
     });
   }

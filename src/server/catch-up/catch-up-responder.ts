@@ -13,12 +13,12 @@ import {
 } from '../../wire/client.ts';
 import { answeredQueryDigest } from '../../wire/read-nonce.ts';
 import { STATUS_OPCODE } from '../../wire/report.ts';
-import type { NodeStorage } from '../../storage/node-storage.ts';
-import type { CreateReplicaHostDeps } from '../create-host.ts';
+import type { ReplicaHostComponentDeps } from '../host-deps.ts';
 import { linkKeyOf } from '../membership.ts';
+import type { ReplicaOwner } from '../protocols.ts';
 
 interface CatchUpResponderDeps extends Pick<
-  CreateReplicaHostDeps,
+  ReplicaHostComponentDeps,
   'machine' | 'context' | 'ed25519' | 'knownEpochs'
 > {
   readonly links: Pick<Links, 'peers' | 'sendToClient'>;
@@ -27,7 +27,7 @@ interface CatchUpResponderDeps extends Pick<
 
 /** The handler answers status queries, and refuses all other requests, so that clients try another node. */
 export function createCatchUpResponder(
-  { self, keys }: Pick<NodeStorage, 'self' | 'keys'>,
+  { self, keys }: ReplicaOwner,
   { machine, context, ed25519, links, knownEpochs, processStatus }: CatchUpResponderDeps,
 ): (from: ClientConnection, frame: Uint8Array) => void {
   return ({ client, connection }, frame) => {

@@ -213,7 +213,7 @@ export class NodeCatchUp {
       this.#damage ??= `the state is at entry ${index}, but the log entries after it were deleted`;
     await states.kept.install(arrived, loaded, { knownEpochs, reached: this.reached });
     states.snapshots.resume(arrived);
-    onInstalled?.();
+    onInstalled();
   }
 
   async #replay(recovered: RecoveredState): Promise<RecoveredState> {

@@ -19,13 +19,12 @@ import { openNodeLog } from '../../storage/level-log.ts';
 import type { NodeStorage } from '../../storage/node-storage.ts';
 import { dropIncompleteState } from '../../storage/restore-state.ts';
 import { withAutoCompaction } from '../../storage/state-database.ts';
-import type { WireContext } from '../../wire/context.ts';
+import { createWireContext, type WireContext } from '../../wire/context.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { createQueryTimeLimit } from '../machine/query-limit.ts';
-import { createReplicaFactory, type ReplicaFactory } from '../protocols.ts';
 
-export interface OpenedNodeFiles extends Pick<ReplicaFactory, 'makeReplica'> {
+export interface OpenedNodeFiles {
   readonly context: WireContext;
   readonly machine: EntryExecutor;
   readonly layout: SnapshotRangeTracker;
@@ -38,8 +37,6 @@ export interface NodeFilesDeps {
   readonly log: Logger;
   readonly ed25519: Ed25519;
   readonly clock?: Clock;
-  /** Replaces `createReplicaFactory`, so that tests and benchmarks can substitute components. */
-  readonly compose?: (data: NodeStorage, ed25519: Ed25519) => ReplicaFactory;
 }
 
 /** @throws DiskError, ReplicaHostFailure */
@@ -49,10 +46,9 @@ export async function openNodeFiles(
   deps: NodeFilesDeps,
 ): Promise<OpenedNodeFiles> {
   const { genesis, damage } = data;
-  const { log, ed25519, clock = systemClock } = deps;
+  const { log, clock = systemClock } = deps;
   checkGenesis(data.path, genesis, log);
-  const { naming, makeReplica } = (deps.compose ?? createReplicaFactory)(data, ed25519);
-  const context: WireContext = { clusterId: genesis.clusterId, digest: nativeDigest, naming };
+  const context = createWireContext(genesis, nativeDigest);
   const database = withAutoCompaction(data.state, () => performance.now());
   const layout = new SnapshotRangeTracker();
   const onWrite = (key: Uint8Array): void => layout.written(key);
@@ -84,7 +80,7 @@ export async function openNodeFiles(
   const isBehind = epochs.configuration.epoch < data.known.configuration.epoch;
   const knownEpochs = (isBehind ? data.known : epochs).copy();
   checkNodeKeyListed(data.path, data.keys, knownEpochs);
-  return { context, makeReplica, machine, layout, loaded, knownEpochs };
+  return { context, machine, layout, loaded, knownEpochs };
 }
 
 /** Checks the parts of a genesis that depend on the running program. */

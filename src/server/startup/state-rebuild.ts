@@ -25,9 +25,9 @@ import { DamageError } from '../../storage/log-errors.ts';
 import { stampStateWithRelease } from '../../storage/outdated-state.ts';
 import { restoreState } from '../../storage/restore-state.ts';
 import { withAutoCompaction } from '../../storage/state-database.ts';
+import { createWireContext } from '../../wire/context.ts';
 import { decodeManifest } from '../../wire/snapshot.ts';
 import type { NodeFilesDeps } from './node-files.ts';
-import { createReplicaFactory } from '../protocols.ts';
 
 const REPORT_MS = 2_000;
 const OUTDATED =
@@ -52,8 +52,7 @@ export async function rebuildState(data: DataDirectory, deps: StateRebuildDeps):
   const applied = await Promise.resolve(data.state)
     .then(positionOf)
     .catch(rethrowAsReplicaFailure('machine-failed'));
-  const { naming } = (deps.compose ?? createReplicaFactory)(data, deps.ed25519);
-  const context = { clusterId: data.genesis.clusterId, digest, naming };
+  const context = createWireContext(data.genesis, digest);
   const opening = openNodeLog(data, { machine: { applied }, context });
   const loaded = await opening.catch(rethrowAsReplicaFailure('store-failed'));
   // An empty database can replace a state that is empty, or older than the log's first entry (K4).

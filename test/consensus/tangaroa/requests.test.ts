@@ -104,7 +104,7 @@ test('S4: a request is held if it would be refused or wait behind a similar one,
   cluster.run(200);
   cluster.passes = () => false;
   const holds = (name: string, bytes = 1_000_000): boolean | undefined =>
-    cluster.nodes[1]!.core.shouldHold?.(makeRequest(name).statement.client, bytes);
+    cluster.nodes[1]!.core.shouldHold(makeRequest(name).statement.client, bytes);
   expect(holds('aa')).toBe(false);
   cluster.propose(2, makeRequest('aa', undefined, 1_000_000));
   expect([holds('aa'), holds('bb')]).toEqual([true, false]);

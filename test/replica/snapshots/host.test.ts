@@ -90,6 +90,8 @@ function makeHost(own: Partial<ReplicaHostDeps> = {}) {
     machine: { applied: { index: 1, hash: '' } },
     links: { peers: () => new Map(), enter: (each) => void entered.push(each) },
     snapshots: snapshots as unknown as SnapshotManager,
+    knownEpochs: { isListedSince: () => true },
+    removal: null,
     whileAbsent: (_, frame) => void answered.push(frame),
     ...own,
   });
@@ -204,7 +206,9 @@ test('G8: a node whose log does not show its removal leaves once peers prove it'
 });
 
 test('L1: a removed node gets no part of the state', () => {
-  const { host, snapshots } = makeHost({ mayRead: (peer) => peer !== 'n77' });
+  const { host, snapshots } = makeHost({
+    knownEpochs: { isListedSince: (peer) => peer !== 'n77' },
+  });
   const frame = encodeSnapshotFrame({ kind: 'want-part', digest: ZERO_HASH });
   for (const peer of ['n77', 'n01'] as NodeId[]) host.peerFrame(peer, frame);
   expect(snapshots.peerFrame).toHaveBeenCalledExactlyOnceWith('n01', frame);

@@ -61,6 +61,11 @@ export class SimNodeKeys {
     return equalBytes(this.next.publicKey, publicKey) ? this.next : null;
   }
 
+  /** G4: all administrators get the same next key. */
+  request(): Promise<KeyPair> {
+    return Promise.resolve(this.next);
+  }
+
   /** Finds any key pair that this node ever had, as an attacker with its old disks could. */
   stolen(publicKey: PublicKey): KeyPair | null {
     return this.#history.find((pair) => equalBytes(pair.publicKey, publicKey)) ?? null;

@@ -3,6 +3,7 @@ import type { ClockReadings } from '../../../../src/consensus/core.ts';
 import { configurationOfEntry } from '../../../../src/consensus/model/entry.ts';
 import type { EpochHistory } from '../../../../src/crypto/epochs.ts';
 import type { Clock, Links } from '../../../../src/replica/ports.ts';
+import { WITHOUT_SEND_QUEUES } from '../../../lib/protocol/links.ts';
 import type { ProcessAddress } from '../network.ts';
 import type { SimNodeEnvironment } from './environment.ts';
 import type { NodeObserverDeps } from './observed.ts';
@@ -72,6 +73,7 @@ export function simulatedProcessLinks(
       if (process.isAlive) world.sendToClient(watch.id, client, frame);
       return process.isAlive ? 1 : 0;
     },
+    ...WITHOUT_SEND_QUEUES,
     isClientConnected: () => true,
     closePeer: closesPeer,
     closeClient: closesClient,

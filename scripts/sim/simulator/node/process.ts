@@ -1,29 +1,21 @@
 /** A process of a simulated node, from its start to its crash. It runs the real host, core, log and state machine. */
 import { equalBytes } from '../../../../src/base/bytes.ts';
-import type { RecoveredState } from '../../../../src/consensus/model/record.ts';
-import { configurationOfEntry, type Entry } from '../../../../src/consensus/model/entry.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import { memberOf } from '../../../../src/consensus/model/configuration.ts';
-import type { Epoch, Hash, NodeId } from '../../../../src/consensus/model/ids.ts';
-import type { PeerOrClient } from '../../../../src/consensus/model/statement.ts';
+import type { Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../../../src/crypto/epochs.ts';
-import { makeSigner, type NodeSigner } from '../../../../src/crypto/sign.ts';
 import type { CompactableLogStore, Logger } from '../../../../src/replica/ports.ts';
 import { SnapshotRangeTracker } from '../../../../src/replica/snapshots/snapshot-layout.ts';
 import type { SnapshotPartStore } from '../../../../src/replica/snapshots/ports.ts';
-import type { AnyReplica, ReplicaHost } from '../../../../src/replica/host.ts';
+import type { ReplicaHost } from '../../../../src/replica/host.ts';
 import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
 import { openExecutor } from '../../../../src/machine/executor.ts';
-import { completeKeyRotation, whyNodeRemoved } from '../../../../src/server/membership.ts';
-import {
-  createReplicaHost,
-  type CreateReplicaHostDeps,
-} from '../../../../src/server/create-host.ts';
-import { NodeProgressFeed } from '../../../../src/server/progress.ts';
-import { NodeSnapshots } from '../../../../src/server/snapshots.ts';
+import { ReplyModeRegistry } from '../../../../src/replica/clients/reply-mode-registry.ts';
+import { createHost } from '../../../../src/server/create-host.ts';
+import type { NodeProgressFeed } from '../../../../src/server/progress.ts';
+import type { ReplicaFactory, ReplicaOwner } from '../../../../src/server/protocols.ts';
 import { openNodeLog } from '../../../../src/storage/level-log.ts';
 import { dropIncompleteState } from '../../../../src/storage/restore-state.ts';
-import { encodeBody } from '../../../../src/wire/body.ts';
 import { fakeEd25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import type { NodeLogLine } from '../checkers/checker.ts';
 import {
@@ -56,6 +48,12 @@ export interface SimProcessDeps extends SimProcessIoDeps {
   /** G8: called when the host has stopped permanently, because the node was removed and is not needed any more. */
   readonly retired: (process: SimProcess, reason: string) => void;
 }
+
+/**
+ * C10: an entry with at least this many requests gets shared replies. The threshold is low, because simulated entries
+ * have few requests.
+ */
+const SHARED_REPLY_REQUESTS_MIN = 2;
 
 export class SimProcess {
   readonly pause: ProcessPause = new ProcessPause();
@@ -133,8 +131,6 @@ export class SimProcess {
     const machine = withExecutorCheckers(executor, isChecked, watch, checkers);
     const openParts = (): Promise<SnapshotPartStore> =>
       Promise.resolve(withSnapshotCheckers(directory.parts, watch, checkers));
-    const ports = { machine, context, log: this.#log, clock, ed25519: fakeEd25519 };
-    const onSigned = makeSignatureReporter(watch, checkers, (error) => died(this, error));
     const data = {
       self,
       genesis,
@@ -143,6 +139,10 @@ export class SimProcess {
       mark: directory.mark,
       damage: { log: null, state: null },
       forgetDamage: () => Promise.resolve(),
+      state,
+      openParts,
+      // A restarted node learns the later epochs from its peers again, as if it had crashed before it saved them.
+      saveEpochs: () => Promise.resolve(),
     };
     const { store: plain, ...loaded } = await openNodeLog(data, { machine, context });
     if (watch.isWatched)
@@ -154,57 +154,25 @@ export class SimProcess {
     this.#known = known;
     this.learn(this.#deps.proofs);
     const links = simulatedProcessLinks(this.#deps, known, this);
-    const shared = {
-      ...ports,
-      watch,
-      store,
-      epochs,
+    const { host, progress } = await createHost({
+      data,
+      machine,
+      machineName: service.name,
+      layout,
+      loaded: { ...loaded, store },
       knownEpochs: known,
       links,
-      linkKeys: (role: PeerOrClient, id: string) => known.keysOf(role, id),
-      mayRead: (peer: NodeId, epoch: Epoch) => known.isListedSince(peer, epoch),
-      onState: (entry: Entry, isForBackup: boolean) => {
-        snapshots?.applied(
-          entry,
-          machine.stateDigest as Hash,
-          isForBackup || world.isBackupDue(entry.header.index),
-        );
-        progress.applied(entry.header.term);
-      },
-    };
-    const progress = new NodeProgressFeed({
-      applied: () => machine.applied.index,
-      leader: () => host.status().core.leader,
-      defer: (callback) => clock.defer(callback),
+      snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
+      sizes: plan.snapshots?.sizes ?? null,
+      context,
+      clock,
+      log: this.#log,
+      ed25519: fakeEd25519,
+      status: () => ({}),
+      makeReplica: this.#replicaFactory(data),
+      onSigned: makeSignatureReporter(watch, checkers, (error) => died(this, error)),
+      ignoresRemoval: !world.isHonest(self),
     });
-    const makeReplica = (recovered: RecoveredState, onSettled: () => void): AnyReplica => {
-      const options = { self, configuration: configurationOfEntry(recovered.genesis) };
-      if (this.#running === null && watch.isWatched) checkers.notify('started', self, recovered);
-      else if (watch.isWatched) checkers.notify('replaced', self);
-      this.#running?.ended();
-      this.#running = protocol.run({ ...shared, address, options, recovered, onSettled });
-      return this.#running.replica;
-    };
-    const onEmptied = (): void => progress.stateEmptied();
-    const { host, snapshots }: Awaited<ReturnType<typeof createReplicaHost>> =
-      await createReplicaHost({
-        ...shared,
-        data,
-        loaded: { ...loaded, store },
-        signer: this.#signer(),
-        makeReplica,
-        snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
-        kept:
-          plan.snapshots === null
-            ? null
-            : await NodeSnapshots.open(
-                { self, keys, state, openParts },
-                { ...ports, layout, sizes: plan.snapshots.sizes, onSigned, onEmptied },
-              ),
-        whyRemoved: this.#whyRemoved,
-        onInstalled: () => progress.stateInstalled(),
-        onSettled: () => void completeKeyRotation({ self, keys }, epochs.current),
-      });
     if (!this.#isAlive) return;
     this.#host = host;
     this.#progress = progress;
@@ -220,22 +188,26 @@ export class SimProcess {
     host.stopped.catch((error: unknown) => died(this, error));
   }
 
-  #signer(): NodeSigner {
-    const { keys, watch, world } = this.#deps;
-    return makeSigner(
-      { self: watch.id, secretKey: keys.present.secretKey, ...world.context },
-      { ed25519: fakeEd25519, encodeBody },
-    );
+  #replicaFactory(owner: ReplicaOwner): ReplicaFactory {
+    const { address, world, watch } = this.#deps;
+    const { protocol } = world;
+    const checkers = watch.isWatched ? protocol.checkers : null;
+    const own = {
+      owner,
+      address,
+      watch,
+      replyModes: new ReplyModeRegistry(SHARED_REPLY_REQUESTS_MIN),
+    };
+    return (recovered, deps) => {
+      if (this.#running === null) checkers?.notify('started', watch.id, recovered);
+      else checkers?.notify('replaced', watch.id);
+      const onState: typeof deps.onState = (entry, isForBackup) =>
+        deps.onState(entry, isForBackup || world.isBackupDue(entry.header.index));
+      this.#running?.ended();
+      this.#running = protocol.run({ ...deps, ...own, recovered, onState });
+      return this.#running.replica;
+    };
   }
-
-  /**
-   * Tells the host whether the node was removed and must stop. A traitor never stops, and goes on with its old keys.
-   */
-  readonly #whyRemoved: CreateReplicaHostDeps['whyRemoved'] = (epochs, settled) => {
-    const { keys, watch, world } = this.#deps;
-    const isHonest = world.isHonest(watch.id);
-    return isHonest ? whyNodeRemoved({ self: watch.id, keys, epochs, settled }) : null;
-  };
 
   get #log(): Logger {
     const { reports } = this.#deps;

@@ -7,19 +7,14 @@ import {
   crashOnlyFaultModel,
   quorumSize,
 } from '../../../../src/consensus/model/quorum.ts';
-import { createRaft } from '../../../../src/consensus/raft/core.ts';
 import type { RaftMessage } from '../../../../src/consensus/raft/message.ts';
 import type { RaftState } from '../../../../src/consensus/raft/state.ts';
 import { Keyring } from '../../../../src/crypto/keyring.ts';
-import { makeSigner, EMPTY_SIGNATURE } from '../../../../src/crypto/sign.ts';
+import { EMPTY_SIGNATURE } from '../../../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../../../src/crypto/verify.ts';
-import { peersWithFeature } from '../../../../src/replica/features.ts';
 import type { Links } from '../../../../src/replica/ports.ts';
-import { raftMessageCodec } from '../../../../src/replica/raft.ts';
 import { Replica } from '../../../../src/replica/replica.ts';
-import { DirectRequestTracker } from '../../../../src/replica/clients/direct-requests.ts';
-import { encodeBody } from '../../../../src/wire/body.ts';
-import { encodeEntryContent } from '../../../../src/wire/payload.ts';
+import { createRaftProtocol } from '../../../../src/server/protocols.ts';
 import type { InvariantChecker } from '../checkers/checker.ts';
 import { CheckerSet } from '../checkers/checkers.ts';
 import { TimestampChecker } from '../checkers/timestamps.ts';
@@ -92,41 +87,23 @@ export class SimRaft implements SimProtocol {
     return allHear && traitors.length === 0 ? 'all' : 'leader';
   }
 
-  run({ options, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
-    const { context, clock } = deps;
-    const { self } = options;
-    const { naming } = context;
-    const random = this.#sim.random.fork();
-    const core = createRaft(
-      {
-        ...options,
-        responses: this.#responses,
-        eagerEntries: this.#sim.plan.batchesWait ? limits.eagerEntries : limits.window,
-        cacheEntries: this.#sim.plan.cacheEntries,
-      },
-      {
-        naming,
-        encodeContent: encodeEntryContent,
-        random,
-        peersWithReadIndex: () => peersWithFeature('read-index', deps),
-      },
-      recovered,
-      clock.now(),
-    );
+  run({ owner, address, recovered, watch, ...deps }: SimReplicaDeps): RunningReplica {
+    const { plan, random } = this.#sim;
+    const protocol = createRaftProtocol(owner, recovered, deps, {
+      random: random.fork(),
+      responses: this.#responses,
+      eagerEntries: plan.batchesWait ? limits.eagerEntries : limits.window,
+      cacheEntries: plan.cacheEntries,
+    });
+    const { options, core } = protocol;
     const checkers = watch.isWatched ? this.checkers : null;
     const honest = withCoreCheckers(core, watch, checkers);
     const wrapper = this.adversary.wrapperFor(address);
     const replica = new Replica<RaftMessage>(options, {
       ...deps,
+      ...protocol,
       core: wrapper?.wrapCore(honest) ?? honest,
       links: wrapper?.wrapLinks(deps.links) ?? deps.links,
-      wire: raftMessageCodec({ context }),
-      verifier: this.makeVerifier(),
-      signer: makeSigner(
-        { self, secretKey: this.#sim.keysOf(self).present.secretKey, ...context },
-        { ed25519: null, encodeBody },
-      ),
-      replyPolicy: new DirectRequestTracker(),
     });
     return {
       running: { protocol: 'raft', core },
