@@ -113,12 +113,12 @@ describe('a receipt for every operation', () => {
     [
       { type: 'increment', key, by: 2n },
       { type: 'increment', value: 7n, revision },
-      'alice increment a = 7, in',
+      'alice increment a by 2 = 7, in',
     ],
     [
       { type: 'scan', start: key, end: null, limit: 1 },
       { type: 'scan', items: [item], next: utf8('b') },
-      'alice scan from a: 1 item, and more follow, in',
+      'alice scan from a, limit 1: 1 item, and more may follow from b, in',
     ],
     [
       { type: 'transaction', compares: [], then: [put], else: [] },

@@ -2,10 +2,7 @@
 import { Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import { formatList } from '../../base/text.ts';
-import type { Expiry, OperationAnswer } from '../../client/api.ts';
-import { verifyReceipt, type ReceiptContent } from '../../client/receipt-proof.ts';
-import { bytesAsJsonField, valueAsJsonField, formatRevision } from '../../client/readable.ts';
-import type { KeyValueOperation } from '../../key-value/command.ts';
+import { verifyReceipt } from '../../client/receipt-proof.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { openSealer } from '../../storage/sealing-files.ts';
 import { CliError } from '../cli-error.ts';
@@ -22,14 +19,8 @@ import {
 } from '../flags.ts';
 import { openInput, readInputText } from '../input/source.ts';
 import { parseKeyArgument, parseDuration, parseInt64 } from '../input/values.ts';
-import {
-  keyValueJson,
-  displayBytes,
-  displayValue,
-  type JsonObject,
-  type ByteEncoding,
-} from '../output/encode.ts';
-import { pluralize, joinLines, printResult, verifiedLabel } from '../output/text.ts';
+import { describeReceiptContent } from '../output/receipt-content.ts';
+import { joinLines, printResult, verifiedLabel } from '../output/text.ts';
 
 /** A file in UTF-16 has two bytes for each character. */
 const FILE_BYTES_MAX: number = 2 * limits.receiptCharactersMax + 2;
@@ -47,88 +38,6 @@ Examples:
   $ tangaroa receipt verify r.json --cluster kv
   $ curl https://example.org/price.json | tangaroa receipt verify - --of price --max-age 5m
 `;
-
-function describeOperation(
-  command: KeyValueOperation,
-  answer: OperationAnswer,
-  keyAs: ByteEncoding,
-): readonly [JsonObject, string] {
-  const key = displayBytes(command.key, keyAs);
-  const fields = { type: command.type, ...bytesAsJsonField('key', command.key) };
-  if (answer.type === 'delete') {
-    const { existed } = answer;
-    return [{ ...fields, existed }, `delete ${key}, which ${existed ? 'existed' : 'was absent'}`];
-  }
-  const revision = formatRevision(answer.revision);
-  if (answer.type === 'get' && answer.value === null)
-    return [{ ...fields, exists: false }, `get ${key}, which was absent`];
-  const by = command.type === 'increment' ? { by: String(command.by) } : {};
-  const value = command.type === 'put' ? command.value : 'value' in answer ? answer.value : null;
-  const shown = value === null ? '' : ` = ${displayValue(value, 'text')}`;
-  const { ttlMs, expiresAtMs } = (command.type === 'put' ? command : answer) as Expiry;
-  const json = {
-    ...fields,
-    ...by,
-    ...(value === null ? {} : valueAsJsonField(value)),
-    ttlMs,
-    expiresAtMs,
-    revision,
-  };
-  return [json, `${command.type} ${key}${shown}${describeExpiry({ ttlMs, expiresAtMs })}`];
-}
-
-function describeExpiry({ ttlMs, expiresAtMs }: Expiry): string {
-  if (ttlMs !== undefined) return `, which expires after ${ttlMs / 1_000} s`;
-  if (expiresAtMs === undefined) return '';
-  return `, which expires at ${new Date(expiresAtMs).toISOString()}`;
-}
-
-/**
- * Describes the command that a receipt proves: as JSON fields, as a summary, and as one line for each item or
- * operation.
- */
-function describeContent(
-  { command, answer }: ReceiptContent,
-  keyAs: ByteEncoding,
-): readonly [JsonObject, string, readonly string[]] {
-  if (command.type === 'scan' && 'items' in answer) {
-    const { items, next } = answer;
-    const [start, end] = [command.start, command.end ?? new Uint8Array()];
-    const range = { ...bytesAsJsonField('start', start), ...bytesAsJsonField('end', end) };
-    const rest = next === null ? {} : bytesAsJsonField('next', next);
-    const rows = items.map(
-      ({ key, value }) => `${displayBytes(key, keyAs)}\t${displayValue(value, 'text')}`,
-    );
-    const from = start.length === 0 ? '' : ` from ${displayBytes(start, keyAs)}`;
-    const to = end.length === 0 ? '' : ` to ${displayBytes(end, keyAs)}`;
-    const text = `scan${from}${to}: ${pluralize(items.length, 'item')}${next === null ? '' : ', and more follow'}`;
-    return [{ type: 'scan', ...range, items: items.map(keyValueJson), ...rest }, text, rows];
-  }
-  if (command.type === 'transaction' && 'succeeded' in answer) {
-    const { succeeded, results } = answer;
-    const operations = (succeeded ? command.then : command.else).map((operation, i) =>
-      describeOperation(operation, results[i] as OperationAnswer, keyAs),
-    );
-    const branch = succeeded ? 'then' : 'else';
-    const json = { type: 'txn', succeeded, operations: operations.map(([fields]) => fields) };
-    return [json, `txn, whose "${branch}" was done`, operations.map(([, text]) => text)];
-  }
-  if ('body' in command && 'result' in answer) {
-    const [body, result] = [command.body, answer.result];
-    const json = {
-      type: command.type,
-      ...bytesAsJsonField('command', body),
-      ...bytesAsJsonField('result', result),
-    };
-    return [
-      json,
-      `${command.type} ${displayBytes(body, 'text')}: ${displayBytes(result, 'text')}`,
-      [],
-    ];
-  }
-  const single = { type: command.type, ...answer } as OperationAnswer;
-  return [...describeOperation(command as KeyValueOperation, single, keyAs), []];
-}
 
 interface VerifyFlags extends ClusterFlags, KeyEncodingFlags, JsonFlags {
   readonly of?: string;
@@ -156,16 +65,16 @@ async function verify(cli: CliContext<VerifyFlags>, file: string): Promise<void>
     });
   }
   const { client, index, timeMs, epoch, signers, replaced, voters } = verdict.receipt;
-  const [content, summary, parts] = describeContent(verdict.receipt, keyAs);
+  const { json, text: summary, details = [] } = describeReceiptContent(verdict.receipt, keyAs);
   const time = new Date(timeMs).toISOString();
-  const fields = { client, ...content, index, time, epoch, signers, replaced, voters };
+  const fields = { client, ...json, index, time, epoch, signers, replaced, voters };
   const holds = `${verifiedLabel(cli.out)}: ${client} ${summary}, in entry ${index} at ${time}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
   const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers could have forged this receipt. To be sure, ask for a new one: ${cli.asClient('get')} KEY --receipt FILE`;
   await printResult(
     cli,
     fields,
-    joinLines([`${holds}; ${signed}`, ...parts]),
+    joinLines([`${holds}; ${signed}`, ...details]),
     replaced.length === 0 ? [] : [warning],
   );
 }
