@@ -1,6 +1,8 @@
 /** Tests that the last line of an export says whether the export is a consistent snapshot. */
 import { writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
+import { ExportConsistency } from '../../src/cli/output/export-consistency.ts';
+import type { ScanPage } from '../../src/client/api.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { FileSnapshotPartStore } from '../../src/storage/part-files.ts';
 import { freeAddressFlags, BackupFixture } from '../backup/backup-fixture.ts';
@@ -96,3 +98,25 @@ test('K3: a checkpoint entry, which follows the last write by seconds, does not 
   });
   expect(text).toBe(CONSISTENT);
 });
+
+test.for([
+  { indexes: [7n, 7n], revision: 8n, later: 8n, warns: true, pagesRead: 2 },
+  { indexes: [7n, 7n], revision: 7n, later: 7n, warns: false, pagesRead: 1 },
+  { indexes: [7n], revision: 8n, later: 8n, warns: false, pagesRead: 0 },
+])(
+  'C5: only a later read shows that the log stood still, because a voter can lower an index: %o',
+  async (row) => {
+    const pageOf = (index: bigint, revision: bigint) =>
+      ({ index, items: [{ key: Uint8Array.of(1), revision }] }) as unknown as ScanPage;
+    const consistency = new ExportConsistency({ isRaft: false, isLinearizable: true });
+    for (const index of row.indexes) consistency.add(pageOf(index, 7n));
+    let pagesRead = 0;
+    const warning = await consistency.warning(async function* () {
+      while (pagesRead < 2) {
+        pagesRead++;
+        yield await Promise.resolve(pageOf(row.later, row.revision));
+      }
+    });
+    expect(row).toMatchObject({ warns: warning !== '', pagesRead });
+  },
+);

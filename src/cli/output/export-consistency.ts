@@ -20,7 +20,7 @@ export class ExportConsistency {
 
   /** Returns a warning if the pages may show different states, and an empty text otherwise. */
   async warning(scanAgain: () => AsyncIterable<ScanPage>): Promise<string> {
-    if (this.#exported.isQuiet(false) || (await this.#isUnchanged(scanAgain()))) return '';
+    if (this.#exported.indexes.length <= 1 || (await this.#isUnchanged(scanAgain()))) return '';
     const advice = this.#isRaft
       ? 'export again while no client writes'
       : 'use tangaroa backup instead';
@@ -35,6 +35,9 @@ export class ExportConsistency {
     const again = new ScanSummary();
     try {
       for await (const page of pages) {
+        // C5: a faulty voter can lower a page's index, but not below what was committed when its read began. So only a
+        // later read proves that the log stood still.
+        if (again.indexes.length === 0 && page.index === this.#exported.indexes[0]) return true;
         again.add(page);
         if (!again.isQuiet(this.#isLinearizable)) return false;
       }
@@ -49,10 +52,10 @@ export class ExportConsistency {
 
 class ScanSummary {
   readonly #revisions = createHash('sha256');
-  readonly #indexes: bigint[] = [];
+  readonly indexes: bigint[] = [];
 
   add({ index, items }: ScanPage): void {
-    this.#indexes.push(index);
+    this.indexes.push(index);
     this.#revisions.update(
       items.map(({ key, revision }) => `${toHex(key)} ${revision}\n`).join(''),
     );
@@ -60,8 +63,8 @@ class ScanSummary {
 
   /** Whether the log has stood still since the first page, perhaps except for one entry for each page. */
   isQuiet(hasOwnEntries: boolean): boolean {
-    const entries = (this.#indexes.at(-1) ?? 0n) - (this.#indexes[0] ?? 0n);
-    return entries <= (hasOwnEntries ? this.#indexes.length - 1 : 0);
+    const entries = (this.indexes.at(-1) ?? 0n) - (this.indexes[0] ?? 0n);
+    return entries <= (hasOwnEntries ? this.indexes.length - 1 : 0);
   }
 
   get digest(): string {
