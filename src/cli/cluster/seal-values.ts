@@ -155,16 +155,26 @@ async function replaceInEtcd(
   return done.ok && done.value.steps[0] === 1;
 }
 
+/** Release 0.3.0 sealed a value twice when it imported sealed bytes. What does not decrypt only looks sealed. */
+function openNested(key: Uint8Array, value: Uint8Array, sealer: Sealer): Uint8Array {
+  let plain = value;
+  try {
+    while (isSealed(plain)) plain = sealer.open(key, plain);
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+  }
+  return plain;
+}
+
 /** Seals the value with the current key; null if it already has that key. @throws SealError */
 function resealed(
   key: Uint8Array,
   value: Uint8Array,
   { client, sealer }: SealValuesDeps,
 ): Uint8Array | null {
-  let plain = sealer.open(key, value);
-  const isCurrent = parseSealed(value)?.keyId === sealer.keyFor(key)?.id && !isSealed(plain);
-  // Unseals repeatedly, because release 0.3.0 sealed a value twice when it imported sealed bytes.
-  while (isSealed(plain)) plain = sealer.open(key, plain);
+  const opened = sealer.open(key, value);
+  const plain = openNested(key, opened, sealer);
+  const isCurrent = parseSealed(value)?.keyId === sealer.keyFor(key)?.id && plain === opened;
   const sealed = isCurrent ? value : sealer.seal(key, plain);
   sealer.checkOwnKey(key, sealed, client.known.sealed);
   return isCurrent ? null : sealed;

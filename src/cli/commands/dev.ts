@@ -191,12 +191,17 @@ async function run(running: DevContext, source: InputSource | null): Promise<voi
   const key = isListed ? { key: DEV_CLIENT } : {};
   const flags = { ...running.flags, ...key, cluster: cluster.genesisFile };
   const use = source === null ? 'local' : 'ordered';
-  await withClient(extendCliRuntime(running, { flags }), use, async (session) => {
-    const isLed = ({ hasQuorum, leader }: ClusterStatus): boolean => hasQuorum && leader !== null;
-    const { leader } = await waitFor(running, session, 'the nodes did not elect a leader', isLed);
-    await printStarted(running, leader ?? '');
-    if (source !== null) await importAndCompare(running, session, source);
-  });
+  await withClient(
+    extendCliRuntime(running, { flags }),
+    use,
+    async (session) => {
+      const isLed = ({ hasQuorum, leader }: ClusterStatus): boolean => hasQuorum && leader !== null;
+      const { leader } = await waitFor(running, session, 'the nodes did not elect a leader', isLed);
+      await printStarted(running, leader ?? '');
+      if (source !== null) await importAndCompare(running, session, source);
+    },
+    { isImport: true },
+  );
   if (flags.once === true) return;
   await printSuggestions(running);
   await supervisor.ended();

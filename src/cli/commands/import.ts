@@ -2,7 +2,7 @@
 import { groupDigits } from '../../base/text.ts';
 import type { TangaroaClient } from '../../client/client.ts';
 import { CliError } from '../cli-error.ts';
-import { withClient } from '../cluster/session.ts';
+import { withClient, type CliSession } from '../cluster/session.ts';
 import { clientFlags, type ClientFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { importRecords, type ImportResult } from '../input/pipeline.ts';
@@ -85,12 +85,13 @@ interface ImportFlags extends ClientFlags {
 
 async function runImport(cli: CliContext<ImportFlags>, file: string): Promise<void> {
   const source = await openInput(file, cli);
-  await withClient(cli, 'ordered', async ({ client }) => {
+  const work = async ({ client }: CliSession): Promise<void> => {
     const summary = await importWithProgress(cli, client, source, cli.flags.fromLine);
     const { records, elapsedMs, recordsPerSecond } = summary;
     const speed = `${formatSeconds(elapsedMs)}: ${groupDigits(recordsPerSecond)} records/s`;
     await printResult(cli, summary, '', [`imported ${pluralize(records, 'record')} in ${speed}`]);
-  });
+  };
+  await withClient(cli, 'ordered', work, { isImport: true });
 }
 
 export function registerCliCommands(program: CliCommand): void {

@@ -90,7 +90,8 @@ export function unopenedValueNotes(
   items: readonly Pick<Item, 'key' | 'value'>[],
 ): readonly string[] {
   const notes = items.flatMap(({ key, value }) => {
-    const keyId = typeof value === 'bigint' ? undefined : parseSealed(value)?.keyId;
+    if (typeof value === 'bigint' || sealer?.onlyLooksSealed(value) === true) return [];
+    const keyId = parseSealed(value)?.keyId;
     if (keyId === undefined) return [];
     const why = sealer?.whyUnopened(key, keyId);
     const isMissing =

@@ -83,7 +83,7 @@ async function* answersTo<A extends GetAnswer | ScanPage>(
   let result = encodeReadAnswer(answer);
   let keys = sealer?.version;
   let shown = show(answer);
-  let unopened = countSealed(shown);
+  let unopened = countSealed(shown, sealer);
   const hasNewKeys = (): boolean => unopened > 0 && sealer?.version !== keys;
   yield shown;
   while (!state.hasLeft) {
@@ -97,15 +97,20 @@ async function* answersTo<A extends GetAnswer | ScanPage>(
     result = encodeReadAnswer(next);
     keys = sealer?.version;
     shown = show(next);
-    unopened = countSealed(shown);
+    unopened = countSealed(shown, sealer);
     if (!equalBytes(before, result) || unopened < unopenedBefore) yield shown;
   }
 }
 
-function countSealed(answer: GetAnswer | ScanPage): number {
+function countSealed(answer: GetAnswer | ScanPage, sealer: Sealer | undefined): number {
   const items = 'items' in answer ? answer.items : [answer];
-  return items.filter(({ value }) => typeof value === 'object' && value !== null && isSealed(value))
-    .length;
+  return items.filter(
+    ({ value }) =>
+      typeof value === 'object' &&
+      value !== null &&
+      isSealed(value) &&
+      sealer?.onlyLooksSealed(value) !== true,
+  ).length;
 }
 
 /** Throws if the page is incomplete, because the caller would take the missing items for deleted ones. */

@@ -3,7 +3,13 @@
  * back. So the nodes store and replicate values that they cannot read. Runs in browsers, too.
  */
 import { compareBytes, fromUtf8, startsWith, toHex, utf8 } from '../../base/bytes.ts';
-import { formatSealed, SEAL_NONCE_BYTES, parseSealed } from '../../base/sealed-value.ts';
+import {
+  formatSealed,
+  isSealed,
+  SEAL_NONCE_BYTES,
+  parseSealed,
+  type SealedValue,
+} from '../../base/sealed-value.ts';
 import { sanitize } from '../../base/text.ts';
 import { decryptValue, encryptValue } from '../../crypto/value-encryption.ts';
 import {
@@ -52,16 +58,43 @@ function nameOf(key: Uint8Array): string {
   return sanitize(fromUtf8(key) ?? `0x${toHex(key)}`);
 }
 
+/** The parts of an exported value, if it is sealed. Text is plain, because 72 random bytes are practically never UTF-8. */
+function parseExported(value: Uint8Array): SealedValue | null {
+  return isSealed(value) && fromUtf8(value) === null ? parseSealed(value) : null;
+}
+
 export class Sealer {
   readonly #files: () => readonly SealingKeyFileState[];
   readonly #deps: SealerDeps;
   #known: readonly SealingKeyFileState[] = [];
   #rings: readonly PrefixKeys[] = [];
+  /** The results of `open` that look sealed themselves. */
+  readonly #lookalikes = new WeakSet<Uint8Array>();
+  #isForImport = false;
 
   /** `files` returns the current sealing keys. It must return the same array until they change. */
   constructor(files: () => readonly SealingKeyFileState[], deps: SealerDeps) {
     this.#files = files;
     this.#deps = deps;
+  }
+
+  /** A sealer for the values of an export, which are still sealed if it was made without their sealing key. */
+  forImport(): Sealer {
+    const sealer = new Sealer(this.#files, this.#deps);
+    sealer.#isForImport = true;
+    return sealer;
+  }
+
+  /** What an export must contain for a value that was read. A plain value that an import would take for sealed is sealed. */
+  toExported(key: Uint8Array, value: Uint8Array): Uint8Array {
+    return this.onlyLooksSealed(value) && parseExported(value) !== null
+      ? this.seal(key, value)
+      : value;
+  }
+
+  /** Whether `open` has decrypted this value, although it has the form of a sealed one. */
+  onlyLooksSealed(value: Uint8Array): boolean {
+    return this.#lookalikes.has(value);
   }
 
   #currentRings(): readonly PrefixKeys[] {
@@ -118,26 +151,20 @@ export class Sealer {
   }
 
   /**
-   * Encrypts a value. Returns it unchanged if no sealing key covers `key`, or if it is already sealed, as in an export
-   * from a computer without the sealing key.
-   * @throws SealError if a key file for `key` cannot be used, or if the value was sealed for another key
+   * Q4: encrypts a value, whatever it looks like. Returns it unchanged if no sealing key covers `key`.
+   * @throws SealError if a key file for `key` cannot be used, or if an imported value was sealed for another key
    */
   seal(key: Uint8Array, value: Uint8Array): Uint8Array {
     const fault = this.faultFor(key);
     if (fault !== undefined) throw new SealError(`${nameOf(key)} cannot be sealed: ${fault}`);
     const sealing = this.keyFor(key);
     if (sealing === undefined) return value;
-    const { keyId } = parseSealed(value) ?? {};
-    if (keyId !== undefined) {
-      const ring = this.#ringWith(keyId);
-      if (ring === undefined) return value;
-      const opened = this.open(key, value);
-      // A value that was sealed for a shorter prefix is resealed with the longest prefix's sealing key, which fewer
-      // parties hold.
-      return ring === this.#ringOf(key) ? value : this.seal(key, opened);
-    }
+    const keyId = this.#isForImport ? parseExported(value)?.keyId : undefined;
+    if (keyId !== undefined && this.#ringWith(keyId) === undefined) return value;
+    // An imported value is sealed again, because it may have the key of a shorter prefix, which more parties hold.
+    const plain = keyId === undefined ? value : this.open(key, value);
     const nonce = this.#deps.randomBytes(SEAL_NONCE_BYTES);
-    const box = encryptValue(value, { secret: sealing.secret, nonce, name: key });
+    const box = encryptValue(plain, { secret: sealing.secret, nonce, name: key });
     return formatSealed({ keyId: sealing.id, nonce, box });
   }
 
@@ -183,7 +210,9 @@ export class Sealer {
     const known = this.#openingKeys(key).filter(({ id }) => id === keyId);
     for (const { secret } of known) {
       const opened = decryptValue(box, { secret, nonce, name: key });
-      if (opened !== null) return opened;
+      if (opened === null) continue;
+      if (isSealed(opened)) this.#lookalikes.add(opened);
+      return opened;
     }
     throw this.whyUnopened(key, keyId);
   }

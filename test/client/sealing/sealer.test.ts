@@ -104,13 +104,30 @@ test('Q4: the sealing key of one prefix unseals no value below another', () => {
   expect(() => sealerOf(acme, { ...shared, prefix: 'acme/b' }).open(key, forged)).toThrow('forged');
 });
 
-test('never seals twice', () => {
+test('Q4: seals a value that looks sealed, or is', () => {
+  const sealer = sealerOf(acme);
+  const values = [
+    utf8('sealed1:00000000:'.padEnd(89, '.')),
+    sealer.seal(key, utf8('x')),
+    sealer.seal(other, utf8('x')),
+  ];
+  for (const value of values) {
+    expect(isSealed(value)).toBe(true);
+    expect(sealer.open(key, sealer.seal(key, value))).toEqual(value);
+  }
+});
+
+test('an import never seals twice', () => {
   const sealed = sealerOf(acme).seal(key, utf8('x'));
   const [newer, stranger] = [sealingKeys('acme/', 'one', 'two'), sealingKeys('acme/', 'two')];
   for (const files of [acme, newer, stranger])
-    expect(sealerOf(files).seal(key, sealed)).toBe(sealed);
-  expect(() => sealerOf(acme).seal(other, sealed)).toThrow('written for another key');
+    expect(sealerOf(newer).open(key, sealerOf(files).forImport().seal(key, sealed))).toEqual(
+      utf8('x'),
+    );
+  expect(() => sealerOf(acme).forImport().seal(other, sealed)).toThrow('written for another key');
   // A value that was sealed before the prefix had its own key is sealed again with that key.
   const inner = sealingKeys('acme/a', 'inner');
-  expect(sealerOf(inner).open(key, sealerOf(acme, inner).seal(key, sealed))).toEqual(utf8('x'));
+  expect(sealerOf(inner).open(key, sealerOf(acme, inner).forImport().seal(key, sealed))).toEqual(
+    utf8('x'),
+  );
 });
