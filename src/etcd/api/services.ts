@@ -67,7 +67,7 @@ export function openEtcdServices(options: EtcdServiceOptions): RunningEtcdServic
   const recipes = new LockElectionService({ state, cluster, headers, cache, time });
   return {
     services: {
-      KV: new KeyValueService({ state, cluster, headers, compaction }),
+      KV: new KeyValueService({ state, cluster, headers, compaction, epoch }),
       Lease: new LeaseService({ state, cluster, headers, time, countdown }),
       Watch: createWatchService({ state, headers, time, hub }),
       Lock: recipes,

@@ -11,6 +11,8 @@ export interface EtcdServerSizes {
   readonly writeIdsMax: number;
   /** If a count was evicted from the cache, the next page counts its keys again. */
   readonly cachedCountsMax: number;
+  /** Reading a page of the history takes about as long as counting this many keys. */
+  readonly keysPerHistoryPage: number;
   /** W5: a larger transaction is sent in pieces, because a request needs space for its other fields. */
   readonly commandBytesMax: number;
   readonly pieceBytesMax: number;
@@ -29,6 +31,7 @@ export interface EtcdServerSizes {
 export const ETCD_SERVER_SIZES: EtcdServerSizes = {
   writeIdsMax: QUERY_WRITE_IDS_MAX,
   cachedCountsMax: 1_024,
+  keysPerHistoryPage: 4_096,
   commandBytesMax: limits.requestBytesMax - 4_096,
   pieceBytesMax: TRANSACTION_PIECE_BYTES_MAX,
   previousBytesMax: 4_194_304,

@@ -35,6 +35,7 @@ export interface KeyValueServiceDeps {
   readonly cluster: CommandProposer;
   readonly headers: ResponseHeaderBuilder;
   readonly compaction: HistoryCompactor;
+  readonly epoch: () => number;
 }
 
 interface Deletion {
@@ -49,7 +50,7 @@ export class KeyValueService {
 
   constructor(deps: KeyValueServiceDeps) {
     this.#deps = deps;
-    this.#counts = new PageCountCache(deps.state.sizes.cachedCountsMax);
+    this.#counts = new PageCountCache(deps.state.sizes.cachedCountsMax, deps.epoch);
   }
 
   #answersFrom(view: RevisionView): WriteResponseBuilder {

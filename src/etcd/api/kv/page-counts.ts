@@ -1,50 +1,113 @@
 /**
- * Caches how many keys follow the end of a page (W11). Otherwise each page would have to count the rest of the range
- * again.
+ * W22: caches how many keys follow the end of a page. Otherwise each page would have to count the rest of the range
+ * again. For a page at a later revision, the history shows how that number has changed.
  */
-import type { KeySelector, WriteId } from '../../machine/write.ts';
-import { nextPossibleKey } from './keys.ts';
+import { toBinaryString } from '../../../base/bytes.ts';
+import type { EtcdAnswerOfType } from '../../machine/query.ts';
+import {
+  endOfRevision,
+  isEarlierWrite,
+  selectsKey,
+  type KeySelector,
+  type WriteId,
+} from '../../machine/write.ts';
+import { isEtcdError } from '../errors.ts';
+import type { RevisionView } from '../state/view.ts';
+import { readRange } from './history.ts';
 
-export interface KeyCountStateVersion {
+/** The number of keys in a range, just before the write `at`. */
+export interface KeyCount {
   readonly at: WriteId;
-  /**
-   * How often the node has replaced its state (K6). It is part of the cache key, because counts from a replaced state
-   * may be wrong.
-   */
-  readonly statesInstalled: number;
+  readonly count: number;
 }
 
+interface CachedKeyCount extends KeyCount {
+  /** The epoch in which the count was looked up. */
+  readonly epoch: number;
+}
+
+/** K6: counts from a replaced state may be wrong, so `statesInstalled` is a part of the key. */
 function cacheKey(
-  start: Uint8Array,
-  end: Uint8Array | null,
-  { at: { revision, place }, statesInstalled }: KeyCountStateVersion,
+  { statesInstalled }: RevisionView,
+  { start, end }: KeySelector & { readonly isRange: true },
+  at: WriteId | null,
 ): string {
-  const hex = (bytes: Uint8Array | null): string =>
-    bytes === null ? '' : Buffer.from(bytes).toString('hex');
-  return `${statesInstalled} ${revision}.${place} ${hex(start)} ${hex(end)}`;
+  const moment = at === null ? 'last' : `${at.revision}.${at.place}`;
+  const bounds = toBinaryString(start) + (end === null ? '' : toBinaryString(end));
+  return `${statesInstalled} ${moment} ${start.length} ${bounds}`;
 }
 
 export class PageCountCache {
-  /** Ordered by insertion, oldest first. */
-  readonly #counts = new Map<string, number>();
+  /** Ordered by insertion, oldest first. Each count is stored for its own moment, and as the last one of its range. */
+  readonly #counts = new Map<string, KeyCount>();
   readonly #countsMax: number;
+  readonly #epoch: () => number;
 
-  constructor(countsMax: number) {
+  constructor(countsMax: number, epoch: () => number) {
     this.#countsMax = countsMax;
+    this.#epoch = epoch;
   }
 
-  /** Caches that `count` keys of the range `keys` follow `last`, the last key of a page. */
-  keep(keys: KeySelector, state: KeyCountStateVersion, last: Uint8Array, count: number): void {
+  keep(view: RevisionView, keys: KeySelector, counted: KeyCount): void {
     if (!keys.isRange) return;
-    if (this.#counts.size >= this.#countsMax) {
-      const [oldest = ''] = this.#counts.keys();
-      this.#counts.delete(oldest);
+    for (const key of [cacheKey(view, keys, counted.at), cacheKey(view, keys, null)]) {
+      this.#counts.delete(key);
+      const [oldest = key] = this.#counts.set(key, counted).keys();
+      if (this.#counts.size > 2 * this.#countsMax) this.#counts.delete(oldest);
     }
-    this.#counts.set(cacheKey(nextPossibleKey(last), keys.end, state), count);
   }
 
-  /** Returns the cached count for a page that begins at the start of `keys`; null if there is none. */
-  take(keys: KeySelector, state: KeyCountStateVersion): number | null {
-    return keys.isRange ? (this.#counts.get(cacheKey(keys.start, keys.end, state)) ?? null) : null;
+  /** Returns the range's count at `at`, or else its last one, or null. The caller reads its page afterwards. */
+  find(view: RevisionView, keys: KeySelector, at: WriteId | null): CachedKeyCount | null {
+    if (!keys.isRange) return null;
+    const found =
+      this.#counts.get(cacheKey(view, keys, at)) ?? this.#counts.get(cacheKey(view, keys, null));
+    return found === undefined ? null : { ...found, epoch: this.#epoch() };
   }
+
+  /** Derives the range's count at `at` from the result of `find`, or counts again. */
+  async countAt(
+    view: RevisionView,
+    keys: KeySelector,
+    at: WriteId,
+    cached: CachedKeyCount,
+  ): Promise<number> {
+    if (at.revision === cached.at.revision && at.place === cached.at.place) return cached.count;
+    const updated = await updateCount(view, keys, at, cached).catch((error: unknown) => {
+      if (isEtcdError(error, 'compacted') || isEtcdError(error, 'forbidden')) return null;
+      throw error;
+    });
+    // P2: the history omits what a gateway's role may not read. Only the role that has read the page covers the range.
+    if (updated !== null && this.#epoch() === cached.epoch) return updated;
+    const options = { keys, at, limit: 0, withValues: false, isCounting: true };
+    return (await readRange(view, options)).count;
+  }
+}
+
+/**
+ * Corrects an earlier count by the creations and deletions before `to`. Returns null if the history cannot show them, or
+ * would take longer to read than the keys.
+ */
+async function updateCount(
+  view: RevisionView,
+  keys: KeySelector,
+  to: WriteId,
+  earlier: KeyCount,
+): Promise<number | null> {
+  let { at: from, count } = earlier;
+  const revisions = to.revision - from.revision;
+  if (from.place > 0 || to.place > 0 || revisions < 0 || revisions > count) return null;
+  for (let left = earlier.count; left > 0; left -= view.sizes.keysPerHistoryPage) {
+    const page: EtcdAnswerOfType<'history'> = await view.ask({ type: 'history', from });
+    for (const { revision, key, value, version, previous } of page.writes) {
+      if (revision >= to.revision || !selectsKey(keys, key)) continue;
+      // W2, W4: if the compacted revision wrote a key twice, a sweep may have deleted the first write.
+      if (previous?.revision === revision) return null;
+      count += value === null ? -1 : Number(version === 1);
+    }
+    if (!isEarlierWrite(page.next ?? endOfRevision(page.revision), to)) return count;
+    if (page.next === null) return null;
+    from = page.next;
+  }
+  return null;
 }

@@ -8,7 +8,7 @@ import { unsealErrorOf } from '../state/sealing.ts';
 import type { RevisionView } from '../state/view.ts';
 import { readRangePages, type RangeReadResult } from './history.ts';
 import { toKeyValue } from './key-value.ts';
-import { toKeySelector } from './keys.ts';
+import { nextPossibleKey, toKeySelector, withRangeStart } from './keys.ts';
 import {
   filterByRevision,
   hasRevisionFilter,
@@ -69,8 +69,7 @@ export class RangeReader {
   async *#list(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const limit = limitOf(request);
     const keys = toKeySelector(request.key, request.range_end);
-    const { statesInstalled } = this.#view;
-    const known = at === null ? null : this.#counts.take(keys, { at, statesInstalled });
+    const known = this.#counts.find(this.#view, keys, at);
     const withValues = !request.keys_only;
     // Reads one key beyond the limit, to learn whether there are more.
     const options = { keys, at, limit: limit + 1, withValues, isCounting: known === null };
@@ -88,9 +87,12 @@ export class RangeReader {
       ({ revision } = page);
       yield { revision, kvs: toResponseKeyValues(writes, request) };
     }
-    if (known !== null) count = known;
-    const state = { at: at ?? endOfRevision(revision), statesInstalled };
-    if (more && last !== null) this.#counts.keep(keys, state, last, count - limit);
+    if (more && last !== null) {
+      const moment = at ?? endOfRevision(revision);
+      if (known !== null) count = await this.#counts.countAt(this.#view, keys, moment, known);
+      const rest = withRangeStart(keys, nextPossibleKey(last));
+      this.#counts.keep(this.#view, rest, { at: moment, count: count - limit });
+    }
     yield { revision, more, count };
   }
 
@@ -119,8 +121,8 @@ export class RangeReader {
   }
 
   /**
-   * Sorts keys, all of which must be in memory. Their values are read afterwards, unless the values determine the
-   * order.
+   * Sorts keys in memory, and drops those that fall beyond the limit. Their values are read afterwards, unless the values
+   * determine the order.
    */
   async *#sort(request: InboundProto<'RangeRequest'>, at: WriteId | null): RangeResponseParts {
     const limit = limitOf(request);
@@ -136,16 +138,22 @@ export class RangeReader {
     const { pool } = this.#view;
     const memory = pool.open(() => undefined);
     try {
-      const writes: KeyWrite[] = [];
+      let writes: KeyWrite[] = [];
       let count = 0;
       let revision = 0;
       for await (const page of readRangePages(this.#view, options)) {
         count += page.count;
         ({ revision } = page);
         const found = filterByRevision(page.writes, request);
-        memory.add(found.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0));
-        if (memory.bytes > pool.bytesMax) throw etcdError('too-large');
+        memory.add(sortedBytesOf(found));
         pushAll(writes, found);
+        if (writes.length > (memory.isScarce ? limit + 1 : 2 * limit)) {
+          sortRangeResult(writes, request);
+          // One key beyond the limit shows that there are more.
+          writes = writes.slice(0, limit + 1).map(copyWrite);
+          memory.give(memory.bytes - sortedBytesOf(writes));
+        }
+        if (memory.bytes > pool.bytesMax) throw etcdError('too-large');
         yield { revision };
       }
       sortRangeResult(writes, request);
@@ -182,6 +190,16 @@ export function singleKeyQuery(request: InboundProto<'RangeRequest'>): RangeQuer
   const keys = { isRange: false, key } as const;
   const withValues = !keys_only;
   return { type: 'range', keys, at: null, limit: 1, withValues, isCounting: true, resume: null };
+}
+
+function sortedBytesOf(writes: readonly KeyWrite[]): number {
+  return writes.reduce((sum, { value }) => sum + SORTED_BYTES + (value?.length ?? 0), 0);
+}
+
+/** A key or value would otherwise keep its whole page in memory. */
+function copyWrite(write: KeyWrite): KeyWrite {
+  const { key, value } = write;
+  return { ...write, key: new Uint8Array(key), value: value && new Uint8Array(value) };
 }
 
 function limitOf({ limit }: InboundProto<'RangeRequest'>): number {
