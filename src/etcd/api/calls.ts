@@ -2,7 +2,7 @@
 import { EtcdError, RevisionViewLostError } from './errors.ts';
 import type { RpcMethod } from './messages/schema.ts';
 import type { Endpoint } from './ports.ts';
-import type { StreamMessage } from './chunked-message.ts';
+import type { ChunkedMessage, StreamMessage } from './chunked-message.ts';
 
 export interface EtcdCaller {
   /** Aborts when the caller stops waiting for the response. */
@@ -32,8 +32,9 @@ export interface CallStream<Request, Response> extends Pick<EtcdCaller, 'role'> 
   readonly requests: AsyncIterable<Request>;
   /**
    * Sends a message, whole or in parts. Resolves once the transport has accepted it, or the caller has disconnected.
+   * While a `ChunkedMessage` is being sent, the handler must send nothing else. If reading it fails, this rejects.
    */
-  send(response: StreamMessage<Response>): Promise<void>;
+  send(response: StreamMessage<Response> | ChunkedMessage): Promise<void>;
 }
 
 /** W20: handlers call this after the stream's signal has aborted. @throws EtcdError if the server ended the stream */

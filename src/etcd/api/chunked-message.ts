@@ -2,6 +2,7 @@
  * Messages that may be too large to hold in memory. In protobuf, the concatenated parts of a message are equal to the
  * whole message. So the server can read, encode and send an answer part by part.
  */
+import { pushAll } from '../../base/collections.ts';
 import type { ProtoMessage } from './messages/schema.ts';
 
 /** Each call of `read` must yield the same parts, because gRPC needs the length of a message before its first byte. */
@@ -61,7 +62,9 @@ export function joinMessageParts(response: StreamMessage<ProtoMessage>): ProtoMe
       part instanceof SharedMessagePart ? part.message : part,
     )) {
       const before = whole[name];
-      whole[name] = Array.isArray(before) ? (before as readonly unknown[]).concat(value) : value;
+      if (!Array.isArray(value)) whole[name] = value;
+      else if (Array.isArray(before)) pushAll<unknown>(before, value);
+      else whole[name] = value.slice();
     }
   return whole;
 }

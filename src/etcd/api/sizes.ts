@@ -16,8 +16,10 @@ export interface EtcdServerSizes {
   /** W5: a larger transaction is sent in pieces, because a request needs space for its other fields. */
   readonly commandBytesMax: number;
   readonly pieceBytesMax: number;
-  /** A batch of events ends with the revision in which its previous values exceed this size. */
+  /** A batch of events ends before the revision in which its previous values exceed this size. */
   readonly previousBytesMax: number;
+  /** W17: watches share the previous values of one revision up to this size, which covers any deletion (W5). */
+  readonly revisionPreviousBytesMax: number;
   /** A batch ends with the revision in which its writes have matched this many ranges. It bounds time and memory. */
   readonly matchesMax: number;
   /** A stream with this many queued bytes gets no more events. */
@@ -35,6 +37,7 @@ export const ETCD_SERVER_SIZES: EtcdServerSizes = {
   commandBytesMax: limits.requestBytesMax - 4_096,
   pieceBytesMax: TRANSACTION_PIECE_BYTES_MAX,
   previousBytesMax: 4_194_304,
+  revisionPreviousBytesMax: 16_777_216,
   matchesMax: 262_144,
   outboxBytesMax: 1_048_576,
   fragmentBytesMax: 1_572_864,

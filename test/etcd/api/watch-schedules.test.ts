@@ -38,7 +38,9 @@ class Listener {
 
   constructor(Kind: typeof WatchOutbox = Narrow) {
     const send = (response: Parameters<WatchCallStream['send']>[0]): Promise<void> => {
-      const { events = [] } = joinMessageParts(response) as OutboundProto<'WatchResponse'>;
+      const { events = [] } = joinMessageParts(
+        response as object,
+      ) as OutboundProto<'WatchResponse'>;
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
       return new Promise((resolve) => this.#given.push(resolve));
     };

@@ -38,6 +38,7 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   isOver = false;
   #isCounted = false;
   #isDone = false;
+  #isWithinMessage = false;
   #controller: AbortController | null = null;
   /** Null unless the call streams its responses. */
   #streaming: AbortController | null = null;
@@ -113,7 +114,9 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
    * Ends the call with an error. Messages that were already written stay buffered until the caller has received them.
    */
   end(error: EtcdError): void {
-    this.#reply.fail(toErrorSafeFromRetry(error, this));
+    // Some clients would treat a partial message as complete if a status followed it.
+    if (this.#isWithinMessage) this.#reply.reset(HTTP2_ERROR_CODE.internal);
+    else this.#reply.fail(toErrorSafeFromRetry(error, this));
     this.#finish();
   }
 
@@ -205,13 +208,23 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
   async #send(method: RpcMethod, message: ChunkedMessage): Promise<void> {
     const measured = await this.#measure(method, message);
     if (this.isOver) return;
-    const { whole, length } = measured;
-    if (whole !== null) {
-      this.#reply.end(whole);
-      return;
-    }
-    let left = length;
-    await this.#reply.write({ buffers: [grpcLengthPrefix(length)], ownBytes: 0 });
+    const { whole } = measured;
+    if (whole === null) await this.#writeInChunks(method, measured);
+    this.#reply.end(whole);
+  }
+
+  /** Sends a message of a stream. Its handler has reserved the memory for a few pages, so nothing is kept. */
+  async #sendOnStream(method: RpcMethod, message: ChunkedMessage): Promise<void> {
+    const measured = new ChunkedMessageEncoder(method.response, message, this.#sent, 0);
+    await measured.measure(() => this.isOver);
+    if (!this.isOver) await this.#writeInChunks(method, measured);
+  }
+
+  /** Reads a message again, and writes it. Resets the stream if the message cannot be completed. */
+  async #writeInChunks(method: RpcMethod, measured: ChunkedMessageEncoder): Promise<void> {
+    let left = measured.length;
+    this.#isWithinMessage = true;
+    await this.#reply.write({ buffers: [grpcLengthPrefix(left)], ownBytes: 0 });
     try {
       for await (const part of measured.encoded()) {
         left -= part.length;
@@ -219,12 +232,10 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
         await this.#reply.write({ buffers: [part], ownBytes: part.length });
       }
     } catch (error) {
-      // The error occurred in the middle of a message. The stream is reset without a status, because some clients would
-      // otherwise treat the partial message as complete.
       toCallError(error, method.name, this.#deps.log);
     }
-    if (left === 0) this.#reply.end();
-    else this.#reply.reset(HTTP2_ERROR_CODE.internal);
+    this.#isWithinMessage = false;
+    if (left !== 0) this.#reply.reset(HTTP2_ERROR_CODE.internal);
   }
 
   #exchange(method: RpcMethod): Promise<unknown> {
@@ -236,7 +247,9 @@ export class GrpcCall implements EtcdCaller, Http2StreamListener, ActiveCall {
       role: this.role,
       requests: messagesOf(method, this.#requests, check),
       send: (response) =>
-        this.#reply.write(encodeMessageParts(method.response, toMessageParts(response))),
+        response instanceof ChunkedMessage
+          ? this.#sendOnStream(method, response)
+          : this.#reply.write(encodeMessageParts(method.response, toMessageParts(response))),
       signal,
     };
     return findCallHandler(method, services)(exchange as never, this);

@@ -30,6 +30,7 @@ export interface JsonCallTransport extends JsonRequestSource {
   readonly timeoutMs: number | null;
   /** Whether the call fails when this node has no leader. */
   readonly wantsLeader: boolean;
+  /** A line break ends a message. */
   write(text: string, onFlushed: () => void): void;
   end(text: string): void;
   abort(): void;
@@ -80,6 +81,7 @@ class JsonCall implements EtcdCaller, ActiveCall {
   /** Resolves the pending writes. Node.js drops the callback of a write to a destroyed connection. */
   readonly #unflushed = new Set<() => void>();
   #deadline: NodeJS.Timeout | undefined;
+  #isWithinMessage = false;
   readonly #failed: Promise<never>;
   #fail: (error: EtcdError) => void = () => undefined;
 
@@ -148,6 +150,8 @@ class JsonCall implements EtcdCaller, ActiveCall {
         this.#failed,
       ]);
     } catch (error) {
+      // An error cannot follow a partial message.
+      if (this.#isWithinMessage) this.#peer.abort();
       const known = asEtcdError(error);
       // Clients do not retry a JSON request after a deadline error, so that error can be sent unchanged.
       throw known === null || known.status === 'DEADLINE_EXCEEDED'
@@ -180,13 +184,30 @@ class JsonCall implements EtcdCaller, ActiveCall {
       role: this.role,
       requests: this.#read(),
       send: (message) =>
-        this.#write(
-          `${JSON.stringify({ result: messageToJson(response, joinMessageParts(message)) })}\n`,
-        ),
+        message instanceof ChunkedMessage
+          ? this.#sendOnStream(message)
+          : this.#write(
+              `${JSON.stringify({ result: messageToJson(response, joinMessageParts(message)) })}\n`,
+            ),
     };
     await findCallHandler(this.#method, this.#deps.services)(exchange as never, this);
     if (this.#requests.isInterrupted) throw etcdError('stopped');
     this.#finish('');
+  }
+
+  /** Sends a message of a stream in chunks. Its handler has reserved the memory for them. */
+  async #sendOnStream(message: ChunkedMessage): Promise<void> {
+    let text = '{"result":';
+    for await (const part of streamJsonText(this.#method.response, message)) {
+      if (this.isOver) return;
+      text += part;
+      if (text.length < RESPONSE_CHUNK_CHARACTERS) continue;
+      this.#isWithinMessage = true;
+      await this.#write(text);
+      text = '';
+    }
+    this.#isWithinMessage = false;
+    await this.#write(`${text}}\n`);
   }
 
   async #answer(): Promise<void> {

@@ -78,6 +78,15 @@ export class WebSocketApi {
       if (!socket.writableNeedDrain) webSocket.pong(new Uint8Array(data));
     });
     stream.on('error', ({ message }) => log('debug', 'etcd-connection-failed', message));
+    let isWithinMessage = false;
+    const write = (text: string, onFlushed: () => void): void => {
+      isWithinMessage = !text.endsWith('\n');
+      webSocket.send(
+        isWithinMessage ? text : text.slice(0, -1),
+        { fin: !isWithinMessage },
+        onFlushed,
+      );
+    };
     const peer = {
       socket,
       isAlone: true,
@@ -87,9 +96,9 @@ export class WebSocketApi {
       // Etcd's gateway ignores the headers `grpc-timeout` and `grpc-metadata-hasleader` of a WebSocket.
       timeoutMs: null,
       wantsLeader: false,
-      write: (text: string, onFlushed: () => void): void =>
-        void stream.write(text.trim(), onFlushed),
-      end: (text: string): void => void (text === '' ? stream.end() : stream.end(text)),
+      write,
+      end: (text: string): void =>
+        void (text === '' && !isWithinMessage ? stream.end() : stream.end(text)),
       abort: () => void socket.destroy(),
       whenClosed: (callback: () => void): void => void socket.once('close', callback),
     };

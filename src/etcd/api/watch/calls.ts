@@ -42,10 +42,11 @@ class WatchStream {
   readonly #deps: WatchServiceDeps;
   readonly #exchange: WatchCallStream;
   readonly #outbox: WatchOutbox;
-  readonly #watches = new Map<bigint, EtcdWatch>();
+  readonly #watches = new Map<string, EtcdWatch>();
   /** As in etcd, a client that cancels one of these watches, too, gets a reply. */
   readonly #cancelledIds = new Set<bigint>();
   #nextId = 0n;
+  #onLastRemoved: () => void = () => undefined;
 
   constructor(deps: WatchServiceDeps, exchange: WatchCallStream) {
     this.#deps = deps;
@@ -55,8 +56,12 @@ class WatchStream {
 
   async run(): Promise<void> {
     try {
-      await this.#listen();
+      await new Promise<void>((resolve, reject) => {
+        this.#outbox.onFailure = reject;
+        this.#listen().then(resolve, reject);
+      });
     } finally {
+      this.#outbox.isClosed = true;
       this.#deps.hub.leave(this.#outbox, this.#watches.values());
     }
   }
@@ -68,10 +73,19 @@ class WatchStream {
       if (count % REQUESTS_PER_TURN === 0) await yieldToEventLoop(time);
       await this.#outbox.whenReady(state.pool);
     }
-    // A client that sends no more requests still receives events.
     const { signal } = this.#exchange;
-    if (!signal.aborted) await once(signal, 'abort');
+    if (!signal.aborted) await Promise.race([once(signal, 'abort'), this.#whenExhausted()]);
     throwIfServerEndedStream(this.#exchange);
+  }
+
+  /**
+   * W12: a client that sends no more requests still receives events, until its last watch has ended. Some clients ignore
+   * a cancellation, and notice only the end of the stream.
+   */
+  async #whenExhausted(): Promise<void> {
+    if (this.#watches.size > 0)
+      await new Promise<void>((resolve) => (this.#onLastRemoved = resolve));
+    await this.#outbox.whenPassedOn();
   }
 
   /** Returns false after the last request. A `for await` loop would keep each request in memory until the next one. */
@@ -82,6 +96,7 @@ class WatchStream {
     if (create_request === null && cancel_request === null && progress_request === null)
       return true;
     const { revision } = await this.#deps.state.ask({ type: 'state' }, 'known');
+    if (this.#outbox.isClosed) return false;
     if (create_request !== null) this.#create(create_request, revision);
     else if (cancel_request !== null) this.#cancel(cancel_request.watch_id.toBigInt(), revision);
     // As in etcd, a progress request gets no answer if the stream has no watches.
@@ -118,7 +133,7 @@ class WatchStream {
     const start = request.start_revision.toNumber() || revision + 1;
     const watch = new EtcdWatch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
     watch.onRemoved = this.#forget;
-    this.#watches.set(id, watch);
+    this.#watches.set(mapKeyOf(id), watch);
     this.#reply({ header, watch_id: toProtoInt64(id), created: true });
     hub.add(watch, revision);
   }
@@ -134,13 +149,14 @@ class WatchStream {
   }
 
   readonly #forget = ({ options: { id } }: EtcdWatch): void => {
-    this.#watches.delete(id);
+    this.#watches.delete(mapKeyOf(id));
+    if (this.#watches.size === 0) this.#onLastRemoved();
     const [oldest = id] = this.#cancelledIds.add(id);
     if (this.#cancelledIds.size > CANCELLED_IDS_MAX) this.#cancelledIds.delete(oldest);
   };
 
   #isTaken(id: bigint): boolean {
-    return this.#watches.has(id) || this.#cancelledIds.has(id);
+    return this.#watches.has(mapKeyOf(id)) || this.#cancelledIds.has(id);
   }
 
   #freeId(): bigint {
@@ -149,7 +165,7 @@ class WatchStream {
   }
 
   #cancel(id: bigint, revision: number): void {
-    const watch = this.#watches.get(id);
+    const watch = this.#watches.get(mapKeyOf(id));
     if (watch !== undefined) this.#deps.hub.remove(watch);
     if (!this.#cancelledIds.delete(id)) return;
     const header = this.#deps.headers.of(revision);
@@ -163,6 +179,11 @@ class WatchStream {
  */
 function copyKey(key: Uint8Array): Uint8Array {
   return new Uint8Array(key.subarray(0, limits.keyBytesMax + 1));
+}
+
+/** The client chooses ids, and V8 hashes bigints and decimal strings without a seed, so they could all collide. */
+function mapKeyOf(id: bigint): string {
+  return `#${id}`;
 }
 
 function isEmpty(keys: KeySelector): boolean {

@@ -5,17 +5,17 @@ import { toProtoInt64 } from '../messages/numbers.ts';
 import type { OutboundProto } from '../messages/types.ts';
 import type { MemoryPool, MemoryReservation } from '../pool.ts';
 import { SharedMessagePart } from '../chunked-message.ts';
-import type { PreviousValuesByWrite } from './history.ts';
+import type { PreviousValuesByWrite } from './previous-values.ts';
 import type { EtcdWatch } from './watch.ts';
 
 const EVENT_BYTES = 64;
 
-interface Event {
+export interface WatchEvent {
   readonly part: SharedMessagePart;
   readonly bytes: number;
 }
 
-function eventOf(write: KeyWrite, previous: KeyWrite | undefined): Event {
+export function toWatchEvent(write: KeyWrite, previous: KeyWrite | undefined): WatchEvent {
   const type = write.value === null ? { type: 1 } : {};
   const before = previous === undefined ? {} : { prev_kv: toKeyValue(previous) };
   const keysAndValues = [write, ...(previous === undefined ? [] : [previous])];
@@ -36,8 +36,8 @@ export class SharedWatchEvents {
   readonly #memory: MemoryReservation;
   /** A reference count: one for each unsent response, plus one that the hub holds until it has served all watches. */
   #unsent = 1;
-  readonly #bare = new Map<KeyWrite, Event>();
-  readonly #withPrevious = new Map<KeyWrite, Event>();
+  readonly #bare = new Map<KeyWrite, WatchEvent>();
+  readonly #withPrevious = new Map<KeyWrite, WatchEvent>();
 
   constructor(previous: PreviousValuesByWrite, pool: MemoryPool, fragmentBytesMax: number) {
     this.#fragmentBytesMax = fragmentBytesMax;
@@ -55,12 +55,12 @@ export class SharedWatchEvents {
     if (--this.#unsent === 0) this.#memory.close();
   }
 
-  #of(write: KeyWrite, withPrevious: boolean): Event {
+  #of(write: KeyWrite, withPrevious: boolean): WatchEvent {
     const previous = withPrevious ? this.#previous.get(write) : undefined;
     const events = previous === undefined ? this.#bare : this.#withPrevious;
     const known = events.get(write);
     if (known !== undefined) return known;
-    const event = eventOf(write, previous);
+    const event = toWatchEvent(write, previous);
     events.set(write, event);
     this.#memory.add(event.bytes);
     return event;
@@ -86,8 +86,11 @@ export class SharedWatchEvents {
   }
 }
 
-function divide(events: readonly Event[], bytesMax: number): readonly (readonly Event[])[] {
-  const parts: Event[][] = [];
+function divide(
+  events: readonly WatchEvent[],
+  bytesMax: number,
+): readonly (readonly WatchEvent[])[] {
+  const parts: WatchEvent[][] = [];
   let bytes = Infinity;
   for (const one of events) {
     if (bytes + one.bytes > bytesMax) {

@@ -7,7 +7,8 @@ import { unsealErrorOf } from '../state/sealing.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import { SharedWatchEvents } from './events.ts';
 import type { WatchMatch } from './group.ts';
-import { readPreviousValues } from './history.ts';
+import { sendLargeRevision } from './large-revision.ts';
+import { readPreviousValues } from './previous-values.ts';
 import type { EtcdWatch } from './watch.ts';
 
 /** W22: a response takes as much of a turn as this many events. */
@@ -56,7 +57,8 @@ export async function sendWatchEvents(
   end: number,
   { state, headers, time, onSkipped, onUnopened }: WatchEventSenderDeps,
 ): Promise<number> {
-  const { previous, to: fitting } = await readPreviousValues(state, replacingWrites(matches));
+  const wanted = replacingWrites(matches);
+  const { previous, to: fitting, unread } = await readPreviousValues(state.view('known'), wanted);
   const to = Math.min(end, fitting);
   const header = headers.of(to - 1);
   const events = new SharedWatchEvents(previous, state.pool, state.sizes.fragmentBytesMax);
@@ -64,6 +66,9 @@ export async function sendWatchEvents(
     watch.notifiedMs = time.now();
     const unopened = due.find((write) => unsealErrorOf(write) !== null);
     watch.next = unopened?.revision ?? to;
+    const isLarge = watch.options.withPrevious && due.some((write) => unread.has(write));
+    if (unopened === undefined && isLarge)
+      return sendLargeRevision(watch, to - 1, due, { state, headers });
     if (unopened === undefined) return events.send(watch, due, header);
     const whole = due.filter(({ revision }) => revision < unopened.revision);
     if (whole.length > 0) events.send(watch, whole, headers.of(unopened.revision - 1));
