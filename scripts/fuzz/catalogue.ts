@@ -1,5 +1,6 @@
 /** All targets. A target records traffic, listens or writes files only when it gets its first input. */
 import { ANSWER_TARGETS } from './answers/targets.ts';
+import { PAGE_TARGETS } from './pages/targets.ts';
 import { QUERY_TARGETS } from './queries/targets.ts';
 import type { FuzzTarget } from './target.ts';
 import { clientTarget } from './targets/client.ts';
@@ -23,6 +24,7 @@ export const FUZZ_TARGETS: readonly FuzzTarget[] = [
   hostTarget('raft'),
   clientTarget,
   ...ANSWER_TARGETS,
+  ...Object.values(PAGE_TARGETS),
   acceptedLinksTarget,
   grpcFramesTarget,
   clusterTarget,

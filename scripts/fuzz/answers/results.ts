@@ -102,16 +102,17 @@ const lease = record<EtcdLease>({
   prefix: optional(text),
 });
 const COUNTERS = { revision: u53, compacted: u53, swept: u53 };
+export const ETCD_ANSWER_FORGERS: UnionForgers<EtcdAnswer> = {
+  state: COUNTERS,
+  range: { ...COUNTERS, writes: list(write), count: u53, next: nullable(key), resume: cursor },
+  history: { ...COUNTERS, writes: list(write), next: cursor },
+  writes: { ...COUNTERS, writes: list(nullable(write)) },
+  judge: { ...COUNTERS, steps: list(u53) },
+  leases: { ...COUNTERS, leases: list(lease), next: nullable(i64) },
+  lease: { ...COUNTERS, found: nullable(lease), keys: list(key), next: nullable(key) },
+};
 const etcdAnswer = encoded(
-  union<EtcdAnswer>({
-    state: COUNTERS,
-    range: { ...COUNTERS, writes: list(write), count: u53, next: nullable(key), resume: cursor },
-    history: { ...COUNTERS, writes: list(write), next: cursor },
-    writes: { ...COUNTERS, writes: list(nullable(write)) },
-    judge: { ...COUNTERS, steps: list(u53) },
-    leases: { ...COUNTERS, leases: list(lease), next: nullable(i64) },
-    lease: { ...COUNTERS, found: nullable(lease), keys: list(key), next: nullable(key) },
-  }),
+  union<EtcdAnswer>(ETCD_ANSWER_FORGERS),
   (answer) => ByteWriter.toBytes(etcdAnswerWriter(answer)),
   decodeEtcdAnswer,
 );

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
 import type { EtcdTestStream } from './etcd-client.ts';
 import { EtcdApiFixture } from './api-fixture.ts';
 
@@ -169,4 +170,35 @@ test('a watch continues after the client has closed its side of the stream', asy
   stream.end();
   await stage.put('a', '1');
   expect(await events(stream)).toEqual(['a=1 @2']);
+});
+
+test.for([
+  ['a snapshot', { key: 'YQ==' }],
+  ['a compaction', { key: 'YQ==', start_revision: 1 }],
+  ['a refusal', { key: 'Yg==', range_end: 'YQ==' }],
+] as const)(
+  'W12: a JSON response ends with its last watch, after %s',
+  async ([cause, create_request]) => {
+    await using stage = await EtcdApiFixture.open();
+    await stage.put('a', '1');
+    await stage.call('Compact', { revision: 2 });
+    const body = JSON.stringify({ create_request });
+    const response = await fetch(`http://${stage.server.address}/v3/watch`, {
+      method: 'POST',
+      body,
+    });
+    if (cause === 'a snapshot') stage.node.set({ statesInstalled: 1 });
+    expect(await response.text()).toContain('"canceled":true');
+  },
+);
+
+test('W22: the ids that a client chooses do not reach an unseeded hash', async () => {
+  await using stage = await EtcdApiFixture.open();
+  const set = vi.spyOn(Map.prototype, 'set');
+  await watching(stage, { key: 'a', watch_id: 123_456 });
+  const keys = set.mock.calls.flatMap(([key, value]): unknown[] =>
+    value instanceof EtcdWatch ? [key] : [],
+  );
+  set.mockRestore();
+  expect(keys).toEqual([expect.stringMatching(/\D/u)]);
 });

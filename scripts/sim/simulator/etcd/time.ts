@@ -7,7 +7,13 @@ const PARTS = 2 ** 32;
 const PAUSE_MS = { min: 1_000, max: 9_000 } as const;
 const PAUSES_ONE_IN = 50;
 
-export function simulatedServerClock({ scheduler, random, plan }: SimCluster): ServerClock {
+export function simulatedServerClock({
+  scheduler,
+  random,
+  plan,
+}: Pick<SimCluster, 'scheduler' | 'random'> & {
+  readonly plan: { readonly stormMs: number };
+}): ServerClock {
   const draws = random.fork();
   const pauseMs = (): number =>
     scheduler.nowMs < plan.stormMs && draws.chance(1, PAUSES_ONE_IN)

@@ -3,9 +3,10 @@
  * watch reads them in pages, as fast as its caller takes them.
  */
 import type { KeyWrite } from '../../machine/write.ts';
-import { ChunkedMessage, type MessagePart, type SharedMessagePart } from '../chunked-message.ts';
+import { ChunkedMessage, type MessagePart } from '../chunked-message.ts';
 import { readValuesInPages } from '../kv/values.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
+import type { ProtoMessage } from '../messages/schema.ts';
 import type { ResponseHeaderBuilder } from '../headers.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { RevisionView } from '../state/view.ts';
@@ -48,7 +49,7 @@ async function* responsesOf(
       for await (const { part } of eventsOf(view, writes)) yield part.message;
     });
   // Plain parts count against the call's memory, so the pool can end a caller that does not read them.
-  const parts: SharedMessagePart['message'][] = [];
+  const parts: ProtoMessage[] = [];
   let bytes = 0;
   for await (const event of eventsOf(view, writes)) {
     if (bytes > 0 && bytes + event.bytes > view.sizes.fragmentBytesMax) {
