@@ -42,6 +42,7 @@ const USAGE = `npm run sim -- [options]
   --calm           every seed has only honest nodes and a good network, and fails at the first election or stall
   --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
   --censorship     in every seed, the leader and several faulty clients work together against one honest client
+  --catch-up       in every seed, a node returns over a narrow link while writes use much of it
   --terms N        every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3).
                    With --seed, a schedule in place of N replays one run, as a failure prints it
   --without A,B    leave out these attacks, or other features that --list names
@@ -73,6 +74,7 @@ const OPTIONS = {
   calm: { type: 'boolean' },
   load: { type: 'boolean' },
   censorship: { type: 'boolean' },
+  'catch-up': { type: 'boolean' },
   terms: { type: 'string' },
   without: { type: 'string' },
   json: { type: 'string' },
@@ -169,26 +171,36 @@ function readFixed(values: Values): SimPlanOverrides {
     stormMs,
     healedDelayMs,
     ...features,
+    catchUp: readCatchUp(values),
     ...readTerms(values),
   };
 }
 
-const OPTIONS_WITH_TERMS: readonly string[] = [
-  'terms',
+const OPTIONS_OF_ALL_MODES: readonly string[] = [
   'seed',
   'seeds',
   'minutes',
   'from',
   'json',
   'nodes',
-  'traitors',
-  'snapshots',
 ];
+
+function refuseOtherOptions(values: Values, mode: string, ...allowed: readonly string[]): void {
+  const known = new Set([mode, ...allowed, ...OPTIONS_OF_ALL_MODES]);
+  const other = Object.keys(values).find((name) => !known.has(name));
+  if (other !== undefined) fail(`--${mode} draws its own faults and features: omit --${other}`);
+}
+
+function readCatchUp(values: Values): boolean {
+  if (values['catch-up'] !== true) return false;
+  refuseOtherOptions(values, 'catch-up');
+  if (Number(values.nodes) < 4) fail('--catch-up needs at least 4 nodes, so that one can be away');
+  return true;
+}
 
 function readTerms(values: Values): Pick<SimPlanOverrides, 'terms'> {
   if (values.terms === undefined) return {};
-  const other = Object.keys(values).find((name) => !OPTIONS_WITH_TERMS.includes(name));
-  if (other !== undefined) fail(`--terms draws its own faults and features: omit --${other}`);
+  refuseOtherOptions(values, 'terms', 'traitors', 'snapshots');
   if (Number(values.nodes) < 4 || Number(values.traitors) > 1)
     fail('--terms needs at least 4 nodes, and has at most 1 traitor, which is a twin');
   const terms = /^[1-9]$/u.test(values.terms) ? Number(values.terms) : parseSchedule(values.terms);

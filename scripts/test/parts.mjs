@@ -40,6 +40,7 @@ export const SEED_RUNS = [
   { name: 'load seeds', flags: ['--load', '--from=2'], usual: 2, full: 8 },
   // test/sim/censorship.test.ts has the seed 2.
   { name: 'censorship seeds', flags: ['--censorship', '--from=3'], usual: 2, full: 20 },
+  { name: 'catch-up seeds', flags: ['--catch-up'], usual: 4, full: 40 },
   // The nine seeds have each pending operation once. Each takes a minute.
   { name: 'schedules by term', flags: ['--terms=3', '--from=19'], usual: 2, full: 9 },
   { name: 'seeds of plain Raft', flags: ['--protocol=raft'], usual: 10, full: 41 },

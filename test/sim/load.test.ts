@@ -16,8 +16,8 @@ test.for([
   { seed: 15, cause: 'frequent backups', plan: { snapshots: { makesBackups: true } } },
   {
     seed: 11,
-    cause: 'a leader that orders old checkpoint entries',
-    plan: { traitors: [{ attacks: [{ name: 'old-checkpoint-entries' }] }] },
+    cause: 'a leader that orders old checkpoint entries, and pretends to download',
+    plan: { traitors: [{ attacks: [{ name: 'old-checkpoint-entries' }, { name: 'part-flood' }] }] },
   },
 ])('K1: the log stays bounded despite $cause', async ({ seed, plan }) => {
   expect(randomSimPlan(seed, LOAD)).toMatchObject(plan);

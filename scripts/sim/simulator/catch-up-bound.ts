@@ -7,6 +7,7 @@ import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
 import { SNAPSHOT_PARTS_IN_FLIGHT } from '../../../src/replica/snapshots/ports.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import type { SimCluster } from './cluster.ts';
+import { livenessBoundMs } from './liveness.ts';
 import type { SimNode } from './node/node.ts';
 
 /** The longest timeout that an outage leaves behind: of a request for a snapshot part, and of a fetch. */
@@ -21,9 +22,9 @@ const DOWNLOADS_MAX = 3;
 
 /**
  * Call this when the faults end. The returned check throws if an honest member takes too long to apply what was committed
- * by then.
+ * by then. It returns whether none is behind any more.
  */
-export function catchUpCheck(world: SimCluster): () => void {
+export function catchUpCheck(world: SimCluster): () => boolean {
   const { history, checkers, scheduler } = world;
   const goal = checkers.agreement.highest;
   const baseMs = catchUpBoundMs(world, goal);
@@ -31,7 +32,7 @@ export function catchUpCheck(world: SimCluster): () => void {
   const downloadMsOf = downloadAllowance(world, behind);
   let sinceMs = Infinity;
   return () => {
-    if (world.hasTooManyTraitors) return;
+    if (world.hasTooManyTraitors) return true;
     if (checkers.agreement.highest > goal) sinceMs = Math.min(sinceMs, scheduler.nowMs);
     for (const node of world.honestNodes) {
       const { id, status, isReady, isInstalled } = node;
@@ -43,7 +44,18 @@ export function catchUpCheck(world: SimCluster): () => void {
       const text = `${id} has not caught up ${boundMs} ms after the healed cluster committed again: it has applied ${status.applied} of ${goal} entries`;
       throw new InvariantViolation('liveness', text);
     }
+    return world.honestNodes.every(({ id }) => !behind.has(id));
   };
+}
+
+/**
+ * Runs with the clients' load until `check` finds no member behind. Each must then also apply what was committed
+ * meanwhile, because one snapshot passes the first check, even if the node never gets the entries above it.
+ */
+export async function catchUpUnderLoad(world: SimCluster, check: () => boolean): Promise<void> {
+  const untilMs = world.scheduler.nowMs + livenessBoundMs(world);
+  await world.run(untilMs, check);
+  await world.run(untilMs, catchUpCheck(world));
 }
 
 /**

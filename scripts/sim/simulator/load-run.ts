@@ -39,7 +39,9 @@ const WINDOWS_MAX = 48;
 
 /** Turns a plan without traitors into that of a load seed. */
 export function toLoadPlan(plan: SimPlan, random: Random): SimPlan {
-  const attacks = [{ name: random.pick(ATTACKS), trigger: { type: 'always' } }] as const;
+  // K4: every traitor also pretends to download forever.
+  const names = [random.pick(ATTACKS), 'part-flood'];
+  const attacks = names.map((name) => ({ name, trigger: { type: 'always' } }) as const);
   const hasTraitor = random.chance(1, 2) && faultsTolerated(plan.nodes) > 0;
   return {
     ...plan,

@@ -84,6 +84,8 @@ export interface SimPlan {
   readonly load?: SimLoadPlan;
   /** Set in a censorship seed, which has no fault phase either. */
   readonly censorship?: SimCensorshipPlan;
+  /** Set in a catch-up seed, which has no fault phase either. */
+  readonly catchUp?: SimCatchUpPlan;
   /** Set in a seed that plays schedules by term in place of a fault phase. */
   readonly terms?: SimTermsPlan;
 }
@@ -110,6 +112,21 @@ export interface SimCensorshipPlan {
   readonly displacesSessions: boolean;
   /** Whether they fill the followers' shares while the leader ignores the honest client. */
   readonly fillsShares: boolean;
+}
+
+export interface SimCatchUpPlan {
+  /** The bandwidth and the one-way delay of the returning node's link, and the share of it that writes use. */
+  readonly linkBytesPerMs: number;
+  readonly distanceMs: number;
+  readonly loadPercent: number;
+  readonly valueBytes: number;
+  /** Writes overwrite earlier values once the state has this size. */
+  readonly stateBytes: number;
+  readonly absence: 'crash' | 'partition' | 'new learner' | 'new standby';
+  readonly absenceMs: number;
+  readonly backupEveryMs: number | null;
+  /** What happens while the node catches up. */
+  readonly incident: 'silent peer' | 'election' | 'crash of another voter' | null;
 }
 
 export interface SimLoadPlan {
@@ -142,6 +159,8 @@ export interface SimPlanOverrides {
   readonly load: boolean;
   /** Whether in every seed a leader and faulty clients censor a client (`censorship/run.ts`). Otherwise in none. */
   readonly censorship: boolean;
+  /** Whether in every seed a node returns under load (`catch-up/run.ts`). Otherwise in none. */
+  readonly catchUp: boolean;
   /** Makes every seed search the schedules of up to so many terms, or play this one (`terms/schedule.ts`). */
   readonly terms?: number | Schedule;
   /** The names of features and attacks to remove from the generated plan. */
@@ -162,6 +181,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   calm: false,
   load: false,
   censorship: false,
+  catchUp: false,
   without: [],
 };
 

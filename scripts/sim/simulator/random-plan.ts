@@ -10,6 +10,7 @@ import {
   type TraitorPlan,
 } from '../../adversary/random-plans.ts';
 import { toCalmPlan } from './calm/plan.ts';
+import { toCatchUpPlan } from './catch-up/plan.ts';
 import { toCensorshipPlan } from './censorship/plan.ts';
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import { randomEtcdPlan } from './etcd-plan.ts';
@@ -40,6 +41,10 @@ export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
     const honest = { ...fixed, censorship: false, nodes: fixed.nodes ?? 4, traitors: 0 };
     const plan = toCensorshipPlan(randomSimPlan(seed, honest), generatorsOf(seed)('censorship'));
     return fixed.without.reduce(leaveOut, plan);
+  }
+  if (fixed.catchUp) {
+    const honest = { ...fixed, catchUp: false, nodes: fixed.nodes ?? 4, traitors: 0 };
+    return toCatchUpPlan(randomSimPlan(seed, honest), generatorsOf(seed)('catch-up'));
   }
   const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');

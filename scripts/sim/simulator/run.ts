@@ -8,7 +8,7 @@ import { shellQuote } from '../../../src/base/text.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { withScriptTwins } from '../../adversary/script-network.ts';
-import { catchUpCheck } from './catch-up-bound.ts';
+import { catchUpCheck, catchUpUnderLoad } from './catch-up-bound.ts';
 import { InvariantViolation } from './checkers/checker.ts';
 import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -20,8 +20,10 @@ import { randomSimPlan } from './random-plan.ts';
 import type { SimRuntime, EtcdWorkload } from './runtime.ts';
 import { SimCluster } from './cluster.ts';
 import { runCalmCluster } from './calm/run.ts';
+import { runCatchUp } from './catch-up/run.ts';
 import { runCensorship } from './censorship/run.ts';
 import { runUnderLoad } from './load-run.ts';
+import { runOnSlowDisks } from './raft/slow-disks.ts';
 import { truncateAndRestart } from './final-restart.ts';
 import { createTermsCluster, ScheduleRun } from './terms/run.ts';
 import { formatSchedule, searchSchedules, type Schedule } from './terms/schedule.ts';
@@ -129,6 +131,7 @@ function formatOptions({
   calm,
   load,
   censorship,
+  catchUp,
   terms,
   without,
 }: SimPlanOverrides): string {
@@ -146,6 +149,7 @@ function formatOptions({
     calm ? ' --calm' : '',
     load ? ' --load' : '',
     censorship ? ' --censorship' : '',
+    catchUp ? ' --catch-up' : '',
     terms === undefined
       ? ''
       : ` --terms ${typeof terms === 'number' ? terms : formatSchedule(terms)}`,
@@ -166,7 +170,7 @@ export async function runSeed(
   const world = new SimCluster(plan, new Random(seed), runtime);
   watch(world);
   const run = async (): Promise<SimRunResult> => {
-    const { calm, load, censorship } = world.plan;
+    const { calm, load, censorship, catchUp } = world.plan;
     const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
     if (calm)
       return resultOf(world, seed, await runCalmCluster(world, world.random.fork()), unhealed);
@@ -176,6 +180,7 @@ export async function runSeed(
         answered: await runUnderLoad(world, load),
       });
     if (censorship) return resultOf(world, seed, new Map(), await runCensorship(world, censorship));
+    if (catchUp) return resultOf(world, seed, new Map(), await runCatchUp(world, catchUp));
     return runWorld(world, seed, runtime.openPrograms(world));
   };
   try {
@@ -250,9 +255,10 @@ async function runWorld(
   healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
   const checkCatchUp = catchUpCheck(world);
-  // After the faults end, keep the load running briefly. Then stop the clients: all their requests must be answered,
-  // and all nodes must reach the same state.
+  // After the faults end, keep the load until all honest members have caught up. Then stop the clients: all their
+  // requests must be answered, and all nodes must reach the same state.
   await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
+  await catchUpUnderLoad(world, checkCatchUp);
   clients.pause();
   programs?.pause();
   clients.administrator?.conclude();
@@ -270,6 +276,7 @@ async function runWorld(
     world.network.splits = splits;
     healAllFaults(world);
     await truncateAndRestart(world);
+    if (plan.protocol === 'raft' && plan.slowDisks) await runOnSlowDisks(world);
   }
   const answered = programs?.answered ?? 0;
   return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });

@@ -1,44 +1,98 @@
 /**
- * F1: a voter catches up while writes continue, unless they use too much of its link.
+ * F7, K4, K6: a node catches up while writes continue. `runCatchUp` fails if it does not, or causes an election.
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { queueingDelay, transmissionTime } from '../timed-cluster.ts';
-import { LaggingCluster } from './lagging-cluster.ts';
+import { Random } from '../../../src/base/random.ts';
+import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
+import { catchUpUnderLoad } from '../../../scripts/sim/simulator/catch-up-bound.ts';
+import { withCatchUp } from '../../../scripts/sim/simulator/catch-up/plan.ts';
+import { runCatchUp, type CatchUpOutcome } from '../../../scripts/sim/simulator/catch-up/run.ts';
+import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
+import type { SimCatchUpPlan } from '../../../scripts/sim/simulator/plan.ts';
+import { simulatedClientClock } from '../../../scripts/sim/simulator/clients/library.ts';
+import { faultlessPlan, FREQUENT_SNAPSHOTS } from '../faultless-cluster.ts';
+import { LaggingCluster, NO_TRAITORS, type Traitors } from './lagging-cluster.ts';
 
-const MBITS = 8;
-const WRITE_EVERY_MS = 500;
-const DOWN_MS = 10_000;
-const BOUND_MS = 60_000;
+const USUAL: SimCatchUpPlan = {
+  linkBytesPerMs: 2_500,
+  distanceMs: 1,
+  loadPercent: 60,
+  valueBytes: 100_000,
+  stateBytes: 4_000_000,
+  absence: 'crash',
+  absenceMs: 3_000,
+  backupEveryMs: null,
+  incident: null,
+};
 
-async function catchUpMs(percent: number): Promise<number> {
-  const cluster = await new LaggingCluster('entries').fallBehind(1);
-  const { world, victim, client } = cluster;
-  const { scheduler, network } = world;
-  // All peers share the voter's link.
-  const link = queueingDelay(({ to }) => (to === victim.id ? to : null), transmissionTime(MBITS));
-  network.holdsMs = (from, to, { length: bytes }) =>
-    link({ from, to, bytes, sentMs: scheduler.nowMs, kind: 'entries' });
-  const value = new Uint8Array((125 * MBITS * WRITE_EVERY_MS * percent) / 100);
-  let [sent, written] = [0, 0];
-  const write = (): void => {
-    void client.put(`key ${sent++ % 8}`, value).then(() => written++);
-    scheduler.after(WRITE_EVERY_MS, write);
-  };
-  write();
-  await cluster.run(DOWN_MS);
-  const ms = await cluster.catchUpMs(BOUND_MS);
-  expect(sent - written, 'writes that wait').toBeLessThanOrEqual(2);
-  return ms;
+function catchUp(
+  changes: Partial<SimCatchUpPlan>,
+  prepare?: (world: SimCluster) => void,
+): Promise<CatchUpOutcome> {
+  const plan = { ...USUAL, ...changes };
+  const world = new SimCluster(
+    withCatchUp(faultlessPlan(), plan, null),
+    new Random(1),
+    NODE_RUNTIME,
+  );
+  prepare?.(world);
+  return runCatchUp(world, plan);
 }
 
-test('F1: a voter catches up while writes use 40 % of its link', async () => {
-  const ms = await catchUpMs(40);
-  // What it has missed needs this long on the link.
-  expect(ms).toBeGreaterThan(0.4 * DOWN_MS);
-  expect(ms).toBeLessThan(BOUND_MS);
+test('F7: at 60 % of its link, a restarted voter receives most entries once', async () => {
+  const { healedMs, amplification } = await catchUp({});
+  expect(healedMs).toBeGreaterThan(USUAL.absenceMs);
+  expect(healedMs).toBeLessThan(15_000);
+  expect(amplification).toBeLessThan(1.5);
 });
 
-test('the documented limit: it stays behind at 60 %', async () => {
-  expect(await catchUpMs(60)).toBe(Infinity);
+test.for<Partial<SimCatchUpPlan>>([
+  { distanceMs: 100 },
+  { absence: 'new learner' },
+  { absence: 'new standby' },
+  { incident: 'election' },
+  { incident: 'crash of another voter' },
+  { incident: 'silent peer' },
+  { backupEveryMs: 2_000, absenceMs: 8_000 },
+])('F7, K4: a node catches up at 60 percent of its link: %o', async (changes) => {
+  await expect(catchUp({ linkBytesPerMs: 1_000, ...changes })).resolves.toBeDefined();
+});
+
+test('a catch-up seed fails if the node stays behind, or at an election', async () => {
+  const light = { loadPercent: 2, stateBytes: 1 };
+  const mute = ({ network }: SimCluster): void => void (network.splits = (from) => from === 'n4');
+  await expect(catchUp(light, mute)).rejects.toThrow('n4 has not caught up');
+  const resign = ({ scheduler, nodes }: SimCluster): void =>
+    scheduler.after(7_000, () => nodes[0]!.resign());
+  await expect(catchUp(light, resign)).rejects.toMatchObject({ checker: 'calm' });
+});
+
+test('an ordinary seed fails if a node has the entries of the fault phase, but gets no later ones', async () => {
+  const cluster = await new LaggingCluster('entries', NO_TRAITORS, { isChecked: true }).fallBehind(
+    3,
+  );
+  const { world, client } = cluster;
+  simulatedClientClock(world).every(500, () => void client.put('key', 'value'));
+  await expect(catchUpUnderLoad(world, () => true)).rejects.toThrow('n4 has not caught up');
+});
+
+test('K6: a voter catches up beside a silent peer, although each snapshot lives under a second', async () => {
+  const make: Traitors['make'] = () => ({
+    onSend: (message) => (message.kind === 'entries' ? [] : [message]),
+    onSendSnapshot: (frame) => (frame.kind === 'part' || frame.kind === 'headers' ? [] : [frame]),
+  });
+  const sizes = { ...FREQUENT_SNAPSHOTS.sizes, spacingBytesMin: 2_048 };
+  const snapshots = { ...FREQUENT_SNAPSHOTS, sizes };
+  const cluster = await new LaggingCluster(
+    'a snapshot',
+    { nodes: [1], make },
+    { snapshots },
+  ).fallBehind(1);
+  let puts = 0;
+  simulatedClientClock(cluster.world).every(40, () => {
+    void cluster.client.put(`key ${puts++ % 20}`, new Uint8Array(100));
+  });
+  await cluster.run(3_000);
+  expect(await cluster.catchUpMs(10_000)).toBeLessThan(10_000);
 });

@@ -1,0 +1,44 @@
+/** The plan of a catch-up seed. Sizes are those of real nodes, because the bounds on fetches and memory are in bytes. */
+import type { Random } from '../../../../src/base/random.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from '../../../../src/replica/snapshots/ports.ts';
+import { FREQUENT_SNAPSHOTS, reconfigurationPlanWith, withoutFaults } from '../faultless-plan.ts';
+import type { SimCatchUpPlan, SimPlan } from '../plan.ts';
+
+const ATTACKS = ['no-parts', 'wrong-parts', 'sparse-answers', 'poisoned-fetch', 'part-flood'];
+
+/** Turns a plan without traitors into that of a catch-up seed. */
+export function toCatchUpPlan(plan: SimPlan, random: Random): SimPlan {
+  const attack = random.chance(1, 3) ? random.pick(ATTACKS) : null;
+  const catchUp: SimCatchUpPlan = {
+    linkBytesPerMs: random.pick([1_000, 2_500]),
+    distanceMs: random.pick([1, 1, 25]),
+    loadPercent: random.between(10, 60),
+    valueBytes: random.pick([50_000, 100_000, 400_000]),
+    stateBytes: random.pick([1, 4]) * 1_000_000,
+    absence: random.pick(['crash', 'crash', 'partition', 'new learner', 'new standby']),
+    absenceMs: random.between(1_000, 4_000),
+    backupEveryMs: random.pick([null, null, 2_000]),
+    incident:
+      attack === null
+        ? random.pick([null, 'silent peer', 'election', 'crash of another voter'])
+        : null,
+  };
+  return withCatchUp(plan, catchUp, attack);
+}
+
+/** The second node makes the attack. */
+export function withCatchUp(
+  plan: SimPlan,
+  catchUp: SimCatchUpPlan,
+  attack: string | null,
+): SimPlan {
+  const attacks = attack === null ? [] : [{ name: attack, trigger: { type: 'always' } as const }];
+  return {
+    ...withoutFaults(plan),
+    catchUp,
+    traitors: attack === null ? [] : [{ node: 1, attacks, twin: false, rollsBack: false }],
+    changes: reconfigurationPlanWith(`n${plan.nodes + 1}`),
+    snapshots: { ...FREQUENT_SNAPSHOTS, sizes: DEFAULT_SNAPSHOT_SIZES },
+    watches: null,
+  };
+}
