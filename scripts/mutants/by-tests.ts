@@ -1,8 +1,9 @@
-/** Mutants that a test detects, because they need TLS, which the simulator lacks, or a crash at one particular write. */
+/** Mutants that a test detects, because they need TLS, tiny pages, or a crash at one particular write. */
 import type { Mutant } from './mutant.ts';
 
 const BOUND_LINKS = 'test/client/reads/bound-links.test.ts';
 const CRASH_STEPS = 'test/sim/crash-steps.test.ts';
+const GATEWAY_PAGES = { test: 'test/fuzz/pages.test.ts', title: 'one liar changes no list' };
 
 export const TEST_MUTANTS: readonly Mutant[] = [
   {
@@ -104,5 +105,26 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     ],
     test: 'test/consensus/tangaroa/forks.test.ts',
     title: 'beside an old certificate',
+  },
+  {
+    name: 'lagging-voter-resumes-a-page',
+    rule: 'W19',
+    why: 'a voter that lacks the write at which a page resumes omits that key, and a liar agrees',
+    edits: [
+      ['Math.max(minRevisionForWriteId(at), resume?.revision ?? 0)', 'minRevisionForWriteId(at)'],
+    ],
+    ...GATEWAY_PAGES,
+  },
+  {
+    name: 'single-key-has-a-page-end',
+    rule: 'W19',
+    why: 'a liar that names a next page for a single key makes a gateway return it twice',
+    edits: [
+      [
+        'keys.isRange && compareBytes(next, keys.start) > 0',
+        'compareBytes(next, keys.isRange ? keys.start : keys.key) > 0',
+      ],
+    ],
+    ...GATEWAY_PAGES,
   },
 ];

@@ -18,9 +18,10 @@ import {
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
 import { Rejected } from '../../../src/machine/api.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../../sim/simulator/combined-machine.ts';
 import { ETCD_ANSWER_FORGERS } from '../answers/results.ts';
 import type { Forger } from '../answers/forge.ts';
-import { decoded, FORMAT_VERSION, LaggingVoter, type ModelCluster } from './cluster.ts';
+import { decoded, LaggingVoter, type ModelCluster } from './cluster.ts';
 import { KEYS } from './draw.ts';
 
 const LEADERSHIP = { leader: 'n1', term: 1 };
@@ -205,7 +206,7 @@ class LaggingVoterPolls implements Pick<QuorumPoller, 'ask' | 'ordered'> {
   async *#answers(bytes: Uint8Array, least: number): AsyncGenerator<VoterQueryResult> {
     const cluster = this.#cluster;
     const { world, log } = cluster;
-    const query = decoded(decodeEtcdQuery(bytes, FORMAT_VERSION)) as EtcdDataQuery;
+    const query = decoded(decodeEtcdQuery(bytes, SIM_ETCD_FORMAT_VERSION)) as EtcdDataQuery;
     const waiting = [...this.#slowness];
     const ends = new Set<string>();
     while (waiting.length > 0)

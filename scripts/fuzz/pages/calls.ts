@@ -4,6 +4,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { withRangeStart } from '../../../src/etcd/api/kv/keys.ts';
 import type { KeySelector } from '../../../src/etcd/machine/write.ts';
+import { singleKey } from '../../lib/fixtures/etcd-machine.ts';
 import {
   runEtcdModelOperation,
   type EtcdModel,
@@ -17,7 +18,7 @@ import {
   toEtcdRequestOp,
 } from '../../sim/simulator/etcd/messages.ts';
 import { check } from '../answers/lying-cluster.ts';
-import { drawKeys, drawLease, drawRecentRevision, drawTransaction } from './draw.ts';
+import { drawKeys, drawLease, drawRecentRevision, drawTransaction, KEYS } from './draw.ts';
 import { revisionOf, type CheckedServer } from './server.ts';
 import { checkEqual } from './world.ts';
 
@@ -102,6 +103,22 @@ export async function checkList(server: CheckedServer): Promise<void> {
     if (pins) revision ||= revisionOf(response);
     else if (revision > 0 && world.oneIn(2))
       revision = Math.max(1, revision + world.random.between(0, 3) - 1);
+  }
+}
+
+/** Reads keys one by one at an old revision. Even a single key then takes several pages (W3). */
+export async function checkOldKeys(server: CheckedServer): Promise<void> {
+  const { cluster } = server;
+  const revision = drawRecentRevision(cluster);
+  for (const keys of KEYS.filter(() => cluster.world.oneIn(2)).map(singleKey)) {
+    const response = await server.call(
+      'Range',
+      { ...toEtcdKeyRange(keys), revision },
+      { revision },
+    );
+    if (response === null) return;
+    const { shown } = runAfter(cluster.model, revision, { type: 'range', keys, limit: 0 });
+    checkEqual('a false key', toEtcdModelResponse({ response_range: response }), shown, revision);
   }
 }
 

@@ -29,10 +29,10 @@ import {
   type MemoryDatabase,
 } from '../../lib/fixtures/machine.ts';
 import { EtcdModel, type EtcdModelItem } from '../../sim/simulator/checkers/etcd-model.ts';
+import { SIM_ETCD_FORMAT_VERSION } from '../../sim/simulator/combined-machine.ts';
 import { check } from '../answers/lying-cluster.ts';
 import type { PagesWorld } from './world.ts';
 
-export const FORMAT_VERSION = 3;
 const PROVENANCE = { verified: true, node: null };
 
 export function decoded<T>(result: DecodeResult<T>): T {
@@ -51,7 +51,10 @@ export class LaggingVoter {
 
   static async open(sizes: EtcdMachineSizes): Promise<LaggingVoter> {
     const database = memoryDatabase();
-    return new LaggingVoter(await open(database, etcdMachine(FORMAT_VERSION, sizes)), database);
+    return new LaggingVoter(
+      await open(database, etcdMachine(SIM_ETCD_FORMAT_VERSION, sizes)),
+      database,
+    );
   }
 
   get applied(): number {
@@ -129,7 +132,7 @@ export class ModelCluster implements ClusterClient {
   /** The model takes from a result only where a batch has ended. */
   #follow(bytes: Uint8Array, result: EtcdCommandResult): void {
     const { model, world } = this;
-    const command = decoded(decodeEtcdCommand(bytes, FORMAT_VERSION));
+    const command = decoded(decodeEtcdCommand(bytes, SIM_ETCD_FORMAT_VERSION));
     if (command.type === 'piece') this.#pieces[command.place] = command.bytes;
     else if (command.type === 'assemble') {
       if (command.pieces > 1) world.crossed.add('transaction in pieces');

@@ -2,7 +2,14 @@
 import type { Random } from '../../../src/base/random.ts';
 import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { LaggingNode, openGateway } from './backends.ts';
-import { checkDeletion, checkLease, checkLeases, checkList, checkTransaction } from './calls.ts';
+import {
+  checkDeletion,
+  checkLease,
+  checkLeases,
+  checkList,
+  checkOldKeys,
+  checkTransaction,
+} from './calls.ts';
 import { LaggingVoter, ModelCluster } from './cluster.ts';
 import { writeElsewhere } from './draw.ts';
 import { CheckedServer } from './server.ts';
@@ -20,6 +27,8 @@ const CHECKS = [
   checkList,
   checkTransaction,
   checkTransaction,
+  checkOldKeys,
+  checkOldKeys,
   checkLease,
   checkLeases,
 ];

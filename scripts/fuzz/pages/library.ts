@@ -66,7 +66,7 @@ class CheckedLibrary {
     const { random, victim } = this.#cluster;
     const [first, pageSize, limit] = [
       this.#acknowledged,
-      random.between(1, 3),
+      random.pick([1, 2, 3, 4, 4]),
       random.pick([3, 100, 100]),
     ];
     const items: Item[] = [];

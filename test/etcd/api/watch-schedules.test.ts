@@ -1,13 +1,9 @@
-/**
- * W12: tests that watches get every event once and in order, from any revision, on streams that accept data at any
- * time.
- */
-import fc from 'fast-check';
+/** W12: watches in particular orders of events. `test/fuzz/pages.test.ts` draws such orders. */
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
 import { ResponseHeaderBuilder } from '../../../src/etcd/api/headers.ts';
-import { selectsKey, type KeySelector } from '../../../src/etcd/machine/write.ts';
+import type { KeySelector } from '../../../src/etcd/machine/write.ts';
 import type { OutboundProto } from '../../../src/etcd/api/messages/types.ts';
 import { joinMessageParts } from '../../../src/etcd/api/chunked-message.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
@@ -17,53 +13,23 @@ import { WatchOutbox, type WatchCallStream } from '../../../src/etcd/api/watch/o
 import { EtcdWatch } from '../../../src/etcd/api/watch/watch.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
-const NAMES = ['a', 'b', 'c'];
-const RANGES: readonly KeySelector[] = [
-  { isRange: false, key: utf8('a') },
-  { isRange: true, start: utf8('b'), end: null },
-  { isRange: true, start: utf8('a'), end: utf8('c') },
-];
-
-/** An outbox that is full with its first event, until `take`. */
-class Narrow extends WatchOutbox {
-  override get isFull(): boolean {
-    return this.bytes > 0;
-  }
-}
+const KEY: KeySelector = { isRange: false, key: utf8('a') };
 
 class Listener {
-  readonly #given: (() => void)[] = [];
   readonly heard: number[] = [];
   readonly outbox: WatchOutbox;
 
-  constructor(Kind: typeof WatchOutbox = Narrow) {
+  constructor() {
     const send = (response: Parameters<WatchCallStream['send']>[0]): Promise<void> => {
       const { events = [] } = joinMessageParts(
         response as object,
       ) as OutboundProto<'WatchResponse'>;
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
-      return new Promise((resolve) => this.#given.push(resolve));
+      return new Promise(() => undefined);
     };
-    this.outbox = new Kind(send);
-  }
-
-  take(): void {
-    for (const resolve of this.#given.splice(0)) resolve();
+    this.outbox = new WatchOutbox(send);
   }
 }
-
-const action = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ put: fc.nat({ max: NAMES.length - 1 }) }) },
-  {
-    weight: 2,
-    arbitrary: fc.record({ watch: fc.nat({ max: 2 }), from: fc.integer({ min: -6, max: 4 }) }),
-  },
-  { weight: 2, arbitrary: fc.record({ take: fc.nat({ max: 5 }) }) },
-  { weight: 2, arbitrary: fc.record({ turns: fc.nat({ max: 6 }) }) },
-);
-
-/** Short pages of the history leave watches behind at many revisions, so that their groups meet and merge (W22). */
-const pageLength = fc.constantFrom(1, 2, 3, 100);
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -74,10 +40,10 @@ test('W12: a new watch gets its own part of the events that are being read for o
   const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
   const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const watch = (from: number, newest: number): readonly number[] => {
-    const listener = new Listener(WatchOutbox);
+    const listener = new Listener();
     const options = {
       id: 0n,
-      keys: RANGES[0] as KeySelector,
+      keys: KEY,
       skipsPuts: false,
       skipsDeletions: false,
     };
@@ -117,10 +83,10 @@ test('W12: a watch waits for events that the server knows of and does not have y
   const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
   const then = [{ type: 'put', key: utf8('a'), value: utf8('x'), lease: 0n }] as const;
   await cluster.execute({ type: 'transaction', compares: [], then, else: [] });
-  const listener = new Listener(WatchOutbox);
+  const listener = new Listener();
   const options = {
     id: 0n,
-    keys: RANGES[0] as KeySelector,
+    keys: KEY,
     skipsPuts: false,
     skipsDeletions: false,
   };
@@ -148,7 +114,7 @@ test('W17: progress notifications keep their interval, and wait for a caller tha
     nowMs++;
     return sentMs.length <= 2 ? Promise.resolve() : new Promise(() => undefined);
   });
-  const filter = { keys: RANGES[0] as KeySelector, skipsPuts: false, skipsDeletions: false };
+  const filter = { keys: KEY, skipsPuts: false, skipsDeletions: false };
   const rest = { id: 0n, withPrevious: false, mayFragment: false, wantsProgress: true };
   hub.add(new EtcdWatch({ ...filter, ...rest }, outbox, 2, 0), 1);
   for (let second = 1; second <= 30; second++) {
@@ -158,74 +124,4 @@ test('W17: progress notifications keep their interval, and wait for a caller tha
   }
   hub.close();
   expect(sentMs).toEqual([5_000, 10_000, 15_000]);
-});
-
-test('W12: in any schedule, a watch gets every event once and in order', async () => {
-  await fc.assert(
-    fc.asyncProperty(
-      fc.array(action, { maxLength: 40, size: 'max' }),
-      pageLength,
-      async (actions, length) => {
-        const node = await MemoryNode.open();
-        const ask = node.ask.bind(node);
-        node.ask = async (query) => {
-          const answer = await ask(query);
-          if (answer.type !== 'history') return answer;
-          return {
-            ...answer,
-            writes: answer.writes.slice(0, length),
-            next: answer.writes[length] ?? null,
-          };
-        };
-        const state = node.openState();
-        const cluster = new CommandProposer(node.client, state);
-        const headers = new ResponseHeaderBuilder(state, 'test', 'n1');
-        const hub = new WatchHub({ state, headers, log: () => undefined, time: REAL_SERVER_CLOCK });
-        /** The keys of the revisions from 2 on. */
-        const history: string[] = [];
-        const puts: Promise<unknown>[] = [];
-        const put = (name: string): void => {
-          const then = [{ type: 'put', key: utf8(name), value: utf8('x'), lease: 0n }] as const;
-          puts.push(cluster.execute({ type: 'transaction', compares: [], then, else: [] }));
-          history.push(name);
-        };
-        const watches: {
-          readonly listener: Listener;
-          readonly keys: KeySelector;
-          readonly from: number;
-        }[] = [];
-        for (const one of actions) {
-          if ('put' in one) put(NAMES[one.put] as string);
-          else if ('take' in one) watches[one.take]?.listener.take();
-          else if ('turns' in one) for (let at = 0; at < one.turns; at++) await turn();
-          else {
-            const { revision: newest } = await state.ask({ type: 'state' }, 'known');
-            const from = Math.max(1, newest + 1 + one.from);
-            const listener = new Listener();
-            const keys = RANGES[one.watch] as KeySelector;
-            const options = { id: 0n, keys, skipsPuts: false, skipsDeletions: false };
-            const rest = { withPrevious: true, mayFragment: false, wantsProgress: false };
-            hub.add(new EtcdWatch({ ...options, ...rest }, listener.outbox, from, 0), newest);
-            watches.push({ listener, keys, from });
-          }
-        }
-        await Promise.all(puts);
-        const expected = watches.map(({ keys, from }) =>
-          history.flatMap((name, at) =>
-            at + 2 >= from && selectsKey(keys, utf8(name)) ? [at + 2] : [],
-          ),
-        );
-        const isServed = (): boolean =>
-          watches.every(({ listener }, at) => listener.heard.length >= (expected[at]?.length ?? 0));
-        for (let at = 0; at < 500 && !isServed(); at++) {
-          for (const { listener } of watches) listener.take();
-          await turn();
-        }
-        for (let at = 0; at < 5; at++) await turn();
-        hub.close();
-        expect(watches.map(({ listener }) => listener.heard)).toEqual(expected);
-      },
-    ),
-    { numRuns: 100 },
-  );
 });

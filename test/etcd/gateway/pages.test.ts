@@ -13,13 +13,7 @@ import {
 } from '../../../src/etcd/machine/query.ts';
 import { endOfRevision, type KeySelector } from '../../../src/etcd/machine/write.ts';
 import { QuorumStateReader } from '../../../src/etcd/gateway/quorum-state-reader.ts';
-import {
-  EtcdMachineFixture,
-  singleKey,
-  put,
-  range,
-  txn,
-} from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import { EtcdMachineFixture, put, range, txn } from '../../../scripts/lib/fixtures/etcd-machine.ts';
 import { queryVoter } from './voter-results.ts';
 
 const NAMES: readonly string[] = Array.from({ length: 2_000 }, (_, at) => `k${10_000 + at}`);
@@ -108,17 +102,4 @@ test('W19: a list and a count are complete, wherever each node ends its pages', 
   expect(await read({ limit: 3, isCounting: true })).toEqual(counted);
   expect(asked.ordered).toBe(0);
   expect(asked.polls).toBeLessThan(20);
-});
-
-test('W19: a search in the history of a key continues through the log if only one node could continue it', async () => {
-  const nodes: EtcdMachineFixture[] = [];
-  // The nodes got their states from peers, so they lack the marks that shorten such searches (W3).
-  for (const ahead of [0, 1, 2]) {
-    const node = await EtcdMachineFixture.openUnchecked(3);
-    for (let count = 0; count < 2_000 + ahead; count++) await node.run(txn([put('a', `${count}`)]));
-    nodes.push(await node.copied());
-  }
-  const { read, asked } = readingFrom(nodes, 3);
-  expect(await read({ keys: singleKey('a') })).toEqual({ names: ['a'], count: 1 });
-  expect(asked.ordered).toBeGreaterThan(0);
 });
