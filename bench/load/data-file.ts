@@ -3,6 +3,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { readLines } from '../../src/cli/input/lines.ts';
 import { parseRecordLine, RECORD_LINE_BYTES_MAX } from '../../src/cli/input/record.ts';
 import { messageOf } from '../../scripts/lib/flags.ts';
+import { failure, success, type Result } from '../../src/base/result.ts';
 
 export interface DataRecord {
   key: Uint8Array;
@@ -12,14 +13,16 @@ export interface DataRecord {
 /** The load generator holds all records in memory, so that reading them is not measured. */
 const FILE_BYTES_MAX = 2 ** 29;
 
-function parseDataLine(text: string | null): DataRecord | string {
-  if (text === null) return 'the line is not UTF-8';
+function parseDataLine(text: string | null): Result<DataRecord> {
+  if (text === null) return failure('the line is not UTF-8');
   const record = parseRecordLine(text);
-  if (typeof record === 'string') return record;
-  const { key, value, ...expiry } = record;
+  if (!record.ok) return record;
+  const { key, value, ...expiry } = record.value;
   if (typeof value === 'bigint' || Object.values(expiry).some((time) => time !== undefined))
-    return 'the benchmark writes neither counters nor values that expire: remove this record, or its expiry';
-  return { key, value };
+    return failure(
+      'the benchmark writes neither counters nor values that expire: remove this record, or its expiry',
+    );
+  return success({ key, value });
 }
 
 /** Throws a `RangeError` that names the file, and the line if one is invalid. */
@@ -34,8 +37,8 @@ export async function readDataFile(file: string): Promise<DataRecord[]> {
     for await (const { number, text } of readLines(createReadStream(file), options)) {
       if (text === '') continue;
       const record = parseDataLine(text);
-      if (typeof record === 'string') throw new Error(`${file}:${number}: ${record}`);
-      records.push(record);
+      if (!record.ok) throw new Error(`${file}:${number}: ${record.reason}`);
+      records.push(record.value);
     }
   } catch (error) {
     throw new RangeError(`--data: ${messageOf(error)}`, { cause: error });

@@ -2,4 +2,6 @@
 export type Result<T = void> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
-export const OK: Result = { ok: true, value: undefined };
+export const success = <T>(value: T): Result<T> => ({ ok: true, value });
+export const failure = (reason: string): Result<never> => ({ ok: false, reason });
+export const OK: Result = success(undefined);

@@ -1,5 +1,6 @@
 /** The client's dependencies in a browser, or in another environment with the same globals. */
 import { limits } from '../base/limits.ts';
+import { failure, success, type Result } from '../base/result.ts';
 import { typeTagOf } from '../base/shape.ts';
 import { errorText } from '../base/text.ts';
 import { portableDigest } from '../crypto/digest.ts';
@@ -120,12 +121,13 @@ export function webSocketTransport(
   const scheme = options.scheme ?? 'ws';
   return function transport(address, events): Connection {
     checkArguments('transport', arguments);
-    const socket = open(WebSocket, `${scheme}://${address}/`);
-    if (typeof socket === 'string') {
+    const opened = open(WebSocket, `${scheme}://${address}/`);
+    if (!opened.ok) {
       // The event is deferred, because the caller has not received the connection yet.
-      void Promise.resolve().then(() => events.closed(socket));
+      void Promise.resolve().then(() => events.closed(opened.reason));
       return NULL_CONNECTION;
     }
+    const socket = opened.value;
     listen(socket, events);
     return {
       send: (frame) => {
@@ -173,10 +175,10 @@ function listen(socket: WebSocketLike, events: ConnectionEvents): void {
 }
 
 /** Opens a WebSocket, or returns why it cannot. For example, a page served over https must not dial `ws`. */
-function open(WebSocket: WebSocketConstructor, url: string): WebSocketLike | string {
+function open(WebSocket: WebSocketConstructor, url: string): Result<WebSocketLike> {
   try {
-    return new WebSocket(url);
+    return success(new WebSocket(url));
   } catch (error) {
-    return `cannot connect to ${url}: ${errorText(error)}`;
+    return failure(`cannot connect to ${url}: ${errorText(error)}`);
   }
 }

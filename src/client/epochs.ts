@@ -4,6 +4,7 @@
  */
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
+import { failure, success, type Result } from '../base/result.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import { shareClientRecords, verifyEpochs, type VerifiedEpochs } from '../crypto/epochs.ts';
 import { createWireContext } from '../wire/context.ts';
@@ -24,9 +25,9 @@ export function parseEpochs(text: string, genesis: Genesis, deps: TrustDeps): Ep
   checkArguments('parseEpochs', arguments);
   const context = createWireContext(genesis, deps.digest);
   const texts = epochTextsIn(text);
-  if (typeof texts === 'string') return { ok: false, reason: texts };
+  if (!texts.ok) return texts;
   const proofs: EpochProof[] = [];
-  for (const each of texts) {
+  for (const each of texts.value) {
     const bytes = fromBase64(each);
     const proof = bytes === null ? null : decodeEpochProof(bytes, context);
     if (proof?.ok !== true)
@@ -49,14 +50,15 @@ export function requireValidEpochs(
   throw notSentError('invalid-argument', `epochs do not match this genesis: ${epochs.reason}`);
 }
 
-/** Returns the base64 proofs in the text of an `epochs.json`, or an error text. */
-export function epochTextsIn(text: string): readonly string[] | string {
+/** Returns the base64 proofs in the text of an `epochs.json`. */
+export function epochTextsIn(text: string): Result<readonly string[]> {
   try {
     const { epochs } = toJsonFields(parseJson(text));
-    if (Array.isArray(epochs) && epochs.every((each) => typeof each === 'string')) return epochs;
-    return 'it has no field "epochs" with a list of strings';
+    if (Array.isArray(epochs) && epochs.every((each) => typeof each === 'string'))
+      return success(epochs);
+    return failure('it has no field "epochs" with a list of strings');
   } catch (error) {
-    if (error instanceof JsonError) return error.message;
+    if (error instanceof JsonError) return failure(error.message);
     throw error;
   }
 }

@@ -57,8 +57,8 @@ export async function readEpochsFileLeniently(
 export async function countEpochsInFile(directory: string): Promise<number> {
   const bytes = await readFileIfExists(join(directory, EPOCHS_FILE));
   const decoded = bytes && decodeText(bytes);
-  const texts = decoded?.ok === true ? epochTextsIn(decoded.text) : [];
-  return typeof texts === 'string' ? 0 : texts.length;
+  const texts = decoded?.ok === true ? epochTextsIn(decoded.text) : null;
+  return texts?.ok === true ? texts.value.length : 0;
 }
 
 /** Replaces the file atomically. */

@@ -3,6 +3,7 @@ import { execSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { findTool } from '../../scripts/test/tools.mjs';
 import { formatRecordLine, parseRecordLine } from '../../src/cli/input/record.ts';
+import { valueOrReason } from '../support/result.ts';
 
 const KVS = [
   '{"key":"YQ==","mod_revision":2,"value":"WzEsMl0="}',
@@ -24,10 +25,10 @@ test.for(
   }),
 )('the advised command converts %s', ([, input], { skip }) => {
   skip(findTool('jq') === null, 'needs jq');
-  const message = parseRecordLine(input.split('\n')[0]!.trim()) as string;
+  const message = valueOrReason(parseRecordLine(input.split('\n')[0]!.trim())) as string;
   const output = execSync(/jq -.*/u.exec(message)![0], { input, encoding: 'utf8' });
   const records = output.trim().split('\n').map(parseRecordLine);
-  expect(records.map((one) => (typeof one === 'string' ? one : formatRecordLine(one)))).toEqual([
+  expect(records.map((one) => (one.ok ? formatRecordLine(one.value) : one.reason))).toEqual([
     '{"key":"a","value":"[1,2]"}\n',
     '{"key":"b","value":""}\n',
   ]);
@@ -35,5 +36,5 @@ test.for(
 
 test.for(['{"key":"a","value":"b', '{"Key":"a","Value":"b"}', '{"key":"a"}', 'word'])(
   'a mistake such as %s gets no conversion',
-  (line) => expect(parseRecordLine(line)).not.toMatch(/jq/u),
+  (line) => expect(valueOrReason(parseRecordLine(line))).not.toMatch(/jq/u),
 );

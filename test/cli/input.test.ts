@@ -16,6 +16,7 @@ import {
   parseTtl,
 } from '../../src/cli/input/values.ts';
 import { COUNTER_MAX, COUNTER_MIN, EXPIRY_MS_MAX } from '../../src/key-value/value.ts';
+import { valueOrReason } from '../support/result.ts';
 import { fakeEnvironment, stream } from './fake-world.ts';
 
 async function linesOf(chunks: AsyncIterable<Uint8Array>, bytesMax = 1000) {
@@ -109,7 +110,7 @@ describe('lines', () => {
   });
 });
 
-const line = (value: unknown) => parseRecordLine(JSON.stringify(value));
+const line = (value: unknown) => valueOrReason(parseRecordLine(JSON.stringify(value)));
 
 const valueArbitrary = fc.oneof(fc.uint8Array(), fc.bigInt(COUNTER_MIN, COUNTER_MAX));
 
@@ -123,7 +124,7 @@ describe('records', () => {
         (key, value, expiresAtMs) => {
           const text = formatRecordLine({ key, value, expiresAtMs });
           expect(text.endsWith('\n') && !text.slice(0, -1).includes('\n')).toBe(true);
-          expect(parseRecordLine(text)).toEqual({ key, value, expiresAtMs });
+          expect(valueOrReason(parseRecordLine(text))).toEqual({ key, value, expiresAtMs });
         },
       ),
     );
@@ -131,7 +132,7 @@ describe('records', () => {
 
   test('a text record comes back byte for byte', () => {
     const text = '{"key":"debian/0ad","value":"{\\"version\\":\\"0.0.26-3\\"}"}';
-    const record = parseRecordLine(text);
+    const record = valueOrReason(parseRecordLine(text));
     expect(typeof record === 'string' ? record : formatRecordLine(record)).toBe(`${text}\n`);
   });
 
@@ -209,9 +210,9 @@ describe('values', () => {
   });
 
   test('bytes in each notation', () => {
-    expect(parseBytes('ā', 'text')).toEqual(Uint8Array.of(0xc4, 0x81));
-    expect(parseBytes('C481', 'hex')).toEqual(Uint8Array.of(0xc4, 0x81));
-    expect(parseBytes('xIE=', 'base64')).toEqual(Uint8Array.of(0xc4, 0x81));
-    expect(parseBytes('xIE', 'base64')).toContain('base64');
+    expect(valueOrReason(parseBytes('ā', 'text'))).toEqual(Uint8Array.of(0xc4, 0x81));
+    expect(valueOrReason(parseBytes('C481', 'hex'))).toEqual(Uint8Array.of(0xc4, 0x81));
+    expect(valueOrReason(parseBytes('xIE=', 'base64'))).toEqual(Uint8Array.of(0xc4, 0x81));
+    expect(valueOrReason(parseBytes('xIE', 'base64'))).toContain('base64');
   });
 });

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { parseTransaction } from '../../src/cli/input/transaction.ts';
+import { valueOrReason } from '../support/result.ts';
 
-const parse = (value: unknown) => parseTransaction(JSON.stringify(value));
+const parse = (value: unknown) => valueOrReason(parseTransaction(JSON.stringify(value)));
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
 describe('transactions in JSON', () => {
@@ -85,8 +86,10 @@ describe('transactions in JSON', () => {
     const text = `{"if":[{"key":"approved","exists":true}],
       "if":[{"key":"done","exists":false}],
       "then":[{"type":"put","key":"done","value":"paid"}]}`;
-    expect(parseTransaction(text)).toBe('is ambiguous: the field "if" appears twice (line 2)');
-    expect(parseTransaction('{"if":[{"key":"a","value":"1","value":"2"}]}')).toBe(
+    expect(valueOrReason(parseTransaction(text))).toBe(
+      'is ambiguous: the field "if" appears twice (line 2)',
+    );
+    expect(valueOrReason(parseTransaction('{"if":[{"key":"a","value":"1","value":"2"}]}'))).toBe(
       'is ambiguous: the field "value" appears twice',
     );
   });

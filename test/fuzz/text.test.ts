@@ -34,9 +34,7 @@ type Reader = (text: string) => { readonly reason: string } | { readonly written
 
 const recordOf: Reader = (text) => {
   const record = parseRecordLine(text);
-  return typeof record === 'string'
-    ? { reason: record }
-    : { written: formatRecordLine(record).trim() };
+  return record.ok ? { written: formatRecordLine(record.value).trim() } : record;
 };
 
 const READERS: readonly (readonly [string, string, Reader])[] = [
@@ -48,7 +46,7 @@ const READERS: readonly (readonly [string, string, Reader])[] = [
       "then":[{"type":"put","key":"lock","value":"me"},{"type":"increment","key":"seats","by":"-1"}],"else":[]}`,
     (text) => {
       const transaction = parseTransaction(text);
-      return typeof transaction === 'string' ? { reason: transaction } : { written: '{}' };
+      return transaction.ok ? { written: '{}' } : transaction;
     },
   ],
   [

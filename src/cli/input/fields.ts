@@ -1,6 +1,7 @@
 /** Strict reading of JSON objects that people write: fields must be known, of the right type, and within limits. */
 import { JsonError, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
+import { failure, success, type Result } from '../../base/result.ts';
 import { quoteValue } from '../../base/text.ts';
 import type { Expiry, Value } from '../../client/api.ts';
 import { expiryUnitProblem } from '../../key-value/command-problem.ts';
@@ -89,11 +90,11 @@ export class JsonFieldReader {
       if (text === null) continue;
       if (found !== null) throw new JsonFieldError(`gives the ${name} twice`);
       const bytes = parseBytes(text, notation);
-      if (typeof bytes === 'string') throw new FieldValueError(field, bytes);
-      const size = bytes.length;
+      if (!bytes.ok) throw new FieldValueError(field, bytes.reason);
+      const size = bytes.value.length;
       if (size > bytesMax)
         throw new FieldValueError(field, `has ${size} bytes where at most ${bytesMax} are allowed`);
-      found = bytes;
+      found = bytes.value;
     }
     return found;
   }
@@ -162,13 +163,13 @@ export function parseJsonObject<T>(
   text: string,
   read: (fields: JsonFieldReader) => T,
   subject = '',
-): T | string {
+): Result<T> {
   try {
-    return readJsonFields(parseJson(text), read);
+    return success(readJsonFields(parseJson(text), read));
   } catch (error) {
-    if (error instanceof JsonError) return `${subject}is ${error.message}`;
-    if (error instanceof FieldValueError) return error.message;
-    if (error instanceof JsonFieldError) return subject + error.message;
+    if (error instanceof JsonError) return failure(`${subject}is ${error.message}`);
+    if (error instanceof FieldValueError) return failure(error.message);
+    if (error instanceof JsonFieldError) return failure(subject + error.message);
     throw error;
   }
 }

@@ -2,6 +2,7 @@
  * Imports the records of a stream concurrently, with bounded memory. It tracks the line up to which all records were
  * acknowledged. Records with the same key are never in flight together, so the last one in the file wins.
  */
+import { failure } from '../../base/result.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
 import { ETCD_CONVERSION } from './conversions.ts';
@@ -100,9 +101,12 @@ class Window implements ImportResult {
 async function addLine(window: Window, { number, text }: InputLine, file: string): Promise<void> {
   if (text === '') return;
   const record =
-    text === null ? 'the line is not UTF-8: save the file in that encoding' : parseRecordLine(text);
-  if (typeof record !== 'string') return window.add(record, number);
-  window.fail(number, new CliError('input', `${file}:${number}: ${record}`, { code: 'bad-line' }));
+    text === null
+      ? failure('the line is not UTF-8: save the file in that encoding')
+      : parseRecordLine(text);
+  if (record.ok) return window.add(record.value, number);
+  const message = `${file}:${number}: ${record.reason}`;
+  window.fail(number, new CliError('input', message, { code: 'bad-line' }));
 }
 
 export async function importRecords(

@@ -1,5 +1,6 @@
 /** The records of `import` and `export`: one JSON object a line, `{"key":…,"value":…}`. */
 import { limits } from '../../base/limits.ts';
+import { failure, type Result } from '../../base/result.ts';
 import type { Expiry, Item } from '../../client/api.ts';
 import { bytesAsJsonField, valueAsJsonField } from '../../client/readable.ts';
 import { conversionAdvice } from './conversions.ts';
@@ -17,21 +18,22 @@ expires also has "expiresAtMs", in milliseconds since 1970; to import one, "ttlM
 export const RECORD_LINE_BYTES_MAX: number =
   6 * (limits.valueBytesMax + limits.keyBytesMax) + 1_024;
 
-/** Returns an error message if the line is invalid. */
-export function parseRecordLine(line: string): KeyValueRecord | string {
+export function parseRecordLine(line: string): Result<KeyValueRecord> {
   if (line === '{')
-    return 'the line starts a multi-line record: write each record on one line, as jq -c . does';
+    return failure(
+      'the line starts a multi-line record: write each record on one line, as jq -c . does',
+    );
   if (line.startsWith('['))
-    return "the line begins an array: write each record on one line, as jq -c '.[]' does";
+    return failure("the line begins an array: write each record on one line, as jq -c '.[]' does");
   const record = parseJsonObject(
     line,
     (fields) => ({ key: fields.key(), ...fields.expiry(), value: fields.valueOrFail() }),
     'the line ',
   );
-  if (typeof record !== 'string') return record;
+  if (record.ok) return record;
   const advice = conversionAdvice(line);
   if (advice === null) return record;
-  return `${line.startsWith('{') ? record : 'the line is not JSON'}. ${advice}`;
+  return failure(`${line.startsWith('{') ? record.reason : 'the line is not JSON'}. ${advice}`);
 }
 
 export function formatRecordLine({ key, value, expiresAtMs }: KeyValueRecord): string {

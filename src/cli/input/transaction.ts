@@ -3,6 +3,7 @@ import type { Compare, Operation, Relation, Revision, Transaction } from '../../
 import { REVISION_TEXT_CHECK } from '../../client/argument-shapes.ts';
 import { parseRevision } from '../../client/readable.ts';
 import { limits } from '../../base/limits.ts';
+import type { Result } from '../../base/result.ts';
 import { JsonFieldError, parseJsonObject, readJsonFields, type JsonFieldReader } from './fields.ts';
 
 const RELATIONS: readonly Relation[] = ['equal', 'not-equal', 'less', 'greater'];
@@ -63,7 +64,7 @@ function readList<T>(
   });
 }
 
-export function parseTransaction(text: string): Transaction | string {
+export function parseTransaction(text: string): Result<Transaction> {
   return parseJsonObject(text, (fields) => ({
     compares: readList(fields, 'if', compareOf),
     then: readList(fields, 'then', operationOf),
