@@ -75,7 +75,7 @@ export class IsolatedClient {
     const { genesis, context, keys } = this.#cluster;
     const soon = (run: () => void): void => this.#scheduler.after(0, run);
     const acceptor = new HandshakeAcceptor(
-      { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32) },
+      { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32), channel: null },
       {
         sign: (message) => keys.sign(message, keys.secretOf(node) as Uint8Array),
         ...new EpochHistory(genesis.entry).forHandshakes(context, { ed25519 }),

@@ -97,6 +97,7 @@ export class IsolatedHost {
       database: memoryDatabase(),
       digest,
       machine: keyValueMachine(),
+      queryLimit: undefined,
     });
     await this.#begin();
     for (const { id } of members) if (id !== SELF) this.host.peerConnected(id);
@@ -119,6 +120,7 @@ export class IsolatedHost {
     if (publicKey === undefined) throw new Error('the fuzzed node is not a member of the cluster');
     const { store, recover, epochs } = await openLevelLog(this.log, {
       genesis: genesis.entry,
+      damage: null,
       applied: machine.applied,
       context,
       owner: { id: SELF, publicKey },

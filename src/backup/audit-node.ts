@@ -98,7 +98,7 @@ async function readUndamaged(
   const { owner, recovered } = log;
   const { committed: applied } = recovered;
   try {
-    await readDurableVoterState(database, { genesis, context, owner, mark, applied });
+    await readDurableVoterState(database, { genesis, context, owner, mark, applied, damage });
     return { log, halt: null };
   } catch (error) {
     if (error instanceof HaltedError) return { log, halt: error };

@@ -47,6 +47,7 @@ export async function replayRecoveryChain(
     database: withAutoCompaction(database, () => performance.now()),
     digest,
     machine,
+    queryLimit: undefined,
   });
   const { committed } = log.recovered;
   const { index: end } = last.header;

@@ -62,7 +62,7 @@ export class HandshakeAcceptor {
   #ended = false;
 
   constructor(options: HandshakeAcceptorOptions, deps: HandshakeDeps) {
-    const { clusterId, self, channel = null } = options;
+    const { clusterId, self, channel } = options;
     this.#clusterId = clusterId;
     const { epoch } = deps.epochs.configuration;
     this.#challenge = { kind: 'challenge', id: self, nonce: nonceWithLinkVersion(options), epoch };

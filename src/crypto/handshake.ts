@@ -33,8 +33,8 @@ export interface HandshakeOptions {
   readonly nonce: string;
   /** L5: the link version that this end names; `LINK_VERSION` by default. */
   readonly linkVersion?: number | undefined;
-  /** The exporter value of the TLS channel, hexadecimal; null (the default) without TLS, and in browsers. */
-  readonly channel?: string | null;
+  /** The exporter value of the TLS channel, hexadecimal; null without TLS, and in browsers. */
+  readonly channel: string | null;
 }
 
 /** A nonce begins with this marker and one byte for the link version. Its other 24 bytes are random. */

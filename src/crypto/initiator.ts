@@ -58,7 +58,7 @@ export class HandshakeInitiator {
   #ended = false;
 
   constructor(options: HandshakeInitiatorOptions, deps: HandshakeDeps) {
-    const { clusterId, role, id, acceptor, channel = null } = options;
+    const { clusterId, role, id, acceptor, channel } = options;
     const nonce = nonceWithLinkVersion(options);
     const { epoch } = deps.epochs.configuration;
     this.hello = { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };

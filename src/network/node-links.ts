@@ -45,9 +45,9 @@ import { diagnoseTlsIsolation } from './certificate-preflight.ts';
  */
 export type LinkHandlers = Pick<
   ReplicaHost,
-  'peerFrame' | 'clientFrame' | 'charge' | 'peerConnected' | 'clientDisconnected'
+  'peerFrame' | 'clientFrame' | 'charge' | 'peerConnected' | 'clientDisconnected' | 'acceptsUpload'
 > &
-  Partial<Pick<ReplicaHost, 'peerTakesSnapshots' | 'acceptsUpload'>>;
+  Partial<Pick<ReplicaHost, 'peerTakesSnapshots'>>;
 
 export interface NodeLinksOptions
   extends HandshakeFactoryOptions, Pick<LinkServerDeps, 'filesFor'> {
@@ -60,7 +60,7 @@ export interface NodeLinksDeps extends HandshakeFactoryDeps, Pick<PeerTableDeps,
   /** A random number in [0, 1), for jitter. */
   readonly random: () => number;
   /** Null without TLS. */
-  readonly tls?: NodeTlsSettings | null;
+  readonly tls: NodeTlsSettings | null;
   /**
    * Tries to load certificates that were issued after the node started. It is called every few seconds while the node
    * has no TLS.
@@ -99,7 +99,7 @@ export class NodeLinks implements Links {
   constructor(options: NodeLinksOptions, deps: NodeLinksDeps) {
     this.#options = options;
     this.#deps = deps;
-    const { log, clock, tls = null } = deps;
+    const { log, clock, tls } = deps;
     this.#tls = tls;
     const tlsNow = (): NodeTlsSettings | null => this.#tls;
     const { epochs } = options;
@@ -133,7 +133,7 @@ export class NodeLinks implements Links {
     });
     this.#clients = new ClientLinks({
       log,
-      acceptsUpload: (client) => this.#handlers?.acceptsUpload?.(client) ?? true,
+      acceptsUpload: (client) => this.#handlers?.acceptsUpload(client) ?? true,
     });
     this.clocks = new PeerClockMonitor(options, deps);
     this.#peers = new PeerTable(options, {

@@ -73,7 +73,7 @@ export interface LevelLogOptions {
   /** The number of durable writes, which is kept outside the log. */
   readonly mark: LogWriteCounter;
   /** The damage that was found in the log's files, or null. A damaged log must prove that no promise is lost (D6). */
-  readonly damage?: string | null;
+  readonly damage: string | null;
 }
 
 /**
@@ -122,7 +122,7 @@ export async function readDurableVoterState(
   database: LogDatabase,
   options: LevelLogOptions,
 ): Promise<DurableVoterState> {
-  const { context, mark, damage = null } = options;
+  const { context, mark, damage } = options;
   const checks = new VoterStateChecksums();
   const readSingle = async <T>(
     { key, name }: SingletonRecord,

@@ -227,6 +227,7 @@ async function openState({ state, genesis }: DataDirectory, history: History) {
     database: withAutoCompaction(state, () => performance.now()),
     digest,
     machine,
+    queryLimit: undefined,
   });
 }
 

@@ -43,7 +43,7 @@ export class ClientParty {
     const { cluster, clock, send } = this.#deps;
     const { context, epochs } = cluster;
     const acceptor = new HandshakeAcceptor(
-      { clusterId: context.clusterId, self: node as NodeId, nonce: '22'.repeat(32) },
+      { clusterId: context.clusterId, self: node as NodeId, nonce: '22'.repeat(32), channel: null },
       {
         sign: (message) => ed25519.sign(message, participant(cluster, node).secretKey),
         ...epochs.copy().forHandshakes(context, { ed25519 }),

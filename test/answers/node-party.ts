@@ -64,6 +64,7 @@ export class NodeParty {
       machine: service,
       wallMs: () => clock.now().wallMs,
       onWrite: (key) => layout.written(key),
+      queryLimit: undefined,
     });
     const loaded = await openNodeLog(data, { machine, context });
     const links = party.#links();

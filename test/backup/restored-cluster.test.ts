@@ -96,6 +96,7 @@ async function open(id: string) {
   const { clusterId, document, entry } = genesis;
   const log = await openLevelLog(data.log, {
     genesis: entry,
+    damage: null,
     applied: { index: 0, hash: '0'.repeat(64) },
     context: { clusterId, digest, naming: entryHasherOf(document.protocol, digest) },
     owner: { id: self, publicKey: keys.present.publicKey },

@@ -37,6 +37,7 @@ export async function stoppedLogOf(
   await database.open();
   const { store } = await openLevelLog(database, {
     genesis,
+    damage: null,
     context,
     applied: NOTHING_APPLIED,
     owner: itemAt(cluster.configuration.members, at),

@@ -29,7 +29,13 @@ const rejects = (): Promise<never> => Promise.reject(ERROR);
 
 async function setUp() {
   const [database, machine, log] = [memoryDatabase(), keyValueMachine(), vi.fn<BugLogger>()];
-  const executor = await openExecutor({ database, digest: sha256, machine, log });
+  const executor = await openExecutor({
+    database,
+    digest: sha256,
+    machine,
+    log,
+    queryLimit: undefined,
+  });
   await runCommands(executor, put('a', '1'));
   const ask = async (query: Uint8Array): Promise<Uint8Array> =>
     (await executor.query(query, { id: ALICE, role: 'reader' })).result;

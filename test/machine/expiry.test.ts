@@ -150,7 +150,12 @@ describe('X2: an entry', () => {
   });
 
   test('reports no expired record as used space, also if no entry follows', async () => {
-    const executor = await openExecutor({ database, digest: sha256, machine: keyValueMachine() });
+    const executor = await openExecutor({
+      database,
+      digest: sha256,
+      machine: keyValueMachine(),
+      queryLimit: undefined,
+    });
     machine = executor;
     const limits = ['', 'a/'].map((prefix) => ({ prefix, bytes: 100_000 }));
     await at(100, [put('a/stays', 'v'), put('b/late', 'v', { ttlMs: 51 })], limits);
@@ -204,7 +209,7 @@ describe('X3: a read without the log', () => {
   beforeEach(async () => {
     wallMs = 0;
     const deps = { database, digest: sha256, machine: keyValueMachine(), wallMs: () => wallMs };
-    machine = await openExecutor(deps);
+    machine = await openExecutor({ ...deps, queryLimit: undefined });
   });
 
   /** The answer that a client compares with those of other nodes. */
@@ -252,7 +257,12 @@ describe('X3: a read without the log', () => {
     expect(await polled()).toMatchObject({ code: 'expiring' });
     expect(await local()).toMatchObject({ found: false });
     // The same holds after a restart.
-    machine = await openExecutor({ database, digest: sha256, machine: keyValueMachine() });
+    machine = await openExecutor({
+      database,
+      digest: sha256,
+      machine: keyValueMachine(),
+      queryLimit: undefined,
+    });
     expect(await local()).toMatchObject({ found: false });
     await at(111, []);
     expect(await indexed()).toBe(0);

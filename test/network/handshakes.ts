@@ -30,7 +30,7 @@ export function makeInitiator({
   const names = { clusterId: CLUSTER, role, id: 'alpha', acceptor: 'beta' as NodeId } as const;
   const whole = { ...names, nonce: sha256('initiator'), ...options };
   const own = whole.id === CLIENT ? 'client' : whole.id;
-  return new HandshakeInitiator(whole, handshakeDeps(key ?? own, epochs));
+  return new HandshakeInitiator({ channel: null, ...whole }, handshakeDeps(key ?? own, epochs));
 }
 
 /** An end that accepts, by default beta. */
@@ -45,7 +45,10 @@ export function makeAcceptor({
     nonce: sha256('acceptor'),
     ...options,
   };
-  return new HandshakeAcceptor(whole, handshakeDeps(key ?? whole.self, epochs));
+  return new HandshakeAcceptor(
+    { channel: null, ...whole },
+    handshakeDeps(key ?? whole.self, epochs),
+  );
 }
 
 /** Returns the frames that arrive in place of one that was sent. */

@@ -105,6 +105,7 @@ export class NetworkFixture implements AsyncDisposable {
     };
     this.#nodes.push(node);
     await links.start({
+      acceptsUpload: () => true,
       peerFrame: (from, bytes) => {
         node.peerFrames.push({ from, bytes });
         node.onPeerFrame(from);
@@ -186,6 +187,7 @@ export function initiator(
   epochs?: EpochHistory,
 ): HandshakeInitiator {
   const defaults: HandshakeInitiatorOptions = {
+    channel: null,
     clusterId: CLUSTER,
     role: 'client',
     id: CLIENT,

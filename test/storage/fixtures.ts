@@ -69,6 +69,7 @@ const [owner] = keys.configuration.members;
 if (owner === undefined) throw new Error('a cluster has members');
 export const LOG_OPTIONS: LevelLogOptions = {
   genesis: cluster.genesis,
+  damage: null,
   applied: NOTHING_APPLIED,
   context: cluster.context,
   owner,

@@ -70,12 +70,12 @@ function onlyFrame(step: HandshakeAcceptorStep | HandshakeInitiatorStep): Handsh
 /** The data that an honest client writes: upgrade, Hello, Answer. */
 function proofOf(): { readonly hello: Uint8Array; readonly answer: Uint8Array } {
   const acceptor = new HandshakeAcceptor(
-    { clusterId: CLUSTER, self: SELF, nonce: Buffer.from(NONCE).toString('hex') },
+    { clusterId: CLUSTER, self: SELF, nonce: Buffer.from(NONCE).toString('hex'), channel: null },
     handshakeDeps(SELF),
   );
   const client = { role: 'client', id: CLIENT, acceptor: SELF, nonce: '7f'.repeat(32) } as const;
   const initiator = new HandshakeInitiator(
-    { clusterId: CLUSTER, ...client },
+    { clusterId: CLUSTER, channel: null, ...client },
     handshakeDeps('client'),
   );
   const answer = onlyFrame(initiator.receive(onlyFrame(acceptor.receive(initiator.hello))));
@@ -123,6 +123,7 @@ class Listening {
     { self: SELF, clusterId: CLUSTER, epochs: epochsAfter(), listen: LOOPBACK },
     {
       log: quiet,
+      tls: null,
       clock: this.#clock,
       linkSigner: () => keyOf(SELF).sign,
       ed25519,
@@ -141,7 +142,12 @@ class Listening {
         throw new FuzzInvariantError('a frame exceeds the size limit');
     };
     const ends = { charge: () => 0, peerConnected: quiet, clientDisconnected: quiet };
-    await this.#links.start({ peerFrame: heard, clientFrame: heard, ...ends });
+    await this.#links.start({
+      peerFrame: heard,
+      clientFrame: heard,
+      acceptsUpload: () => true,
+      ...ends,
+    });
     return this;
   }
 

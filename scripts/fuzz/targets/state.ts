@@ -16,7 +16,7 @@ const SCAN = Uint8Array.from([5, 0, 0, 0, 0, 0, 0, 9]);
 const ADD = Uint8Array.from([4, 0, 1, 97, 0, 0, 0, 0, 0, 0, 0, 1]);
 
 function opened(database: Database): Promise<ReplicatedStateMachine> {
-  return openExecutor({ database, digest, machine: keyValueMachine() });
+  return openExecutor({ database, digest, machine: keyValueMachine(), queryLimit: undefined });
 }
 
 async function apply(
@@ -28,7 +28,8 @@ async function apply(
   if (!Number.isSafeInteger(index)) return;
   const request = { client: CLIENT, role: 'writer', first, acknowledged: 0n };
   const requests = [{ ...request, digest: 'cd'.repeat(32), commands }];
-  await machine.apply({ index, hash: 'ee'.repeat(32), timestamp: 1, requests, forgotten: [] });
+  const hash = 'ee'.repeat(32);
+  await machine.apply({ index, hash, timestamp: 1, requests, forgotten: [], sealed: [] });
 }
 
 /**

@@ -119,7 +119,12 @@ async function replayLog(
   { machine, clock, log, stop }: StateRebuildDeps,
 ): Promise<void> {
   const compacting = withAutoCompaction(database, () => performance.now());
-  const executor = await openExecutor({ database: compacting, digest, machine });
+  const executor = await openExecutor({
+    database: compacting,
+    digest,
+    machine,
+    queryLimit: undefined,
+  });
   let reportedMs = -Infinity;
   while (executor.applied.index < last.index) {
     stop.throwIfAborted();

@@ -42,7 +42,7 @@ class Run {
     const commands = [encodeCustomMachineCommand('command', encodeEtcdCommand(command))];
     const request = { commands } as Partial<RequestToExecute> as RequestToExecute;
     const outcome = { digest: String(index), index, results: [DONE] } as Partial<RequestOutcome>;
-    const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [] };
+    const entry = { index, hash: '', timestamp: 0, requests: [request], forgotten: [], sealed: [] };
     this.history.executed(NODE, entry, [outcome as RequestOutcome]);
   }
 

@@ -79,7 +79,7 @@ export function openClientInSimulator(
     const acceptor =
       epochs &&
       new HandshakeAcceptor(
-        { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32) },
+        { clusterId: genesis.clusterId, self: node, nonce: '22'.repeat(32), channel: null },
         {
           sign: (message) => ed25519.sign(message, keys.present.secretKey),
           ...epochs.forHandshakes(context, { ed25519 }),

@@ -124,6 +124,7 @@ export class SimProcess {
       machine: plan.calm === undefined ? service : withReadTime(service, this.#deps, this.pause),
       wallMs: () => clock.now().wallMs,
       onWrite: (key) => layout.written(key),
+      queryLimit: undefined,
     });
     // Whether `LinearizabilityChecker` checks the results. Its model only knows the key-value service. A crashed
     // process is not checked, because it may still read what remains of its disk.
