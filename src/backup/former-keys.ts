@@ -3,9 +3,7 @@
  * whatever else they prove gets a warning, as a receipt does (R3).
  */
 import { join } from 'node:path';
-import { equalBytes } from '../base/bytes.ts';
 import { formatList } from '../base/text.ts';
-import { memberOf } from '../consensus/model/configuration.ts';
 import { checkpointOf, positionOf } from '../consensus/model/entry.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { Epoch, NodeId } from '../consensus/model/ids.ts';
@@ -129,7 +127,7 @@ export async function checkFormerKeys(
     .map(({ epochs }) => epochs)
     .reduce((a, b) => (b.configuration.epoch > a.configuration.epoch ? b : a));
   for (const prefix of prefixes) {
-    const replaced = replacedSigners(prefix, newest);
+    const replaced = newest.replacedSince(prefix.epoch, prefix.signers);
     if (replaced.length === 0) continue;
     const { index } = newest.beginningOf((prefix.epoch + 1) as Epoch).header;
     warnings.add(
@@ -137,17 +135,8 @@ export async function checkFormerKeys(
         'Anyone who has kept the keys of f+1 voters could have forged it. Use it only if you trust its origin',
     );
   }
-  const replaced = new Set(prefixes.flatMap((prefix) => replacedSigners(prefix, newest)));
+  const replaced = new Set(
+    prefixes.flatMap((prefix) => newest.replacedSince(prefix.epoch, prefix.signers)),
+  );
   return { replaced: [...replaced], warnings: [...warnings] };
-}
-
-function replacedSigners(
-  { epoch, signers }: SignedPrefix,
-  epochs: EpochHistory,
-): readonly NodeId[] {
-  return signers.filter((id) => {
-    const former = memberOf(epochs.configurationOf(epoch), id);
-    const current = memberOf(epochs.configuration, id);
-    return former === null || current === null || !equalBytes(former.publicKey, current.publicKey);
-  });
 }

@@ -2,7 +2,6 @@
 import { equalBytes } from '../base/bytes.ts';
 import { formatAge } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
-import { memberOf } from '../consensus/model/configuration.ts';
 import type { ClusterId, Epoch, NodeId } from '../consensus/model/ids.ts';
 import { isQuorum, quorumSize } from '../consensus/model/quorum.ts';
 import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
@@ -206,13 +205,6 @@ function describe(
   epochs: EpochHistory,
 ): Omit<ProvenReceipt, keyof ReceiptContent> {
   const signers = signatures.map(({ signer }) => signer);
-  const isListed = (id: NodeId): boolean => {
-    const [then, now] = [
-      memberOf(epochs.configurationOf(epoch), id),
-      memberOf(epochs.configuration, id),
-    ];
-    return then !== null && now !== null && equalBytes(then.publicKey, now.publicKey);
-  };
   return {
     clusterId,
     client: epochs.nameOf(request.client) ?? request.client,
@@ -220,7 +212,7 @@ function describe(
     timeMs: header.timestamp,
     epoch,
     signers,
-    replaced: signers.filter((id) => !isListed(id)),
+    replaced: epochs.replacedSince(epoch, signers),
     voters: epochs.configurationOf(epoch).voters.length,
   };
 }

@@ -4,6 +4,7 @@ import { equalBytes } from '../base/bytes.ts';
 import { OK, type Result } from '../base/result.ts';
 import {
   findPromotedStandby,
+  memberOf,
   type ClientRecord,
   type Configuration,
 } from '../consensus/model/configuration.ts';
@@ -229,6 +230,17 @@ export class EpochHistory {
   /** L1: whether the node may use this key for its links. */
   isLatestKey(id: NodeId, key: PublicKey): boolean {
     return this.latestKeysOf(id).some((each) => equalBytes(each, key));
+  }
+
+  /** R3, B2, V1: the signers whose keys of `epoch` the newest configuration does not list. These may be stolen. */
+  replacedSince(epoch: Epoch, signers: readonly NodeId[]): readonly NodeId[] {
+    return signers.filter((id) => {
+      const former = memberOf(this.configurationOf(epoch), id);
+      const current = memberOf(this.configuration, id);
+      return (
+        former === null || current === null || !equalBytes(former.publicKey, current.publicKey)
+      );
+    });
   }
 
   /** V1: the epoch in which a member got its current key; the newest epoch for any other node. */

@@ -23,9 +23,10 @@ import { readEpochsFile } from '../../src/storage/epochs-file.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { encodeLogRecord } from '../../src/storage/log-records.ts';
 import { FileSnapshotPartStore } from '../../src/storage/part-files.ts';
+import { formatEvidenceLine } from '../../src/wire/evidence-file.ts';
 import type { Genesis } from '../../src/wire/genesis.ts';
 import { classicLevel } from '../storage/fixtures.ts';
-import { signerOf } from '../support/valid-evidence.ts';
+import { makeEvidence, signerOf } from '../support/valid-evidence.ts';
 import { BackupFixture } from './backup-fixture.ts';
 
 const ed25519 = bestNativeEd25519();
@@ -187,6 +188,30 @@ test('every reader warns of a source from within the epoch, up to its last entry
     [expect.stringContaining(warning), { code: 'TANGAROA_FORMER_KEYS' }],
   ]);
 });
+
+test.for([
+  ['epoch-1', []],
+  ['old', ['node1']],
+] as const)(
+  'V1: with the epochs of %s, evidence names the replaced keys %j',
+  async ([cluster, replaced]) => {
+    const self = 'node1' as NodeId;
+    const body = makeEvidence(self, signerOf({ self, secretKey, ...genesis }, ed25519));
+    const file = stage.path('evidence.jsonl');
+    writeFileSync(file, formatEvidenceLine(genesis.clusterId, body, digest));
+    const args = [file, '--cluster', stage.path(cluster)];
+    for (const command of [['verify'], ['show', '--file']]) {
+      const { code, err } = await stage.run('evidence', ...command, ...args);
+      expect([code, err.includes('node1 signed has been replaced')]).toEqual([
+        0,
+        replaced.length > 0,
+      ]);
+    }
+    expect(JSON.parse(await stage.do('evidence', 'verify', ...args, '--json'))).toMatchObject({
+      replaced,
+    });
+  },
+);
 
 test('the end of an epoch that kept the keys is no reason to warn, but unreadable epochs are', async () => {
   const cluster = stage.path('copy');

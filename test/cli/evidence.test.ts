@@ -111,6 +111,7 @@ describe('verify', () => {
         term: '7',
         kind: 'append-entries',
         index: '412',
+        replaced: [],
       },
       {
         line: 2,

@@ -3,6 +3,8 @@ import { shortHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { EvidenceReport, HeldEvidence } from '../../client/admin/evidence.ts';
 import { EvidenceChecker, type EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
+import { EpochHistory } from '../../crypto/epochs.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { CliError } from '../cli-error.ts';
 import { readLines, type InputLine } from '../input/lines.ts';
@@ -100,6 +102,12 @@ export const VERIFICATION_FAILURES = {
   'not-proven': { text: 'DOES NOT HOLD', exit: 'not-proven' },
 } as const;
 
+interface VerifiedLine extends Pick<InputLine, 'number'> {
+  readonly verdict: EvidenceVerdict;
+  /** The culprit, if the key that signed has been replaced since. */
+  readonly replaced: readonly NodeId[];
+}
+
 /**
  * Verifies each line of a file, or of standard input.
  *
@@ -109,10 +117,11 @@ export async function* verifyEvidenceFile(
   file: string,
   { genesis, epochs }: Pick<ClusterFiles, 'genesis' | 'epochs'>,
   runtime: CliRuntime,
-): AsyncGenerator<Pick<InputLine, 'number'> & { readonly verdict: EvidenceVerdict }> {
+): AsyncGenerator<VerifiedLine> {
   const { name, chunks } = await openInput(file, runtime);
   const deps = { digest: nativeDigest, ed25519: bestNativeEd25519() };
   const checker = new EvidenceChecker(genesis, deps, () => epochs);
+  const history = new EpochHistory(genesis.entry, epochs);
   const bad = (what: string): CliError =>
     new CliError('input', `${name} ${what}`, { code: 'bad-evidence' });
   const options = {
@@ -126,7 +135,11 @@ export async function* verifyEvidenceFile(
       throw bad(`has more than ${limits.evidenceFileBytesMax} bytes`);
     if (line.text === '') continue;
     isEmpty = false;
-    yield { number: line.number, verdict: verifyLine(line, checker) };
+    const verdict = verifyLine(line, checker);
+    const replaced = verdict.ok
+      ? history.replacedSince(verdict.evidence.epoch, [verdict.evidence.culprit])
+      : [];
+    yield { number: line.number, verdict, replaced };
   }
   if (isEmpty) throw bad('holds no evidence: it is empty');
 }

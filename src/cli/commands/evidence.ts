@@ -2,6 +2,7 @@
 import { shortHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 import { describeEquivocation } from '../../monitoring/health/evidence.ts';
 import { CliError } from '../cli-error.ts';
 import {
@@ -74,7 +75,8 @@ Examples:
 const VERIFY = `
 Needs no running node. Prints a line for each piece: what it proves, or why it proves nothing.
 Exit code 0 if all pieces are valid. Otherwise the first invalid piece decides: 3 if it cannot be
-read, 9 if it belongs to another cluster, 13 if it proves nothing.
+read, 9 if it belongs to another cluster, 13 if it proves nothing. It warns if the key that signed
+has been replaced since, which it learns from epochs.json beside the genesis document.
 
 Examples:
   $ tangaroa evidence verify node3.jsonl
@@ -122,6 +124,13 @@ function summary(evidence: HeldEvidence): string {
   return `${describeEquivocation(evidence)}\n\n${formatFields(fields)}`;
 }
 
+function replacedKeyWarnings(line: number, replaced: readonly NodeId[]): readonly string[] {
+  return replaced.map(
+    (culprit) =>
+      `warning: line ${line}: the key with which ${culprit} signed has been replaced since. Anyone who has kept that key could have made this evidence later, and it says nothing of a newer key`,
+  );
+}
+
 /** Reads and verifies all evidence in a file. Throws if any line is invalid. */
 async function readEvidenceFile(
   cli: CliContext<ClusterFlags>,
@@ -129,7 +138,7 @@ async function readEvidenceFile(
 ): Promise<HeldEvidence[]> {
   const cluster = await loadClusterFiles(cli.flags.cluster, cli.cwd);
   const all: HeldEvidence[] = [];
-  for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
+  for await (const { number, verdict, replaced } of verifyEvidenceFile(file, cluster, cli)) {
     if (!verdict.ok)
       throw new CliError(
         VERIFICATION_FAILURES[verdict.fault].exit,
@@ -139,6 +148,7 @@ async function readEvidenceFile(
           hint: 'the evidence could not be verified, so it is not shown',
         },
       );
+    if (replaced.length > 0) await cli.err.write(joinLines(replacedKeyWarnings(number, replaced)));
     all.push({ ...verdict.evidence, heldBy: [] });
   }
   return all;
@@ -203,7 +213,7 @@ async function verify(cli: CliContext<ClusterFlags & JsonFlags>, file: string): 
   const cluster = await loadClusterFiles(flags.cluster, cli.cwd);
   let exit: ExitCodeName = 'ok';
   let [all, holding, unreadable] = [0, 0, 0];
-  for await (const { number, verdict } of verifyEvidenceFile(file, cluster, cli)) {
+  for await (const { number, verdict, replaced } of verifyEvidenceFile(file, cluster, cli)) {
     all++;
     if (verdict.ok) holding++;
     else if (exit === 'ok') ({ exit } = VERIFICATION_FAILURES[verdict.fault]);
@@ -212,8 +222,13 @@ async function verify(cli: CliContext<ClusterFlags & JsonFlags>, file: string): 
     const isShown = isReadable || unreadable <= UNREADABLE_SHOWN;
     const text = isShown ? `line ${number}  ${verdictText(verdict, out)}\n` : '';
     const { ok, ...fault } = verdict;
-    const fields = verdict.ok ? evidenceSummaryJson(verdict.evidence) : fault;
-    await printResult(cli, { line: number, ok, ...fields }, text);
+    const fields = verdict.ok ? { ...evidenceSummaryJson(verdict.evidence), replaced } : fault;
+    await printResult(
+      cli,
+      { line: number, ok, ...fields },
+      text,
+      replacedKeyWarnings(number, replaced),
+    );
   }
   if (flags.json !== true) {
     const more = unreadable - UNREADABLE_SHOWN;
