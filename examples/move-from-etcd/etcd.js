@@ -1,4 +1,4 @@
-/** The three calls of etcd's gRPC API that the move needs. Both etcd and Tangaroa serve them. */
+/** The calls of etcd's gRPC API that the move needs. */
 /// <reference types="node" />
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
@@ -7,9 +7,10 @@ import { buffer } from 'node:stream/consumers';
 import protobuf from 'protobufjs';
 
 /** @typedef {{ key: Buffer, value: Buffer, lease: number, modRevision: number }} KeyValue */
+/** @typedef {{ name: string, password: string }} User */
 
 const { root } = protobuf.parse(`syntax = "proto3";
-  message Header { int64 revision = 3; }
+  message Header { uint64 cluster_id = 1; int64 revision = 3; }
   message KeyValue { bytes key = 1; int64 mod_revision = 3; bytes value = 5; int64 lease = 6; }
   message RangeRequest { bytes key = 1; bytes range_end = 2; int64 limit = 3; int64 revision = 4; }
   message RangeResponse { Header header = 1; repeated KeyValue kvs = 2; bool more = 3; }
@@ -17,6 +18,8 @@ const { root } = protobuf.parse(`syntax = "proto3";
   message Operation { Put put = 2; }
   message TxnRequest { repeated Operation success = 2; }
   message TxnResponse {}
+  message UserListRequest {}
+  message UserListResponse {}
   message AuthenticateRequest { string name = 1; string password = 2; }
   message AuthenticateResponse { string token = 2; }`);
 
@@ -27,41 +30,55 @@ const PAGE_KEYS = 256;
 const TIMEOUT_MS = 60_000;
 /** A gRPC message follows a flag for compression, and its length. */
 const PREFIX_BYTES = 5;
+/** etcd's errors for a token that has expired, or is older than a change of the users. */
+const STALE_TOKEN = /invalid auth token|revision of auth store is old/u;
 
 export class Etcd {
   #url;
+  #tls;
+  /** @type {import('node:http2').ClientHttp2Session | undefined} */
   #session;
   /** @type {{ token?: string }} */
   #metadata = {};
+  /** @type {User | undefined} */
+  #user;
 
   /** @param {string} url @param {(string | undefined)[]} tlsFiles the authority, the certificate and its key */
   constructor(url, tlsFiles) {
     const [ca, cert, key] = tlsFiles.map((file) => file && readFileSync(file));
     this.#url = url;
-    // Each call reports the error of its connection.
-    this.#session = connect(url, { ca, cert, key }).on('error', () => undefined);
+    this.#tls = { ca, cert, key };
   }
 
-  /** @param {string} user `NAME:PASSWORD` */
+  /** @param {User} user */
   async authenticate(user) {
-    const [name, ...rest] = user.split(':');
-    this.#metadata = await this.#call('Auth', 'Authenticate', { name, password: rest.join(':') });
+    this.#user = user;
+    this.#metadata = {};
+    this.#metadata = await this.#call('Auth', 'Authenticate', user);
   }
 
-  /** @returns {Promise<{ revision: number, isEmpty: boolean }>} */
+  /** Tangaroa has no users, and names itself when it refuses to list them. */
+  isTangaroa() {
+    return this.#call('Auth', 'UserList', {}).then(
+      () => false,
+      (/** @type {Error} */ error) => error.message.includes('Tangaroa does not support'),
+    );
+  }
+
+  /** @returns {Promise<{ clusterId: number, revision: number, isEmpty: boolean }>} */
   async status() {
-    const { header, kvs } = await this.#call('KV', 'Range', {
+    const { header, kvs } = await this.#range({
       key: ZERO,
       rangeEnd: ZERO,
       limit: 1,
     });
-    return { revision: header.revision, isEmpty: kvs.length === 0 };
+    return { clusterId: header.clusterId, revision: header.revision, isEmpty: kvs.length === 0 };
   }
 
   /** All keys in order. Without a revision, each page is current. @returns {AsyncGenerator<KeyValue, undefined>} */
   async *list(revision = 0) {
     for (let key = ZERO; ;) {
-      const { kvs, more } = await this.#call('KV', 'Range', {
+      const { kvs, more } = await this.#range({
         key,
         rangeEnd: ZERO,
         limit: PAGE_KEYS,
@@ -76,6 +93,17 @@ export class Etcd {
   /** Writes in one transaction. @param {readonly KeyValue[]} records */
   async put(records) {
     await this.#call('KV', 'Txn', { success: records.map((put) => ({ put })) });
+  }
+
+  /** A move can outlast its token, and then gets a new one. @param {object} request */
+  async #range(request) {
+    try {
+      return await this.#call('KV', 'Range', request);
+    } catch (error) {
+      if (this.#user === undefined || !STALE_TOKEN.test(String(error))) throw error;
+      await this.authenticate(this.#user);
+      return await this.#call('KV', 'Range', request);
+    }
   }
 
   /** @param {string} service @param {string} method @param {object} request */
@@ -104,7 +132,9 @@ export class Etcd {
       'content-type': 'application/grpc',
       te: 'trailers',
     };
-    const stream = this.#session.request({ ...headers, ...this.#metadata });
+    // The first call connects, so that it can report the error of the connection.
+    const session = (this.#session ??= connect(this.#url, this.#tls).on('error', () => undefined));
+    const stream = session.request({ ...headers, ...this.#metadata });
     stream.setTimeout(TIMEOUT_MS, () => stream.destroy(new Error('no answer for a minute')));
     const result = {
       'grpc-status': '',
@@ -113,8 +143,8 @@ export class Etcd {
     for (const event of ['response', 'trailers'])
       stream.on(event, (fields) => Object.assign(result, fields));
     // The connection keeps the process alive only during a call.
-    this.#session.ref();
-    const answer = await buffer(stream.end(frame)).finally(() => this.#session.unref());
+    session.ref();
+    const answer = await buffer(stream.end(frame)).finally(() => session.unref());
     if (result['grpc-status'] !== '0') throw new Error(result['grpc-message']);
     return answer;
   }

@@ -9,7 +9,7 @@ const USAGE = `usage: node move.js OLD NEW
   OLD, NEW                               URLs that begin with http:// or https://
   --cacert, --cert, --key                files for TLS to OLD
   --dest-cacert, --dest-cert, --dest-key files for TLS to NEW
-If OLD has users, set ETCDCTL_USER to NAME:PASSWORD.`;
+If OLD has users, set ETCDCTL_USER and ETCDCTL_PASSWORD, or only the first, to NAME:PASSWORD.`;
 
 const KEY_BYTES_MAX = 4_096;
 const VALUE_BYTES_MAX = 1_048_576;
@@ -21,6 +21,42 @@ function nameOf({ key }) {
   return key
     .toString('latin1')
     .replaceAll(/[^ -[\]-~]/gu, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+}
+
+/** Reads the variables as etcdctl does: with a separate password, the name may contain a colon. */
+function userFromEnvironment() {
+  const { ETCDCTL_USER: user, ETCDCTL_PASSWORD: password } = process.env;
+  if (!user) return null;
+  if (password) return { name: user, password };
+  const [name = '', ...rest] = user.split(':');
+  if (rest.length === 0) throw new Error(`set ETCDCTL_PASSWORD to the password of ${name}`);
+  return { name, password: rest.join(':') };
+}
+
+/**
+ * A wrong address must get neither the keys, nor the advice to delete its own.
+ * @param {Etcd} target @param {string} url @param {{ clusterId: number, revision: number }} old
+ */
+async function checkTarget(target, url, old) {
+  const { clusterId, revision, isEmpty } = await target.status();
+  if (clusterId === old.clusterId)
+    throw new Error(
+      `nothing was copied: OLD and NEW are the same cluster. If etcd holds the port of ${url}, give the node another one with --etcd`,
+    );
+  if (!(await target.isTangaroa()))
+    throw new Error(
+      `nothing was copied: ${url} does not answer as Tangaroa does. Name the old etcd first, and then a node of the new cluster`,
+    );
+  if (!isEmpty)
+    throw new Error(
+      `nothing was copied: ${url} has keys already. Only if a failed move left them, and no program uses that cluster, empty it:\n` +
+        `etcdctl --endpoints='${url}' del '' --prefix --command-timeout=5m`,
+    );
+  if (revision < old.revision)
+    console.error(
+      `warning: the new cluster's revision, ${revision}, is below etcd's, ${old.revision}. A program that remembers a revision can miss or overwrite writes. ` +
+        'To prevent that, follow "Raise the revisions" in docs/etcd.md, and move again',
+    );
 }
 
 /** Finds all that cannot be copied, before anything is written. @param {Etcd} source */
@@ -115,15 +151,15 @@ async function main() {
     to,
     newFlags.map((flag) => values[flag]),
   );
-  if (!(await target.status()).isEmpty)
-    throw new Error(`${to} has keys already. If it is the new cluster, empty it first`);
   const source = new Etcd(
     from,
     oldFlags.map((flag) => values[flag]),
   );
-  const user = process.env['ETCDCTL_USER'];
+  const user = userFromEnvironment();
   if (user) await source.authenticate(user);
-  const { revision } = await source.status();
+  const old = await source.status();
+  const { revision } = old;
+  await checkTarget(target, to, old);
   await checkSizes(source);
   await copy(keysToMove(source, revision), target);
   await compare(keysToMove(source, revision), target);

@@ -121,6 +121,27 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       await type(`old del $'z\\xff'; old del ${long}`);
     });
 
+    test('warns of lower revisions, until the empty cluster is restored', async () => {
+      const trial = "move; new del '' --prefix";
+      expect(await type(trial)).toContain('Raise the revisions');
+      expect(await cluster.run(['backup', 'backup', '--key=admin', '--timeout=2m'])).toMatchObject({
+        code: 0,
+      });
+      await cluster.end('SIGTERM');
+      const address = `--address=node1=${cluster.genesis.configuration.members[0]!.address}`;
+      expect(
+        await cluster.run(['restore', 'backup', '--to=new', '--key=admin', address]),
+      ).toMatchObject({ code: 0 });
+      await start('new', process.execPath, [
+        CLI_MAIN_PATH,
+        'start',
+        file('new/node1'),
+        '--etcd',
+        new URL(env.NEW).port,
+      ]);
+      expect(await type(trial)).not.toContain('warning');
+    });
+
     test('does not trust an unknown certificate', async () => {
       expect(await type(RECIPE.replace('--cacert ca.crt', ''), 1)).toMatch(
         /failed at https.*certificate/u,
@@ -135,9 +156,22 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       expect(await type(moveDuring(command), 1)).toContain(message);
     });
 
-    test('refuses a cluster that has keys', async () => {
-      expect(await type('move', 1)).toContain('has keys already');
-      await type("new del '' --prefix");
+    test.for([
+      ['$OLD $OLD', 'the same cluster'],
+      ['$NEW $NEW', 'the same cluster'],
+      ['$NEW $OLD', 'does not answer as Tangaroa'],
+    ] as const)('advises no deletion for the addresses %s', async ([urls, message]) => {
+      const flags = '--dest-cacert ca.crt --dest-cert client.crt --dest-key client.key';
+      const output = await type(`${RECIPE.replace('"$OLD" "$NEW"', urls)} ${flags}`, 1);
+      expect(output).toContain(message);
+      expect(output).not.toMatch(/empty it|etcdctl/u);
+    });
+
+    test('refuses a cluster that has keys, and prints the command that empties it', async () => {
+      const [refusal, command] = (await type('move', 1)).split('\n');
+      expect(refusal).toContain('has keys already');
+      await type(command!);
+      expect(await type("new get '' --prefix")).toBe('');
     });
 
     test('copies all keys without a lease, and leaves etcd unchanged', async () => {
@@ -157,26 +191,23 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       expect(await type('old get lock -w json')).toBe(before);
     });
 
-    test('W16: after a backup and restore, a watch from a revision of etcd ends as compacted', async () => {
-      expect(await cluster.run(['backup', 'backup', '--key=admin', '--timeout=2m'])).toMatchObject({
-        code: 0,
-      });
-      await cluster.end('SIGTERM');
-      const address = `--address=node1=${cluster.genesis.configuration.members[0]!.address}`;
-      expect(
-        await cluster.run(['restore', 'backup', '--to=new', '--key=admin', address]),
-      ).toMatchObject({ code: 0 });
-      await start('new', process.execPath, [
-        CLI_MAIN_PATH,
-        'start',
-        file('new/node1'),
-        '--etcd',
-        new URL(env.NEW).port,
-      ]);
+    test('W16: revisions of etcd pass no comparison, and start no watch', async () => {
+      expect(await type(`printf 'mod("late") < "1000000000"\\n\\n\\n\\n' | new txn`)).toContain(
+        'FAILURE',
+      );
       expect((await shell('new watch late --rev 999999999')).output).toContain(
         'has been compacted',
       );
-      expect(await type('new get late')).toBe('late\n1\n');
+    });
+
+    test('takes a password from either variable, and renews its token', async () => {
+      await type('old user add root:se:cret; old user grant-role root root; old auth enable');
+      expect(await type('ETCDCTL_USER=root move', 1)).toContain('set ETCDCTL_PASSWORD');
+      expect(await type('ETCDCTL_USER=root:wrong move', 1)).toContain('authentication failed');
+      expect(await type('ETCDCTL_USER=root:se:cret move', 1)).toContain('has keys already');
+      // etcd revokes a user's tokens when its password is set.
+      const revoke = 'echo se:cret | old user passwd root --interactive=false';
+      await type(`export ETCDCTL_USER=root ETCDCTL_PASSWORD=se:cret\n${moveDuring(revoke)}`);
     });
   },
 );
