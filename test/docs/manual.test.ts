@@ -114,7 +114,7 @@ test('a backup, and the restore of a few keys', async () => {
   await ask('tangaroa put fruit/apple good');
   await follow('backups', '--role backup');
   await follow('backups', 'tangaroa backup');
-  await follow('operations', 'put scratch');
+  await follow('operations', '/backup/scratch');
   await follow('backups', 'tangaroa audit');
   await ask('tangaroa put fruit/apple ruined');
   await follow('backups', 'export --backup');
@@ -157,6 +157,8 @@ test('an upgrade, with either form of the admin address', async () => {
 test('the restore of everything, onto the same machines', async () => {
   await ask('tangaroa put fruit/apple ruined');
   expect(await follow('backups', 'restore /backup')).toContain('stop all old nodes');
+  // A machine that has a node gets no second key.
+  await expect(follow('backups', 'scp -rp new/')).rejects.toThrow('File exists');
   await onEach([...NODES, SPARE], operator.recipe('backups', 'systemctl disable'));
   await follow('backups', 'scp -rp new/');
   await onEach(NODES, operator.recipe('backups', 'systemctl enable'));
@@ -244,6 +246,12 @@ test('a cancelled change, and one that two administrators sign', async () => {
 
 test('the recovery from a lost quorum', async () => {
   await onEach([...NODES, OTHER], 'systemctl stop tangaroa');
+  await operator.typeOn(4, `cd ${DATA} && mv log ../log && ln --symbolic ../log log`);
+  for (const at of [3, 4]) {
+    await operator.typeOn(WORKSTATION, `n=${at}\n${operator.recipe('backups', 'tar --create')}`);
+    expect(await ask(`tangaroa audit n${at}`)).toContain(`of n${at}`);
+  }
+  expect(await ask("find n3 n4 -name '*.key' -o -name '*.pem'")).toBe('');
   expect(await follow('backups', '--dry-run')).toMatch(/entries up to \d+ are certified/u);
 });
 

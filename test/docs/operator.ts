@@ -9,7 +9,7 @@ const PAGES = /^docs\/(?:tutorial|monitoring|operations|backups|upgrading)\.md/u
 const RECIPES = BLOCKS.filter(({ place, language }) => PAGES.test(place) && language === 'sh');
 
 /** Splits a recipe at the ends of lines that do not continue. */
-const commandsOf = (recipe: string): readonly string[] => recipe.trim().split(/(?<!\\|&&)\n/u);
+const commandsOf = (recipe: string): readonly string[] => recipe.trim().split(/(?<![\\|]|&&)\n/u);
 
 export class Operator {
   readonly #hosts: Hosts;

@@ -25,11 +25,13 @@ set -e
 verb=$1; shift
 case $verb in
   apply) ;;
+  run) mkdir -p "pods/$1/tmp" ;;
+  delete) mv "pods/$2" deleted ;;
   create)
     mkdir -p pods/office/cluster/clients pods/office/tmp
     for option in "\${@:4}"; do cp "\${option#--from-file=}" "pods/office/\${option#--from-file=}"; done ;;
   wait)
-    [ "$2" = pod/office ] && exit
+    [ "$2" = pod/tangaroa-0 ] || exit 0
     touch rollout
     while [ -e rollout ]; do sleep 0.1; done ;;
   exec)
@@ -93,6 +95,9 @@ test('the commands make a cluster, a client, and a new node in place of a lost o
 
   rmSync(folder.of('pods/tangaroa-2/data/node'), { recursive: true });
   await shell(folder, local(lost));
+  expect(await shell(folder, "find deleted pods/office -name '*.key'")).toBe(
+    'deleted/tmp/cluster/clients/admin.key\npods/office/cluster/clients/writer.key\n',
+  );
   await start(2);
   const list = (): Promise<string> => shell(folder, 'tangaroa member list --cluster cluster');
   await expect.poll(list, { timeout: 120_000 }).toMatch(/tangaroa-2 .*voter.* up/u);
