@@ -3,6 +3,7 @@ import type { BenchFlag, BenchOptions } from '../arguments.ts';
 import { ablationReport } from './ablation.ts';
 import { backupsReport } from './backups.ts';
 import { buildsReport } from './builds.ts';
+import { costsReport } from './costs.ts';
 import { etcdApiReport } from './etcd-api.ts';
 import { failoverReport } from './failover.ts';
 import { monitoringReport } from './monitoring.ts';
@@ -35,6 +36,7 @@ export const REPORTS: readonly BenchReport[] = [
   watchesReport,
   snapshotsReport,
   backupsReport,
+  costsReport,
   publishReport,
 ];
 

@@ -2,6 +2,7 @@
 import { pluralize } from '../../src/cli/output/text.ts';
 import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRow, RoundTiming, SubjectInfo, Workload } from '../contract.ts';
+import type { CostGrowth } from '../costs/growth.ts';
 import { computeFigures } from '../figures/figures.ts';
 import { medianAndRange, type MedianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { readResultJson } from '../../scripts/lib/flags.ts';
@@ -70,6 +71,7 @@ export interface BenchResult {
   outages: readonly FailoverResult[];
   absences?: readonly NodeDowntimeResult[];
   copies?: readonly BackupRestoreResult[];
+  growths?: readonly CostGrowth[];
   links?: LinkLatency;
   failures: readonly MeasurementFailure[];
 }
@@ -77,7 +79,15 @@ export interface BenchResult {
 /** The part of a result that a report's plan measures. */
 export type ReportData = Pick<
   BenchResult,
-  'rows' | 'outages' | 'absences' | 'copies' | 'links' | 'failures' | 'yardsticks' | 'notes'
+  | 'rows'
+  | 'outages'
+  | 'absences'
+  | 'copies'
+  | 'growths'
+  | 'links'
+  | 'failures'
+  | 'yardsticks'
+  | 'notes'
 >;
 
 export const EMPTY_REPORT_DATA: ReportData = {
@@ -184,8 +194,8 @@ export function summarizeRounds(rows: readonly BenchRow[], rounds: RoundResults)
 }
 
 export function hasMeasurements(data: ReportData): boolean {
-  const { rows, outages, absences = [], copies = [] } = data;
-  return [rows, outages, absences, copies].some((found) => found.length > 0);
+  const { rows, outages, absences = [], copies = [], growths = [] } = data;
+  return [rows, outages, absences, copies, growths].some((found) => found.length > 0);
 }
 
 /** The versions of the measured programs other than this build. */
