@@ -21,6 +21,14 @@ export function pushAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
   for (const item of items) list.push(item);
 }
 
+/**
+ * Makes the key of a `Map` or `Set` from a value that another party chooses. V8 hashes numbers, bigints and decimal
+ * strings without a seed, so that party could put all keys into one bucket.
+ */
+export function toMapKey(value: bigint | number | string): string {
+  return `#${value}`;
+}
+
 /** Binary search: how many items satisfy `isBefore`. These must precede all others in the list. */
 export function partitionPoint<T>(list: readonly T[], isBefore: (item: T) => boolean): number {
   let low = 0;

@@ -3,6 +3,7 @@
  * for each lease the successive polls that showed no new renewal. So a clock jump, a faulty leader or a lost quorum
  * cannot end a lease early.
  */
+import { toMapKey } from '../../../base/collections.ts';
 import type { UnsplitEtcdCommand } from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
 import { NO_LEASE_KEYS, type EtcdLease, type EtcdAnswerOfType } from '../../machine/query.ts';
@@ -44,7 +45,7 @@ export interface LeaseExpirerDeps {
 export class LeaseExpirer {
   readonly #deps: LeaseExpirerDeps;
   readonly #closing = new AbortController();
-  #counted: ReadonlyMap<bigint, RenewalAge> = new Map();
+  #counted: ReadonlyMap<string, RenewalAge> = new Map();
   /** The leases that had expired at the last poll, and for which no command was sent since. */
   #expired: EtcdLease[] = [];
   #ending: Promise<void> | null = null;
@@ -55,7 +56,7 @@ export class LeaseExpirer {
 
   /** The remaining seconds of a lease, by this server's count. */
   remainingTtl({ lease, renewed, ttl }: EtcdLease): number {
-    const counted = this.#counted.get(lease);
+    const counted = this.#counted.get(toMapKey(lease));
     return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;
   }
 
@@ -75,13 +76,14 @@ export class LeaseExpirer {
     const { leases } = await this.all('newest');
     const isFirst = this.#deps.state.progress.leader === this.#deps.own;
     const role = this.#deps.ownRole() ?? '';
-    const counted = new Map<bigint, RenewalAge>();
+    const counted = new Map<string, RenewalAge>();
     const expired: EtcdLease[] = [];
     for (const one of leases) {
       const { lease, renewed, ttl, hasEnded } = one;
-      const before = this.#counted.get(lease);
+      const key = toMapKey(lease);
+      const before = this.#counted.get(key);
       const readings = before?.renewed === renewed ? before.readings + 1 : 1;
-      counted.set(lease, { renewed, readings });
+      counted.set(key, { renewed, readings });
       const grace = isFirst ? 0 : GRACE_READINGS;
       const isOver = readings > (hasEnded ? 0 : ttl) + grace;
       // P4: a server only ends leases that the role of its own client may write. Other servers end the rest.

@@ -3,6 +3,7 @@
  * and then follows the writes to its keys. A write wakes only the calls that it concerns.
  */
 import { concatBytes, prefixRange, toBinaryString, utf8 } from '../../../base/bytes.ts';
+import { toMapKey } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
 import type { KeySelector, KeyWrite } from '../../machine/write.ts';
 import { retryOnLostRevisionView } from '../calls.ts';
@@ -191,7 +192,7 @@ export class LockQueueCache {
   /** @throws EtcdError if the name is too long for any key, because copies are bounded only in number */
   async use<T>(name: Uint8Array, work: (queue: CachedLockQueue) => Promise<T>): Promise<T> {
     if (name.length >= limits.keyBytesMax) throw etcdError('too-large');
-    const id = toBinaryString(name);
+    const id = toMapKey(toBinaryString(name));
     const queue = this.#queues.get(id) ?? new CachedLockQueue(name, this.#deps);
     this.#queues.set(id, queue);
     this.#endIdleness(id);
