@@ -21,9 +21,10 @@ export function findUnsealedValue(
   prefixes: readonly string[],
 ): (WrittenValue & { readonly prefix: string }) | null {
   if (prefixes.length === 0) return null;
+  const encoded = prefixes.map(utf8);
   for (const { key, value } of written()) {
     if (value !== null && isSealed(value)) continue;
-    const prefix = prefixes.find((each) => startsWith(key, utf8(each)));
+    const prefix = prefixes.find((_, at) => startsWith(key, encoded[at] as Uint8Array));
     if (prefix !== undefined) return { key, value, prefix };
   }
   return null;

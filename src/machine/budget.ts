@@ -2,6 +2,7 @@
  * A3, A7: limits how much an entry and a request may read, execute and return. The limits depend only on the log, so all
  * nodes agree.
  */
+import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { ResultCode } from './error-result.ts';
 import { ReadBytesExceeded, type Budget } from './raw.ts';
@@ -53,6 +54,12 @@ export class EntryExecutionBudget {
   }
 }
 
+/** The whole budget behind a context. `Budget` is only the part of it that is stable for custom state machines. */
+export function requestBudgetOf({ budget }: { readonly budget: Budget }): RequestBudget {
+  assert(budget instanceof RequestBudget, 'the executor has made the context');
+  return budget;
+}
+
 export class RequestBudget implements Budget {
   readonly isMetered: boolean;
   readonly #shared: Resources;
@@ -87,6 +94,11 @@ export class RequestBudget implements Budget {
 
   get bytesRead(): number {
     return this.isMetered ? this.#commandBytes : 0;
+  }
+
+  /** A7: the running command fails if it reads this many further bytes. */
+  get bytesLeft(): number {
+    return this.#commandBytesMax - this.#commandBytes;
   }
 
   /** A8: the shared budget, or else the client's reserve. All reserves together overdraw the budget by a fixed amount. */

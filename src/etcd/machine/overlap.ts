@@ -6,99 +6,100 @@
  * may overlap any put. Since version 3, a nested transaction may delete keys that an earlier nested transaction has
  * put.
  */
-import { toBinaryString } from '../../base/bytes.ts';
-import { pushAll } from '../../base/collections.ts';
+import { SortedKeys, toTextRange, type TextRange } from './sorted-keys.ts';
 import type { EtcdOperation, EtcdFormatVersion } from './transaction-layout.ts';
-import type { KeySelector } from './write.ts';
 
-interface Range {
-  readonly start: string;
-  readonly end: string | null;
+type Write = TextRange & { readonly type: 'put' | 'delete' };
+
+/** A nested transaction. Only one of its branches runs, so both may name the same key. */
+interface Choice {
+  readonly type: 'transaction';
+  readonly smaller: Branch;
+  readonly larger: Branch;
 }
 
-/** The keys that a branch writes, as strings that sort in the same order as the keys' bytes. */
-class WrittenKeys {
-  readonly #puts = new Set<string>();
-  readonly #deletes = new Set<string>();
-  readonly #ranges: Range[] = [];
-
-  /** Returns false if the branch writes the key already. */
-  put(key: string): boolean {
-    if (this.#isWritten(key)) return false;
-    this.#puts.add(key);
-    return true;
-  }
-
-  /** Returns false if the branch puts one of the keys. Two deletions may name the same key. */
-  delete(keys: KeySelector): boolean {
-    if (!keys.isRange) {
-      const key = toBinaryString(keys.key);
-      this.#deletes.add(key);
-      return !this.#puts.has(key);
-    }
-    const range = { start: toBinaryString(keys.start), end: keys.end && toBinaryString(keys.end) };
-    this.#ranges.push(range);
-    return ![...this.#puts].some((key) => isIn(key, range));
-  }
-
-  /**
-   * Adds the keys of a nested transaction. Returns false if it puts a key that is written already. Before format
-   * version 3 it may not delete a key that was put, either.
-   */
-  join(branches: readonly WrittenKeys[], format: EtcdFormatVersion): boolean {
-    const isFree = branches.every(
-      (branch) =>
-        ![...branch.#puts].some((key) => this.#isWritten(key)) &&
-        (format > 2 || ![...this.#puts].some((key) => branch.#isWritten(key))),
-    );
-    for (const branch of branches) {
-      for (const key of branch.#puts) this.#puts.add(key);
-      for (const key of branch.#deletes) this.#deletes.add(key);
-      pushAll(this.#ranges, branch.#ranges);
-    }
-    return isFree;
-  }
-
-  #isWritten(key: string): boolean {
-    return (
-      this.#puts.has(key) ||
-      this.#deletes.has(key) ||
-      this.#ranges.some((range) => isIn(key, range))
-    );
-  }
-}
-
-function isIn(key: string, { start, end }: Range): boolean {
-  return start <= key && (end === null || key < end);
+interface Branch {
+  readonly steps: readonly (Write | Choice)[];
+  /** The number of steps, including nested ones. */
+  readonly size: number;
 }
 
 /**
- * Format version 3 examines the operations of a branch in this order, as etcd does. As a result, a deletion conflicts
- * with every put except those of earlier nested transactions.
+ * Since format version 3, the operations of a branch are examined in this order, as in etcd, and only a put conflicts
+ * with what precedes it. As a result, a deletion conflicts with every put except those of earlier nested transactions.
  */
 const ORDER = { delete: 0, transaction: 1, put: 2 } as const;
 
-/** The keys that the operations write, or null if a key is put twice, or both put and deleted. */
-function collectWrittenKeys(
-  operations: readonly EtcdOperation[],
-  format: EtcdFormatVersion,
-): WrittenKeys | null {
-  const named = new WrittenKeys();
-  const isFree = (operation: EtcdOperation): boolean => {
-    if (operation.type === 'put') return named.put(toBinaryString(operation.key));
-    if (operation.type === 'delete') {
+function toBranch(operations: readonly EtcdOperation[], format: EtcdFormatVersion): Branch {
+  const steps: (Write | Choice)[] = [];
+  let nested = 0;
+  for (const operation of operations)
+    if (operation.type === 'transaction') {
+      const [a, b] = [toBranch(operation.then, format), toBranch(operation.else, format)];
+      const [smaller, larger] = a.size < b.size ? [a, b] : [b, a];
+      steps.push({ type: 'transaction', smaller, larger });
+      nested += a.size + b.size;
+    } else if (operation.type === 'put') {
+      const { start, end } = toTextRange({ isRange: false, key: operation.key });
+      steps.push({ type: 'put', start, end });
+    } else {
       const { keys } = operation;
-      return (format > 1 && keys.isRange && keys.end === null) || named.delete(keys);
+      const { start, end } = toTextRange(keys);
+      const isExempt = format > 1 && keys.isRange && keys.end === null;
+      if (!isExempt && start < end) steps.push({ type: 'delete', start, end });
     }
-    // Only one of the branches runs, so both may name the same key.
-    const branches = [operation.then, operation.else].map((branch) =>
-      collectWrittenKeys(branch, format),
+  steps.sort((a, b) => ORDER[a.type] - ORDER[b.type]);
+  return { steps, size: steps.length + nested };
+}
+
+/** The writes that precede the step which is being examined, and that can run together with it. */
+class EarlierWrites {
+  readonly #puts = new SortedKeys();
+  readonly #deletionStarts = new SortedKeys();
+  readonly #deletionEnds = new SortedKeys();
+  readonly #mayDeletePuts: boolean;
+
+  constructor(format: EtcdFormatVersion) {
+    this.#mayDeletePuts = format > 2;
+  }
+
+  /** Adds the writes of a branch. Returns false at the first conflict. */
+  admit({ steps }: Branch): boolean {
+    return steps.every((step) =>
+      step.type === 'transaction' ? this.#admitChoice(step) : this.#admitWrite(step),
     );
-    return branches.every((branch) => branch !== null) && named.join(branches, format);
-  };
-  const ordered =
-    format < 3 ? operations : operations.toSorted((a, b) => ORDER[a.type] - ORDER[b.type]);
-  return ordered.every(isFree) ? named : null;
+  }
+
+  /** The smaller branch is set aside while the larger one is examined, so no write moves more than log n times. */
+  #admitChoice({ smaller, larger }: Choice): boolean {
+    if (!this.admit(smaller)) return false;
+    this.#updateAll(smaller, 'remove');
+    if (!this.admit(larger)) return false;
+    this.#updateAll(smaller, 'add');
+    return true;
+  }
+
+  #admitWrite(write: Write): boolean {
+    const isPut = write.type === 'put';
+    if ((isPut || !this.#mayDeletePuts) && this.#puts.countIn(write) > 0) return false;
+    // A key is deleted if more deletions have started than ended up to it.
+    if (isPut && this.#deletionStarts.rank(write.end) > this.#deletionEnds.rank(write.end))
+      return false;
+    this.#update(write, 'add');
+    return true;
+  }
+
+  #updateAll({ steps }: Branch, method: 'add' | 'remove'): void {
+    for (const step of steps)
+      if (step.type !== 'transaction') this.#update(step, method);
+      else for (const branch of [step.smaller, step.larger]) this.#updateAll(branch, method);
+  }
+
+  #update({ type, start, end }: Write, method: 'add' | 'remove'): void {
+    if (type === 'put') return this.#puts[method](start);
+    this.#deletionStarts[method](start);
+    this.#deletionEnds[method](end);
+  }
 }
 
 export function writesKeyTwice(
@@ -109,6 +110,6 @@ export function writesKeyTwice(
   const isSimple = ([first, second]: readonly EtcdOperation[]): boolean =>
     second === undefined && (format === 1 || first?.type !== 'transaction');
   return branches.some(
-    (branch) => !isSimple(branch) && collectWrittenKeys(branch, format) === null,
+    (branch) => !isSimple(branch) && !new EarlierWrites(format).admit(toBranch(branch, format)),
   );
 }

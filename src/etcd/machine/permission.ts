@@ -16,7 +16,7 @@ import {
 import { findUnsealedValue, type WrittenValue } from '../../base/sealed-prefixes.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { EtcdCommand } from './command.ts';
-import type { EtcdTransaction } from './transaction-layout.ts';
+import type { EtcdTransaction, PutOperation } from './transaction-layout.ts';
 import type { StoredLease } from './lease.ts';
 import type { EtcdQuery } from './query.ts';
 import type { KeySelector } from './write.ts';
@@ -57,12 +57,20 @@ export function writesUnsealedValue(
 }
 
 /** The values that the puts in all branches write. A put that keeps the current value is left out. */
-function writtenBy({ then, else: otherwise }: EtcdTransaction): readonly WrittenValue[] {
-  return [...then, ...otherwise].flatMap((operation) => {
-    if (operation.type === 'transaction') return writtenBy(operation);
-    const { key, value } = operation.type === 'put' ? operation : { key: null, value: null };
-    return key === null || value === null ? [] : [{ key, value }];
-  });
+function writtenBy(transaction: EtcdTransaction): readonly WrittenValue[] {
+  return transactionPuts(transaction).filter(({ value }) => value !== null);
+}
+
+/** The puts of both branches, including those of nested transactions. */
+export function transactionPuts(
+  transaction: EtcdTransaction,
+  found: PutOperation[] = [],
+): readonly PutOperation[] {
+  for (const branch of [transaction.then, transaction.else])
+    for (const operation of branch)
+      if (operation.type === 'transaction') transactionPuts(operation, found);
+      else if (operation.type === 'put') found.push(operation);
+  return found;
 }
 
 export function permitsAccesses(role: string, touched: readonly KeyRangeAccess[]): boolean {

@@ -4,11 +4,13 @@
  * adds them when it deletes the range.
  */
 import { Rejected } from '../../machine/api.ts';
+import { requestBudgetOf } from '../../machine/budget.ts';
 import { ReadBudgetError, type RawQueryContext } from '../../machine/raw.ts';
 import type { EtcdTransaction } from './transaction-layout.ts';
 import {
   parseNewestWriteRecordKey,
   NEWEST_WRITE_RECORD,
+  NEWEST_WRITE_RECORD_BYTES,
   newestWriteRecordRange,
   decodeEtcdRecord,
   REVISION_COUNTERS_KEY,
@@ -115,6 +117,14 @@ export class PrefetchedRanges {
     const page = this.#pages.get(named);
     if (page === undefined || page.next !== null) throw new Rejected('too-many-operations');
     return page.found;
+  }
+
+  /**
+   * W7: releases before 0.11.0 look up a key that the transaction has put once for each range that deletes it. The bytes
+   * still count, because they decide whether later commands of the entry get `busy` (A7).
+   */
+  chargeSkippedLookups(count: number): void {
+    if (count > 0) requestBudgetOf(this.#context).countBytes(count * NEWEST_WRITE_RECORD_BYTES);
   }
 
   value(newest: NewestWrite): Uint8Array {

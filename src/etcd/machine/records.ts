@@ -85,6 +85,8 @@ export const NEWEST_WRITE_RECORD: Layout<NewestWrite> = {
   }),
 };
 
+export const NEWEST_WRITE_RECORD_BYTES = 41;
+
 /** A write without its id, which is stored in the record's key instead. */
 type StoredWrite = Omit<KeyWrite, keyof WriteId>;
 

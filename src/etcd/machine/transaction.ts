@@ -1,5 +1,6 @@
 /** Transactions: first all compares are evaluated, then the operations of the chosen branches run (W2). */
-import { compareBytes } from '../../base/bytes.ts';
+import { compareBytes, toBinaryString } from '../../base/bytes.ts';
+import { toMapKey } from '../../base/collections.ts';
 import { satisfiesRelation, type OrderRelation } from '../../base/transaction.ts';
 import { Rejected } from '../../machine/api.ts';
 import type { RevisionWriter } from './revision-writer.ts';
@@ -12,7 +13,8 @@ import type {
   EtcdFormatVersion,
 } from './transaction-layout.ts';
 import type { PrefetchedRanges } from './ranges.ts';
-import { selectsKey, type KeySelector, type KeyWrite } from './write.ts';
+import { SortedKeys, toTextRange } from './sorted-keys.ts';
+import type { KeySelector, KeyWrite } from './write.ts';
 import type { EtcdMachineSizes } from './sizes.ts';
 
 export interface ResolvedTransaction {
@@ -47,14 +49,13 @@ export function resolveBranches<N extends ComparedFields>(
  * Returns 1 or 0 for whether the compares held: first for this transaction, then for each nested one that runs. A
  * read-only transaction needs no other result.
  */
-export function txnCompareOutcomes({
-  succeeded,
-  operations,
-}: ResolvedTransaction): readonly number[] {
-  return [
-    succeeded ? 1 : 0,
-    ...operations.flatMap((each) => (each.type === 'resolved' ? txnCompareOutcomes(each) : [])),
-  ];
+export function txnCompareOutcomes(
+  { succeeded, operations }: ResolvedTransaction,
+  found: number[] = [],
+): readonly number[] {
+  found.push(succeeded ? 1 : 0);
+  for (const each of operations) if (each.type === 'resolved') txnCompareOutcomes(each, found);
+  return found;
 }
 
 function holds<N extends ComparedFields>(compare: EtcdCompare, ranges: KeyLookup<N>): boolean {
@@ -94,7 +95,7 @@ export function runTransaction(
   sizes: EtcdMachineSizes,
 ): readonly number[] {
   const steps: number[] = [];
-  const puts: Uint8Array[] = [];
+  const puts = new OwnPuts(format);
   let keys = 0;
   let bytes = 0;
   const runOne = ({ succeeded, operations }: ResolvedTransaction): void => {
@@ -105,7 +106,7 @@ export function runTransaction(
         // Only format version 1 counts puts against `changedKeysMax`. Later versions limit them only by the number of
         // operations.
         if (format === 1) keys++;
-        puts.push(operation.key);
+        puts.add(operation.key);
         change.put(operation, (newest) => ranges.value(newest));
       } else {
         const found = ranges.all(operation.keys);
@@ -113,7 +114,9 @@ export function runTransaction(
         bytes += found.reduce((sum, { newest }) => sum + newest.bytes, 0);
         if (keys > sizes.changedKeysMax || bytes > sizes.changedBytesMax)
           throw new Rejected('too-many-operations');
-        const named = [...found.map(({ key }) => key), ...putsIn(operation.keys, puts, format)];
+        const { taken, repeated } = puts.take(operation.keys);
+        ranges.chargeSkippedLookups(repeated);
+        const named = [...found.map(({ key }) => key), ...taken];
         steps.push(named.filter((key) => change.delete(key)).length);
       }
     }
@@ -122,17 +125,55 @@ export function runTransaction(
   return steps;
 }
 
-/**
- * The keys that this transaction has put into a range that it now deletes. The prefetched range lacks them. Before
- * format version 3, only a range without an end can contain such keys.
- */
-function putsIn(
-  keys: KeySelector,
-  puts: readonly Uint8Array[],
-  format: EtcdFormatVersion,
-): readonly Uint8Array[] {
-  const hasPuts = keys.isRange && (format > 2 || keys.end === null);
-  return hasPuts ? puts.filter((key) => selectsKey(keys, key)) : [];
+/** The keys that a transaction has put so far. Its prefetched ranges lack them. */
+class OwnPuts {
+  readonly #keys: Uint8Array[] = [];
+  readonly #format: EtcdFormatVersion;
+  /** Most transactions delete no range, so the index is built only when one does. */
+  #index: PutIndex | null = null;
+
+  constructor(format: EtcdFormatVersion) {
+    this.#format = format;
+  }
+
+  add(key: Uint8Array): void {
+    this.#keys.push(key);
+  }
+
+  /**
+   * Returns the keys that a range deletes, in the order of their puts, and how many of its keys an earlier range has
+   * taken. Before format version 3, only a range without an end can contain any.
+   */
+  take(keys: KeySelector): { readonly taken: readonly Uint8Array[]; readonly repeated: number } {
+    if (!keys.isRange || (this.#format < 3 && keys.end !== null)) return { taken: [], repeated: 0 };
+    const { all, remaining, positions } = this.#updateIndex();
+    const range = toTextRange(keys);
+    const taken = remaining
+      .take(range)
+      .map((name) => positions.get(toMapKey(name)) as number)
+      .sort((a, b) => a - b)
+      .map((position) => this.#keys[position] as Uint8Array);
+    return { taken, repeated: all.countIn(range) - taken.length };
+  }
+
+  #updateIndex(): PutIndex {
+    const index = (this.#index ??= new PutIndex());
+    for (; index.size < this.#keys.length; index.size++) {
+      const name = toBinaryString(this.#keys[index.size] as Uint8Array);
+      index.all.add(name);
+      index.remaining.add(name);
+      if (!index.positions.has(toMapKey(name))) index.positions.set(toMapKey(name), index.size);
+    }
+    return index;
+  }
+}
+
+class PutIndex {
+  size = 0;
+  readonly all = new SortedKeys();
+  readonly remaining = new SortedKeys();
+  /** The position of each key's first put. Format version 1 lets some transactions put a key twice. */
+  readonly positions = new Map<string, number>();
 }
 
 /** The number of compares and operations in both branches, because all of them are examined. */

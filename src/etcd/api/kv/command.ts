@@ -75,11 +75,14 @@ export function toEtcdTransaction(request: InboundProto<'TxnRequest'>): EtcdTran
  */
 export function flattenOperations(
   request: InboundProto<'TxnRequest'>,
+  found: InboundProto<'RequestOp'>[] = [],
 ): readonly InboundProto<'RequestOp'>[] {
-  return [...request.success, ...request.failure].flatMap((operation) => {
-    const within = operation.request_txn === null ? [] : flattenOperations(operation.request_txn);
-    return within.length > 0 ? within : [operation];
-  });
+  for (const operation of [...request.success, ...request.failure]) {
+    const before = found.length;
+    if (operation.request_txn !== null) flattenOperations(operation.request_txn, found);
+    if (found.length === before) found.push(operation);
+  }
+  return found;
 }
 
 export function isReadOnlyTxn(request: InboundProto<'TxnRequest'>): boolean {

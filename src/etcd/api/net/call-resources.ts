@@ -2,9 +2,9 @@
  * P5: finds the keys and leases that a call names. Access control needs nothing else to decide whether the call is
  * allowed.
  */
+import { toMapKey } from '../../../base/collections.ts';
 import type { AccessMode, KeyRangeAccess } from '../../../base/role.ts';
-import type { EtcdOperation, EtcdTransaction } from '../../machine/transaction-layout.ts';
-import { transactionAccesses, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
+import { transactionAccesses, transactionPuts, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import { flattenOperations, toEtcdTransaction } from '../kv/command.ts';
 import { toKeySelector } from '../kv/keys.ts';
@@ -30,14 +30,8 @@ function range(access: AccessMode, { key, range_end }: KeyRange): KeyRangeAccess
 }
 
 function leases(access: AccessMode, ids: readonly bigint[]): Required<CallKeysAndLeases>['leases'] {
-  return { access, ids: [...new Set(ids)].filter((id) => id !== NO_LEASE) };
-}
-
-function leasesIn({ then, else: otherwise }: EtcdTransaction): readonly bigint[] {
-  return [...then, ...otherwise].flatMap((operation: EtcdOperation) => {
-    if (operation.type === 'transaction') return leasesIn(operation);
-    return operation.type === 'put' ? [operation.lease ?? NO_LEASE] : [];
-  });
+  const distinct = new Map(ids.map((id) => [toMapKey(id), id]));
+  return { access, ids: [...distinct.values()].filter((id) => id !== NO_LEASE) };
 }
 
 function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
@@ -47,7 +41,7 @@ function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
   );
   return {
     keys: [...transactionAccesses(command), ...read],
-    leases: leases('write', leasesIn(command)),
+    leases: leases('write', transactionPuts(command).map(({ lease }) => lease ?? NO_LEASE)),
   };
 }
 
