@@ -20,7 +20,7 @@ export function isServiceName(text: string): text is ServiceName {
  * cluster never changes its version, because all its nodes must execute the same commands. A release that does not know
  * a version cannot read a genesis that names it.
  */
-export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 3 } as const;
+export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 4 } as const;
 
 export interface ServiceAndFormatVersion {
   readonly name: ServiceName;

@@ -112,7 +112,7 @@ function encodeCommand(command: EtcdCommand): Uint8Array {
 export const ETCD_SERVICE: FuzzedService = {
   name: 'etcd',
   machines: (draw) => {
-    const version = draw.orExtreme<EtcdFormatVersion>(3, [1, 2]);
+    const version = draw.orExtreme<EtcdFormatVersion>(4, [1, 2, 3]);
     return () => etcdMachine(version);
   },
   query: (draw) => {

@@ -33,7 +33,7 @@ import {
 import { checkReason } from './codec.ts';
 
 /** The newest format version of commands and queries. */
-const EDITION = 3;
+const EDITION = 4;
 /** Indexed by `kind`. A query goes to one node, or is ordered in the log. */
 const KINDS = ['command', 'query', 'ordered query'] as const;
 type Kind = (typeof KINDS)[number];

@@ -10,7 +10,7 @@ import type { RecordExpiryLookup } from '../../../src/machine/expiry.ts';
 import { isCustomMachineCommand } from '../../../src/machine/custom-encoding.ts';
 import type { RawContext, RawMachine } from '../../../src/machine/raw.ts';
 
-export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 3;
+export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 4;
 
 /** Whether a record's key belongs to the etcd service. Simulated key-value clients never use such keys. */
 function isOfEtcd(key: Uint8Array): boolean {

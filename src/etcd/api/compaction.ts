@@ -32,6 +32,8 @@ export class HistoryCompactor {
   #nextSweep: Promise<void> | null = null;
   /** Samples of the newest revision during the last hour, oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
+  /** Where the sweeps stood at the last check, if they were unfinished. */
+  #unfinishedAt: number | null = null;
 
   constructor(deps: HistoryCompactorDeps) {
     this.#deps = deps;
@@ -69,6 +71,8 @@ export class HistoryCompactor {
     // P4: if the role of this node's own client does not allow compaction, the node leaves the work to other nodes.
     if (!mayCompact(ownRole() ?? '')) return;
     const { revision, compacted, swept } = await state.ask({ type: 'state' }, 'known');
+    if (swept === this.#unfinishedAt) this.#warnOfStall(swept, compacted);
+    this.#unfinishedAt = swept < compacted ? swept : null;
     const atMs = time.now();
     const old = this.#samples.filter((sample) => sample.atMs <= atMs - RETENTION_MS).at(-1);
     this.#samples = this.#samples.filter((sample) => sample.atMs > atMs - RETENTION_MS);
@@ -98,6 +102,13 @@ export class HistoryCompactor {
       if (swept >= compacted) return;
       await cluster.execute({ type: 'sweep', from: swept });
     }
+  }
+
+  #warnOfStall(swept: number, compacted: number): void {
+    const text =
+      `the history is compacted up to revision ${compacted}, but its space is freed only up to ${swept}. ` +
+      'If writes work, and a release before 0.11.0 created this cluster, remove all space limits until this warning ends';
+    this.#deps.log('warn', 'etcd-compaction-failed', text, { swept, compacted });
   }
 
   /** Logs a failure. The work is tried again a minute later. */

@@ -134,7 +134,13 @@ class EtcdMachine implements RawMachine {
       () =>
         query.value.type === 'nothing'
           ? null
-          : answerQuery(query.value, context, readRevisionCounters(context), this.#sizes),
+          : answerQuery(
+              query.value,
+              context,
+              readRevisionCounters(context),
+              this.#format,
+              this.#sizes,
+            ),
       etcdAnswerWriter,
       () => undefined,
     );
@@ -209,7 +215,7 @@ function execute(
         finishCommand(change, steps),
       );
     case 'sweep':
-      return sweepCompactedWrites(command.from, state, context, sizes).then((isMore) =>
+      return sweepCompactedWrites(command.from, state, context, format, sizes).then((isMore) =>
         finishCommand(change, [isMore ? 1 : 0]),
       );
   }
@@ -269,13 +275,14 @@ export function answerLocalQuery(
 ): Result<EtcdAnswer> {
   const refusal = chargeQueryBudget(query, context, format);
   if (refusal !== null) throw new Rejected(refusal);
-  return answerQuery(query, context, state, ETCD_MACHINE_SIZES);
+  return answerQuery(query, context, state, format, ETCD_MACHINE_SIZES);
 }
 
 function answerQuery(
   query: EtcdDataQuery,
   context: RawQueryContext,
   state: RevisionCounters,
+  format: EtcdFormatVersion,
   sizes: EtcdMachineSizes,
 ): Result<EtcdAnswer> {
   switch (query.type) {
@@ -286,14 +293,14 @@ function answerQuery(
     case 'history':
       return answerHistoryQuery(query, context, state, sizes);
     case 'writes':
-      return answerWritesQuery(query, context, state, sizes);
+      return answerWritesQuery(query, context, state, format, sizes);
     case 'judge':
       return withRanges(query.transaction, context, sizes, (ranges) => {
         const steps = txnCompareOutcomes(resolveBranches(query.transaction, ranges));
         return { type: 'judge', ...state, steps };
       });
     case 'leases':
-      return answerLeasesQuery(query, context, state, sizes);
+      return answerLeasesQuery(query, context, state, format, sizes);
     case 'lease':
       return answerLeaseQuery(query, context, state, sizes);
   }

@@ -16,6 +16,11 @@ import { isEarlierWrite, type KeyWrite, type WriteId } from './write.ts';
 const SPACING = 8;
 /** How many previous writes a search follows before it uses the sparse index. */
 const STEPS = 4;
+/**
+ * Concurrent searches may each find a large value after their page has used up its reads. They leave this many of the
+ * query's reads, which suffice for one such value and those of the answer.
+ */
+const FINISHING_READS = 4_096;
 
 /** Whether a write belongs in the sparse index. This depends only on a hash of its id, so no lookup is needed. */
 function isMarked({ revision, place }: WriteId): boolean {
@@ -93,7 +98,7 @@ async function nearest(
   budget.seek();
   const range = { start: markOf(key, at), end: markOf(key, from) };
   const found = (await context.findMark?.(range)) ?? null;
-  if (found === null) return from;
+  if (found === null || context.budget.reads < FINISHING_READS) return from;
   const near = parseHistoryRecordKey(found.subarray(2 + key.length));
   const write = findWriteInHistory(context.state, near);
   budget.lookUp(write?.value?.length ?? 0);

@@ -30,6 +30,7 @@ import {
   historyRecordKey,
 } from './records.ts';
 import { findNewestWrite, findWriteInHistory } from './stored-writes.ts';
+import type { EtcdFormatVersion } from './transaction-layout.ts';
 import { endOfRevision, type KeyWrite } from './write.ts';
 import type { EtcdMachineSizes } from './sizes.ts';
 
@@ -89,16 +90,25 @@ export async function answerHistoryQuery(
   return { type: 'history', ...state, writes, next: null };
 }
 
+/** W7: whether a page must end where it does in releases before 0.11.0, even if it then exceeds its budget. */
+function keepsOldPageEnds({ findMark }: RawQueryContext, format: EtcdFormatVersion): boolean {
+  const isOrdered = findMark === null;
+  return isOrdered && format < 4;
+}
+
 export function answerWritesQuery(
   { ids }: Of<'writes'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  format: EtcdFormatVersion,
   sizes: EtcdMachineSizes,
 ): EtcdAnswerOfType<'writes'> {
   const budget = new PageBudget(context, sizes);
   const writes: (KeyWrite | null)[] = [];
   const isShown = readableKeyFilter(context.client.role);
   for (const id of ids) {
+    // Writes that the role may not read cost reads, but do not fill the answer.
+    if (budget.isExhausted && !keepsOldPageEnds(context, format)) break;
     const found = findWriteInHistory(context.state, id);
     const write = found !== null && isShown(found.key) ? found : null;
     budget.lookUp(found?.value?.length ?? 0);
@@ -112,6 +122,7 @@ export async function answerLeasesQuery(
   { from }: Of<'leases'>,
   context: RawQueryContext,
   state: RevisionCounters,
+  format: EtcdFormatVersion,
   sizes: EtcdMachineSizes,
 ): Promise<EtcdAnswerOfType<'leases'>> {
   const budget = new PageBudget(context, sizes);
@@ -119,11 +130,14 @@ export async function answerLeasesQuery(
   const first = leaseKey(from);
   for await (const [at, record] of context.state.scan(first, recordRangeFrom(first).end)) {
     const lease = parseLeaseKey(at);
-    if (budget.isExhausted || !budget.take(ANSWER_OVERHEAD_PER_WRITE))
+    const stored = decodeEtcdRecord(at, LEASE_RECORD, record);
+    const isShown = mayUseLease(context.client.role, 'read', stored);
+    const shownBytes = isShown ? at.length + record.length : 0;
+    const bytes = keepsOldPageEnds(context, format) ? ANSWER_OVERHEAD_PER_WRITE : shownBytes;
+    if (budget.isExhausted || !budget.take(bytes))
       return { type: 'leases', ...state, leases, next: lease };
     budget.read();
-    const stored = decodeEtcdRecord(at, LEASE_RECORD, record);
-    if (mayUseLease(context.client.role, 'read', stored)) leases.push({ lease, ...stored });
+    if (isShown) leases.push({ lease, ...stored });
   }
   return { type: 'leases', ...state, leases, next: null };
 }

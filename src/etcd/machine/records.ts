@@ -43,6 +43,7 @@ export const RECORD_PREFIX = {
   lease: 0x6c,
   attached: 0x61,
   piece: 0x70,
+  sweep: 0x63,
 } as const;
 
 /** One kind of record. `name` appears in messages about damaged records. */
@@ -61,6 +62,20 @@ export const INITIAL_REVISION_COUNTERS: RevisionCounters = {
   compacted: 0,
   swept: 0,
 };
+
+/** W4: where an unfinished sweep continues. The record exists only since format version 4. */
+interface SweepCursor {
+  readonly next: WriteId;
+  /** The compacted revision when the sweep stopped. */
+  readonly compacted: number;
+}
+
+export const SWEEP_CURSOR_RECORD: Layout<SweepCursor> = {
+  name: 'sweep',
+  codec: struct({ next: writeIdCodec, compacted: u53 }),
+};
+
+export const SWEEP_CURSOR_KEY: Uint8Array = Uint8Array.of(RECORD_PREFIX.sweep);
 
 /** The newest write to a key, without its value. */
 export interface NewestWrite extends WriteId {

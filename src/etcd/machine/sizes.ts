@@ -9,7 +9,7 @@ export interface EtcdMachineSizes {
   readonly changedBytesMax: number;
   /** The most records that a command reads; at most `RECORD_READS_MAX`. */
   readonly commandReadsMax: number;
-  /** After this many writes, a sweep stops at the end of the present revision. */
+  /** A sweep stops after this many writes. Before format version 4, it first finishes their revision. */
   readonly sweepWritesMax: number;
   /** A sweep also stops after this many bytes of keys and values, because it has to read them. */
   readonly sweepBytesMax: number;

@@ -4,7 +4,12 @@
  */
 import { toMapKey } from '../../../base/collections.ts';
 import type { AccessMode, KeyRangeAccess } from '../../../base/role.ts';
-import { transactionAccesses, transactionPuts, accessToKeys, accessToAllKeys } from '../../machine/permission.ts';
+import {
+  transactionAccesses,
+  transactionPuts,
+  accessToKeys,
+  accessToAllKeys,
+} from '../../machine/permission.ts';
 import { NO_LEASE } from '../../machine/write.ts';
 import { flattenOperations, toEtcdTransaction } from '../kv/command.ts';
 import { toKeySelector } from '../kv/keys.ts';
@@ -41,7 +46,10 @@ function transaction(request: InboundProto<'TxnRequest'>): CallKeysAndLeases {
   );
   return {
     keys: [...transactionAccesses(command), ...read],
-    leases: leases('write', transactionPuts(command).map(({ lease }) => lease ?? NO_LEASE)),
+    leases: leases(
+      'write',
+      transactionPuts(command).map(({ lease }) => lease ?? NO_LEASE),
+    ),
   };
 }
 
