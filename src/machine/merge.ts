@@ -3,13 +3,19 @@ import { compareBytes } from '../base/bytes.ts';
 
 export type DatabaseRow = readonly [key: Uint8Array, value: Uint8Array];
 
+/** Writes with the lowest key on top, such as an array in descending order of the keys. */
+export interface WriteStack {
+  at(top: -1): PendingWrite | undefined;
+  pop(): PendingWrite | undefined;
+}
+
 /**
- * Merges a batch of stored rows with the entry's pending writes, `own`, in key order. `own` must be in descending key
- * order, and is consumed from its end. An empty batch marks the end of the range, and yields the remaining writes.
+ * Merges a batch of stored rows with the entry's pending writes, `own`, in key order. An empty batch marks the end of
+ * the range, and yields the remaining writes.
  */
 export function* mergeRowsWithWrites(
   stored: readonly DatabaseRow[],
-  own: PendingWrite[],
+  own: WriteStack,
 ): Generator<MergedRow> {
   for (const [key, value] of stored) {
     let row: MergedRow = { key, value };
@@ -22,7 +28,8 @@ export function* mergeRowsWithWrites(
     }
     yield row;
   }
-  if (stored.length === 0) yield* own.splice(0).reverse();
+  if (stored.length > 0) return;
+  for (let next = own.pop(); next !== undefined; next = own.pop()) yield next;
 }
 
 export interface MergedRow extends PendingWrite {

@@ -1,5 +1,6 @@
 /** The state while an entry is applied: the database, and the entry's writes on top of it. */
 import { toBinaryString } from '../base/bytes.ts';
+import { partitionPoint } from '../base/collections.ts';
 import { ByteWriter } from '../base/writer.ts';
 import type {
   DatabaseIterator,
@@ -7,7 +8,13 @@ import type {
   DatabaseKeyRange,
   MachineDatabase,
 } from './database.ts';
-import { mergeRowsWithWrites, type DatabaseRow, type PendingWrite } from './merge.ts';
+import {
+  mergeRowsWithWrites,
+  type DatabaseRow,
+  type MergedRow,
+  type PendingWrite,
+  type WriteStack,
+} from './merge.ts';
 import { ReadBytesExceeded } from './raw.ts';
 
 /** A change to the node-local index; see `RawStore.mark`. */
@@ -21,6 +28,8 @@ interface Mark {
 export type StateDigestFunction = (bytes: Uint8Array) => string;
 
 const DIGEST_TAG = 'tangaroa state 1';
+/** A7: skipping a deleted row takes as long as reading this many bytes. */
+const SKIPPED_ROW_BYTES = 256;
 const NO_BYTES = new Uint8Array();
 
 /**
@@ -44,8 +53,10 @@ export class WriteOverlay implements DatabaseReader {
   #indexed = 0;
   /** For each of the first `#indexed` writes, the earlier write to the same key, if any. */
   readonly #replaced: (PendingWrite | undefined)[] = [];
-  /** The keys that `#newest` had at the last range query, sorted. */
+  /** The keys that had a write at any range query so far. Iterators keep the array, so it is replaced, never changed. */
   #sorted: readonly string[] = [];
+  /** The keys that have got their first write since the last range query, in that order. */
+  readonly #unsorted: string[] = [];
 
   constructor(below: DatabaseReader, index: number, arena: ByteWriter) {
     this.#below = below;
@@ -82,7 +93,10 @@ export class WriteOverlay implements DatabaseReader {
     while ((this.#marks.at(-1)?.writesBefore ?? -1) >= count) this.#marks.pop();
     for (; this.#indexed > count; this.#indexed--) {
       const { key } = this.#writes[this.#indexed - 1] as PendingWrite;
-      this.#newest.set(toBinaryString(key), this.#replaced.pop());
+      const earlier = this.#replaced.pop();
+      // Scans are charged only for the writes that stay, so they must not meet the others.
+      const name = earlier === undefined ? this.#unsorted.pop() : undefined;
+      this.#newest.set(name ?? toBinaryString(key), earlier);
     }
     this.#writes.length = count;
   }
@@ -91,7 +105,9 @@ export class WriteOverlay implements DatabaseReader {
     for (; this.#indexed < this.#writes.length; this.#indexed++) {
       const write = this.#writes[this.#indexed] as PendingWrite;
       const key = toBinaryString(write.key);
-      this.#replaced.push(this.#newest.get(key));
+      const earlier = this.#newest.get(key);
+      if (earlier === undefined) this.#unsorted.push(key);
+      this.#replaced.push(earlier);
       this.#newest.set(key, write);
     }
     return this.#newest;
@@ -110,26 +126,39 @@ export class WriteOverlay implements DatabaseReader {
 
   /**
    * Iterates over the stored rows merged with this entry's writes. Deleted rows are skipped, so that a scan is charged
-   * for the same rows whether or not this entry is already stored.
+   * for the same rows whether or not this entry is already stored. The range must get no writes meanwhile, because the
+   * iterator looks at each write only when it gets there.
    */
   iterator(range: DatabaseKeyRange): DatabaseIterator {
     const stored = this.#below.iterator(range);
-    const writes = this.range(range);
+    const writes = this.#cursor(range);
+    let merged: Iterator<MergedRow> = [].values();
+    let isLastBatch = false;
     return {
       nextv: async (size) => {
         for (;;) {
-          const next = await stored.nextv(size);
-          const rows: DatabaseRow[] = [];
-          for (const { key, value, hiddenBytes = 0 } of mergeRowsWithWrites(next, writes)) {
-            this.hiddenBytesLeft -= hiddenBytes;
-            if (value !== null) rows.push([key, value]);
-          }
-          if (this.hiddenBytesLeft < 0) throw new ReadBytesExceeded('busy');
-          if (rows.length > 0 || next.length === 0) return rows;
+          const rows = this.#takeRows(merged, size);
+          if (rows.length > 0 || isLastBatch) return rows;
+          const batch = await stored.nextv(size);
+          isLastBatch = batch.length === 0;
+          merged = mergeRowsWithWrites(batch, writes);
         }
       },
       close: () => stored.close(),
     };
+  }
+
+  #takeRows(merged: Iterator<MergedRow>, size: number): DatabaseRow[] {
+    const rows: DatabaseRow[] = [];
+    while (rows.length < size) {
+      const next = merged.next();
+      if (next.done === true) break;
+      const { key, value, hiddenBytes = 0 } = next.value;
+      this.hiddenBytesLeft -= value === null ? hiddenBytes + SKIPPED_ROW_BYTES : hiddenBytes;
+      if (this.hiddenBytesLeft < 0) throw new ReadBytesExceeded('busy');
+      if (value !== null) rows.push([key, value]);
+    }
+    return rows;
   }
 
   /**
@@ -141,16 +170,28 @@ export class WriteOverlay implements DatabaseReader {
   }
 
   /** The newest write to each key of a range, in descending order of the keys. */
-  range({ gte, lt }: DatabaseKeyRange): PendingWrite[] {
+  range(range: DatabaseKeyRange): PendingWrite[] {
+    const cursor = this.#cursor(range);
+    const writes: PendingWrite[] = [];
+    for (let write = cursor.pop(); write !== undefined; write = cursor.pop()) writes.push(write);
+    return writes.reverse();
+  }
+
+  #cursor({ gte, lt }: DatabaseKeyRange): WriteStack {
     const newest = this.#latest();
-    // The sorted keys are kept and only extended, because an entry may scan after each write.
-    if (this.#sorted.length < newest.size)
-      this.#sorted = [...this.#sorted, ...[...newest.keys()].slice(this.#sorted.length)].sort();
-    const [first, end] = [toBinaryString(gte), toBinaryString(lt)];
-    return this.#sorted
-      .filter((key) => key >= first && key < end)
-      .flatMap((key) => newest.get(key) ?? [])
-      .reverse();
+    if (this.#unsorted.length > 0) this.#sorted = mergeKeys(this.#sorted, this.#unsorted.splice(0));
+    const sorted = this.#sorted;
+    const end = rankOf(toBinaryString(lt), sorted);
+    let position = rankOf(toBinaryString(gte), sorted);
+    let top: PendingWrite | undefined;
+    const pop = (): PendingWrite | undefined => {
+      const popped = top;
+      top = undefined;
+      while (top === undefined && position < end) top = newest.get(sorted[position++] as string);
+      return popped;
+    };
+    pop();
+    return { at: () => top, pop };
   }
 
   /** The running digest: H(previous digest ‖ index ‖ every write in order). */
@@ -180,4 +221,19 @@ export class WriteOverlay implements DatabaseReader {
       else batch.del(key);
     await batch.write();
   }
+}
+
+function rankOf(key: string, sorted: readonly string[]): number {
+  return partitionPoint(sorted, (each) => each < key);
+}
+
+/** Returns the sorted union. It compares few keys, because they may be long, and an entry may scan after each write. */
+function mergeKeys(sorted: readonly string[], added: readonly string[]): readonly string[] {
+  const merged: string[] = [];
+  let at = 0;
+  for (const key of added.toSorted()) {
+    for (const rank = rankOf(key, sorted); at < rank; at++) merged.push(sorted[at] as string);
+    if (sorted[at] !== key) merged.push(key);
+  }
+  return merged.concat(sorted.slice(at));
 }
