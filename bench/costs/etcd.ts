@@ -72,7 +72,7 @@ function comparing(count: number, valueBytes: number, keys = ALL): EtcdCompare[]
   return times(count, () => ({ target: 'value', keys, relation: 'equal', value }));
 }
 
-const RECORDS = { keys: 128, keyBytes: 1_024, valueBytes: 1_024 };
+const RECORDS = { keys: 60, keyBytes: 1_024, valueBytes: 1_024 };
 const LEASES = { leases: 256, prefixBytes: 63 };
 const COMPARES = { compares: 4, keys: 64, valueBytes: 1_024 };
 
@@ -179,7 +179,7 @@ const COMBINATIONS: Record<string, CostOperation> = {
     await fill(meter, sizes);
     return entry(meter, [txn([], comparing(sizes.compares, sizes.valueBytes))]);
   }),
-  'put that keeps its value': operation({ keys: 64, valueBytes: 8_192 }, async (sizes, meter) => {
+  'put that keeps its value': operation({ keys: 32, valueBytes: 2_048 }, async (sizes, meter) => {
     await fill(meter, sizes);
     return entry(meter, [largeTxn(times(sizes.keys, (at) => put(keyOf(at), null)))]);
   }),

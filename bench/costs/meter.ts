@@ -1,5 +1,6 @@
 /** Executes entries and queries on a state machine with LevelDB, and adds up what a node charges for them (L2). */
 import process from 'node:process';
+import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { limits } from '../../src/base/limits.ts';
@@ -100,23 +101,25 @@ export class CostMeter {
     return result;
   }
 
-  /** The first run measures the memory. Of the others, the fastest counts, because noise only adds time. */
+  /** The fastest run counts, because noise only adds time. One more run measures the memory. */
   async measure(work: () => Promise<unknown>): Promise<Cost> {
-    const before = liveBytes();
-    let atWrite: number | undefined;
-    this.#insteadOfWrite = () => (atWrite = liveBytes());
-    await work();
-    const heldBytes = Math.max(0, (atWrite ?? liveBytes()) - before);
     this.#insteadOfWrite = () => undefined;
     let cpuUs = Infinity;
-    for (let run = 1; run < RUNS; run++) {
-      this.#executor.reopen();
-      this.#chargedUs = 0;
+    for (let run = 0; run < RUNS; run++) {
       const began = process.cpuUsage();
       await work();
       const { user, system } = process.cpuUsage(began);
       cpuUs = Math.min(cpuUs, user + system);
+      this.#executor.reopen();
     }
+    // The last run's promises keep its writes until the next turn.
+    await setImmediate();
+    const before = liveBytes();
+    let atWrite: number | undefined;
+    this.#insteadOfWrite = () => (atWrite = liveBytes());
+    this.#chargedUs = 0;
+    await work();
+    const heldBytes = Math.max(0, (atWrite ?? liveBytes()) - before);
     return { cpuUs, heldBytes, chargedUs: this.#chargedUs };
   }
 }

@@ -13,6 +13,8 @@ export const SMALL_RESULT_BYTES_MAX = 32;
 const BYTES_PER_OPERATION = 16_384;
 /** L2: so does decoding this many bytes of a transaction with short keys, and checking them against a role. */
 const DECODED_BYTES_PER_OPERATION = 128;
+/** L2: so do this many bytes of a key that is looked up or written, because pending writes are indexed by key. */
+const KEY_BYTES_PER_OPERATION = 512;
 
 /** What is left of each resource. A figure below zero is an overdraft. */
 type Resources = Record<'reads' | 'readBytes' | 'resultBytes', number>;
@@ -82,7 +84,7 @@ export class RequestBudget implements Budget {
 
   /**
    * The cost of the request so far, in operations: for each command the larger of its operations and reads, plus the
-   * rows that scans have read, plus the bytes that were read.
+   * rows that scans have read, plus the bytes that were read, and those of long keys.
    */
   get work(): number {
     return Math.floor(this.#work);
@@ -127,7 +129,18 @@ export class RequestBudget implements Budget {
    * nothing. This changes no result.
    */
   countRefusal(commandBytes: number): void {
-    this.#work += 1 + commandBytes / DECODED_BYTES_PER_OPERATION;
+    this.#work++;
+    this.countDecoding(commandBytes);
+  }
+
+  /** L2: counts the work of decoding and checking a command. This changes no result. */
+  countDecoding(commandBytes: number): void {
+    this.#work += commandBytes / DECODED_BYTES_PER_OPERATION;
+  }
+
+  /** L2: counts the work for a long key, which a short command may find in the state. This changes no result. */
+  countKey({ length }: Uint8Array): void {
+    this.#work += Math.floor(length / KEY_BYTES_PER_OPERATION);
   }
 
   /** Counts another read of a scan. Returns false if the entry has none left. */

@@ -48,6 +48,7 @@ export class MachineRecordStore implements RawStore {
 
   #read(item: Uint8Array): Uint8Array | null {
     this.#budget.countBytes(0);
+    this.#budget.countKey(item);
     const record = this.#execution.state.getSync(item) ?? null;
     this.#budget.countBytes(record?.length ?? 0);
     return record;
@@ -81,6 +82,7 @@ export class MachineRecordStore implements RawStore {
       usage?.count(item, before, record);
       expiry?.onReplace(item, before);
     }
+    this.#budget.countKey(item);
     if (record === null) state.delete(item);
     else state.put(item, record);
     this.#execution.written++;

@@ -74,6 +74,13 @@ export function rowOf(
   return { id: `${id} ${workload.id}`, subject, workload, rounds, figures: computeFigures(rounds) };
 }
 
+const GROWTH = {
+  service: 'etcd',
+  operation: HOSTILE,
+  grown: { keys: 1 },
+  costs: [1, 2, 4].map((scale) => ({ cpuUs: 1.5e6 * scale, heldBytes: 0, chargedUs: 1e6 * scale })),
+};
+
 export function resultOf(report: string): BenchResult {
   const closedLoads = [closedLoopWorkload('put', 1, 200), closedLoopWorkload('put', 64, 200)];
   const loads = [
@@ -97,6 +104,7 @@ export function resultOf(report: string): BenchResult {
       ...(report === 'snapshots' ? { absences: [{ subject, ...ABSENCE }] } : {}),
       ...(report === 'wan' ? { links: LINKS } : {}),
       ...(report === 'backups' ? { copies: [{ subject, ...COPIES }] } : {}),
+      ...(report === 'costs' ? { growths: [GROWTH] } : {}),
       failures: [{ where: 'row', round: 2, message: HOSTILE }],
       yardsticks: null,
       notes: [HOSTILE],

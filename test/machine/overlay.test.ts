@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
+import { batchesOf } from '../../src/machine/database.ts';
 import { WriteOverlay } from '../../src/machine/overlay.ts';
 import { memoryDatabase, sha256 } from '../../scripts/lib/fixtures/machine.ts';
 
@@ -59,4 +60,48 @@ test('A2: undone writes leave no trace, whatever was read meanwhile', async () =
     }),
     { numRuns: 150 },
   );
+});
+
+async function overlayWith(stored: readonly number[]): Promise<WriteOverlay> {
+  const database = memoryDatabase();
+  await database.open();
+  for (const byte of stored) await database.put(Uint8Array.of(byte), Uint8Array.of(0));
+  return new WriteOverlay(database, 7, new ByteWriter());
+}
+
+const ALL = { gte: Uint8Array.of(0), lt: Uint8Array.of(255) };
+
+test('C7: an iterator merges the writes with the stored rows, and returns no more rows than requested', async () => {
+  const bytes = fc.array(fc.nat(12));
+  await fc.assert(
+    fc.asyncProperty(
+      bytes,
+      bytes,
+      bytes,
+      fc.integer({ min: 1, max: 3 }),
+      async (stored, puts, deleted, size) => {
+        const overlay = await overlayWith(stored);
+        for (const byte of puts) overlay.put(Uint8Array.of(byte), Uint8Array.of(1));
+        for (const byte of deleted) overlay.delete(Uint8Array.of(byte));
+        const found: unknown[] = [];
+        for await (const rows of batchesOf(overlay.iterator(ALL), size)) {
+          expect(rows.length).toBeLessThanOrEqual(size);
+          for (const [at, value] of rows) found.push([at[0], value[0]]);
+        }
+        const present = [...new Set([...stored, ...puts])].filter(
+          (byte) => !deleted.includes(byte),
+        );
+        expect(found).toEqual(
+          present.sort((a, b) => a - b).map((byte) => [byte, Number(puts.includes(byte))]),
+        );
+      },
+    ),
+  );
+});
+
+test('A7: an iterator gives up over many deleted rows, however small they are', async () => {
+  const overlay = await overlayWith([]);
+  for (let byte = 0; byte < 10; byte++) overlay.delete(Uint8Array.of(byte));
+  overlay.hiddenBytesLeft = 1_000;
+  await expect(overlay.iterator(ALL).nextv(1)).rejects.toMatchObject({ code: 'busy' });
 });

@@ -4,6 +4,7 @@
  */
 import { joinBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
+import { requestBudgetOf } from '../../machine/budget.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import {
   decodeCustomMachineCommand,
@@ -346,10 +347,8 @@ function storeTransactionPiece(
   );
 }
 
-function assembleTransaction(
-  { of, pieces }: Of<'assemble'>,
-  { state, client }: RawContext,
-): EtcdTransaction {
+function assembleTransaction({ of, pieces }: Of<'assemble'>, context: RawContext): EtcdTransaction {
+  const { state, client } = context;
   const parts: Uint8Array[] = [];
   for (let place = 0; place < pieces; place++) {
     const at = transactionPieceKey(client.id, place);
@@ -360,6 +359,7 @@ function assembleTransaction(
     state.delete(at);
   }
   const joined = joinBytes(parts);
+  requestBudgetOf(context).countDecoding(joined.length);
   // The size comes first, because a rejection keeps the pieces, and so a command of a few bytes can repeat this work.
   if (joined[0] === ETCD_COMMAND_CODE.transaction && isOversizedTransaction(joined.subarray(1), 2))
     throw new Rejected('too-many-operations');

@@ -43,7 +43,7 @@ export const RECORD_PREFIX = {
   lease: 0x6c,
   attached: 0x61,
   piece: 0x70,
-  sweep: 0x63,
+  sweep: 0x53,
 } as const;
 
 /** One kind of record. `name` appears in messages about damaged records. */

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { HistoryCompactor } from '../../../src/etcd/api/compaction.ts';
+import type { EtcdLogger } from '../../../src/etcd/api/ports.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
@@ -14,8 +15,8 @@ async function make() {
   let nowMs = 0;
   const time = { ...REAL_SERVER_CLOCK, now: () => nowMs };
   const ownRole = (): string => 'writer';
-  const server = () =>
-    new HistoryCompactor({ state, cluster, ownRole, log: () => undefined, time });
+  const log = vi.fn<EtcdLogger>();
+  const server = () => new HistoryCompactor({ state, cluster, ownRole, log, time });
   const put = async (count: number): Promise<void> => {
     const then = [{ type: 'put', key: utf8('a'), value: utf8('1'), lease: 0n }] as const;
     const command = { type: 'transaction', compares: [], then, else: [] } as const;
@@ -26,7 +27,7 @@ async function make() {
     const { compacted, swept } = await state.ask({ type: 'state' }, 'known');
     return [compacted, swept];
   };
-  return { node, server, put, past, wait: (ms: number) => (nowMs += ms) };
+  return { node, cluster, log, server, put, past, wait: (ms: number) => (nowMs += ms) };
 }
 
 test('W4: history older than an hour is compacted and swept, later history is kept', async () => {
@@ -66,4 +67,23 @@ test('all compacted history is swept, even in many batches', async () => {
   await put(1_500);
   expect(await server().compact(1_400, true)).toBe(1_501);
   expect(await past()).toEqual([1_400, 1_400]);
+});
+
+test('W26: a server warns while sweeps make no progress from one check to the next', async () => {
+  const { cluster, log, server, put } = await make();
+  const compaction = server();
+  await put(4);
+  await cluster.execute({ type: 'compact', revision: 5 });
+  vi.spyOn(cluster, 'execute').mockRejectedValueOnce(new Error('busy'));
+  await expect(compaction.check()).rejects.toThrow('busy');
+  expect(log).not.toHaveBeenCalled();
+  for (let check = 0; check < 3; check++) await compaction.check();
+  expect(log.mock.calls).toEqual([
+    [
+      'warn',
+      'etcd-compaction-failed',
+      expect.stringContaining('remove all space limits'),
+      { swept: 0, compacted: 5 },
+    ],
+  ]);
 });
