@@ -1,4 +1,7 @@
-/** Draws commands with nested transactions that put keys, and delete them again in overlapping ranges. */
+/**
+ * Draws commands with nested transactions that put keys, and delete them again in overlapping ranges.
+ * The digests of `golden.test.ts` depend on each draw.
+ */
 import type { Random } from '../../../src/base/random.ts';
 import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
 import type { RevisionCounters } from '../../../src/etcd/machine/query.ts';

@@ -7,6 +7,7 @@ import type {
   EtcdOperation,
   EtcdFormatVersion,
 } from '../../../src/etcd/machine/transaction-layout.ts';
+import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import {
   EtcdMachineFixture,
@@ -15,6 +16,7 @@ import {
   range,
   txn,
 } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import { traceDrawnLog } from './drawn-log.ts';
 
 const KEYS = ['a', 'ab', 'b', 'c', 'd'];
 const LEASES = [0n, 0n, 1n, 2n, -3n];
@@ -114,6 +116,22 @@ test.each<[EtcdFormatVersion, string]>([
   async (edition, digest) => {
     const all = createHash('sha256');
     for (let seed = 1; seed <= 8; seed++) all.update((await play(edition, seed)).join(' '));
+    expect(all.digest('hex')).toBe(digest);
+  },
+);
+
+/** The builds of these releases have computed the digests. */
+test.each<[EtcdFormatVersion, string, string]>([
+  [1, '0.10.0', '358fde1ae635f227ae0244c3d6ba311021d8ae819b0afe92b4aa7e1a03181361'],
+  [2, '0.10.0', 'fdf253df3ca50defae731a9d8da59323b629fd07654cab19ec1678dffde9377d'],
+  [3, '0.10.0', 'f02f73a0eae2f87f643152600e1a6a75ab2bd9e20c56d4b4d4496c177d38fb04'],
+  [4, '0.11.0', '3a97b8b8717414674797b397b93d6515f50e9fc44493c6d65d45f38a8dda51f7'],
+])(
+  'W7: in format version %i, commands have the results and use the budgets of %s',
+  async (edition, _release, digest) => {
+    const all = createHash('sha256');
+    for (let seed = 1; seed <= 3; seed++)
+      all.update((await traceDrawnLog(seed, etcdMachine(edition))).join());
     expect(all.digest('hex')).toBe(digest);
   },
 );

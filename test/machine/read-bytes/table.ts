@@ -153,7 +153,7 @@ const range = {
 } as const;
 
 export const ETCD: Subject = {
-  machine: () => etcdMachine(3),
+  machine: () => etcdMachine(4),
   before: [etcdCommand({ type: 'grant', lease: LEASE, ttl: 1 })],
   write: (key, value, isExpired) => etcdCommand(txn([etcdPut(key, value, isExpired ? LEASE : 0n)])),
   after: ({ writes, keys, isExpired = false }) =>
