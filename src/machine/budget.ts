@@ -2,10 +2,9 @@
  * A3, A7: limits how much an entry and a request may read, execute and return. The limits depend only on the log, so all
  * nodes agree.
  */
-import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits.ts';
 import type { ResultCode } from './error-result.ts';
-import { ReadBytesExceeded, type Budget } from './raw.ts';
+import { ReadBytesExceeded, type InternalBudget } from './raw.ts';
 
 /** Every result of a put, delete or increment, and every error, fits this size. */
 export const SMALL_RESULT_BYTES_MAX = 32;
@@ -56,13 +55,7 @@ export class EntryExecutionBudget {
   }
 }
 
-/** The whole budget behind a context. `Budget` is only the part of it that is stable for custom state machines. */
-export function requestBudgetOf({ budget }: { readonly budget: Budget }): RequestBudget {
-  assert(budget instanceof RequestBudget, 'the executor has made the context');
-  return budget;
-}
-
-export class RequestBudget implements Budget {
+export class RequestBudget implements InternalBudget {
   readonly isMetered: boolean;
   readonly #shared: Resources;
   readonly #reserve: Resources;
@@ -98,7 +91,6 @@ export class RequestBudget implements Budget {
     return this.isMetered ? this.#commandBytes : 0;
   }
 
-  /** A7: the running command fails if it reads this many further bytes. */
   get bytesLeft(): number {
     return this.#commandBytesMax - this.#commandBytes;
   }
@@ -133,7 +125,6 @@ export class RequestBudget implements Budget {
     this.countDecoding(commandBytes);
   }
 
-  /** L2: counts the work of decoding and checking a command. This changes no result. */
   countDecoding(commandBytes: number): void {
     this.#work += commandBytes / DECODED_BYTES_PER_OPERATION;
   }

@@ -2,9 +2,10 @@
  * A4, for tests: runs each command twice on the same state, and compares the effects. Only the first run has the traps
  * for clocks and random numbers. They replace `Date`, which confuses some packages, so that run's answer never counts.
  */
+import { assert } from '../base/assert.ts';
 import { equalBytes } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';
-import { requestBudgetOf } from './budget.ts';
+import { RequestBudget } from './budget.ts';
 import { decodeCustomMachineResult, encodeCustomMachineResult } from './custom-encoding.ts';
 import { encodeError, readErrorCode } from './error-result.ts';
 import {
@@ -86,7 +87,8 @@ async function applyChecked(
   command: Uint8Array,
   context: RawContext,
 ): Promise<Uint8Array> {
-  const budget = requestBudgetOf(context);
+  const { budget } = context;
+  assert(budget instanceof RequestBudget, 'the executor calls the check directly');
   const repeat = async (machine: RawMachine, resetBudget: () => void): Promise<Trial> => {
     context.undo();
     resetBudget();
@@ -125,7 +127,8 @@ async function queryChecked(
   query: Uint8Array,
   context: RawQueryContext,
 ): Promise<Uint8Array> {
-  const resetBudget = requestBudgetOf(context).savepoint();
+  assert(context.budget instanceof RequestBudget, 'the executor calls the check directly');
+  const resetBudget = context.budget.savepoint();
   const first = await trapped.query(query, context);
   if (hasHitTrap(first)) return first;
   resetBudget();

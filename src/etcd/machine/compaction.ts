@@ -4,8 +4,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import { Rejected } from '../../machine/api.ts';
-import { requestBudgetOf } from '../../machine/budget.ts';
-import type { RawContext, RawStore } from '../../machine/raw.ts';
+import { internalBudgetOf, type RawContext, type RawStore } from '../../machine/raw.ts';
 import { updateSparseWriteIndex } from './past-versions.ts';
 import {
   parseHistoryRecordKey,
@@ -95,7 +94,7 @@ async function sweepBatch(
   sizes: EtcdMachineSizes,
 ): Promise<WriteId | null> {
   const { state: store, written: writtenBefore } = context;
-  const budget = requestBudgetOf(context);
+  const budget = internalBudgetOf(context);
   const end = historyRecordKey(endOfRevision(state.compacted));
   let [scanned, bytes] = [0, 0];
   for await (const [at, record] of store.scan(historyRecordKey(from), end)) {

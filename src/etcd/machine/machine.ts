@@ -4,7 +4,6 @@
  */
 import { joinBytes, utf8 } from '../../base/bytes.ts';
 import { Rejected } from '../../machine/api.ts';
-import { requestBudgetOf } from '../../machine/budget.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import {
   decodeCustomMachineCommand,
@@ -12,6 +11,7 @@ import {
   encodeCustomMachineResult,
 } from '../../machine/custom-encoding.ts';
 import {
+  internalBudgetOf,
   ReadBudgetError,
   RECORD_OVERHEAD_BYTES,
   type RawContext,
@@ -359,7 +359,7 @@ function assembleTransaction({ of, pieces }: Of<'assemble'>, context: RawContext
     state.delete(at);
   }
   const joined = joinBytes(parts);
-  requestBudgetOf(context).countDecoding(joined.length);
+  internalBudgetOf(context).countDecoding(joined.length);
   // The size comes first, because a rejection keeps the pieces, and so a command of a few bytes can repeat this work.
   if (joined[0] === ETCD_COMMAND_CODE.transaction && isOversizedTransaction(joined.subarray(1), 2))
     throw new Rejected('too-many-operations');

@@ -4,8 +4,7 @@
  * adds them when it deletes the range.
  */
 import { Rejected } from '../../machine/api.ts';
-import { requestBudgetOf } from '../../machine/budget.ts';
-import { ReadBudgetError, type RawQueryContext } from '../../machine/raw.ts';
+import { internalBudgetOf, ReadBudgetError, type RawQueryContext } from '../../machine/raw.ts';
 import type { EtcdTransaction } from './transaction-layout.ts';
 import {
   parseNewestWriteRecordKey,
@@ -124,7 +123,7 @@ export class PrefetchedRanges {
    * still count, because they decide whether later commands of the entry get `busy` (A7).
    */
   chargeSkippedLookups(count: number): void {
-    if (count > 0) requestBudgetOf(this.#context).countBytes(count * NEWEST_WRITE_RECORD_BYTES);
+    if (count > 0) internalBudgetOf(this.#context).countBytes(count * NEWEST_WRITE_RECORD_BYTES);
   }
 
   value(newest: NewestWrite): Uint8Array {
