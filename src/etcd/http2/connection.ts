@@ -1,5 +1,6 @@
 /** The server's side of an HTTP/2 connection (RFC 9113). It reads the client's bytes and returns its requests. */
 import { TokenBucket } from '../../base/token-bucket.ts';
+import { toMapKey } from '../../base/collections.ts';
 import { limits } from '../../base/limits.ts';
 import { HTTP2_ERROR_CODE, Http2Failure } from './failure.ts';
 import {
@@ -67,13 +68,13 @@ export class Http2Connection {
   readonly #headers = new HpackDecoder();
   readonly #writer = new Http2FrameWriter();
   readonly #sender: Http2SendScheduler;
-  readonly #streams = new Map<number, Http2Stream>();
+  readonly #streams = new Map<string, Http2Stream>();
   readonly #controlFrameLimit = new TokenBucket({
     max: limits.http2IdleFramesPerSecond,
     perSecond: limits.http2IdleFramesPerSecond,
   });
   /** Streams that this side has reset before the whole request had arrived. More of their frames may still come. */
-  readonly #abandoned = new Set<number>();
+  readonly #abandoned = new Set<string>();
   #newest = 0;
   #hasSettings = false;
   /** How many bytes the client may still send. */
@@ -197,7 +198,7 @@ export class Http2Connection {
   }
 
   #close(stream: Http2Stream): void {
-    this.#streams.delete(stream.id);
+    this.#streams.delete(toMapKey(stream.id));
     stream.isClosed = true;
     this.#sender.drop(stream.outgoing);
     stream.receiver.onClose();
@@ -205,7 +206,7 @@ export class Http2Connection {
   }
 
   #onSent(id: number): void {
-    const stream = this.#streams.get(id) as Http2Stream;
+    const stream = this.#streams.get(toMapKey(id)) as Http2Stream;
     // Notifies the client that the server will not read the rest of the request.
     if (!stream.hasEnded) this.#abandon(id, HTTP2_ERROR_CODE.noError);
     this.#close(stream);
@@ -214,7 +215,7 @@ export class Http2Connection {
   #abandon(id: number, code: number, isComplete = false): void {
     this.#writer.numbers(HTTP2_FRAME_TYPE.reset, id, code);
     if (isComplete) return;
-    this.#abandoned.add(id);
+    this.#abandoned.add(toMapKey(id));
     const [oldest] = this.#abandoned;
     if (this.#abandoned.size > this.#options.streamsMax && oldest !== undefined)
       this.#abandoned.delete(oldest);
@@ -226,7 +227,7 @@ export class Http2Connection {
     } catch (error) {
       if (!(error instanceof Http2Failure) || error.stream === 0) throw error;
       this.#spend(1);
-      const stream = this.#streams.get(error.stream);
+      const stream = this.#streams.get(toMapKey(error.stream));
       if (stream === undefined) this.#abandon(error.stream, error.code);
       else this.reset(stream, error.code);
     }
@@ -260,7 +261,7 @@ export class Http2Connection {
   #findStream(id: number): Http2Stream | null {
     if (id === 0 || id > this.#newest)
       throw new Http2Failure(HTTP2_ERROR_CODE.protocol, `stream ${id} is not open`);
-    return this.#streams.get(id) ?? null;
+    return this.#streams.get(toMapKey(id)) ?? null;
   }
 
   #onData(frame: Http2Frame, stream: Http2Stream | null): void {
@@ -295,9 +296,9 @@ export class Http2Connection {
   }
 
   #onFrameAfterEnd({ stream }: Http2Frame, isLast: boolean): void {
-    if (!this.#abandoned.has(stream))
+    if (!this.#abandoned.has(toMapKey(stream)))
       throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${stream} is closed`, stream);
-    if (isLast) this.#abandoned.delete(stream);
+    if (isLast) this.#abandoned.delete(toMapKey(stream));
   }
 
   #onEnd(stream: Http2Stream): void {
@@ -327,14 +328,15 @@ export class Http2Connection {
   #onHeaders(first: Http2Frame, { headers, isTooLong }: DecodedHeaderBlock): void {
     const { stream: id, flags } = first;
     const isLast = (flags & HTTP2_FRAME_FLAG.endStream) !== 0;
-    const present = this.#streams.get(id);
+    const present = this.#streams.get(toMapKey(id));
     if (present !== undefined && !present.hasEnded) {
       if (!isLast)
         throw new Http2Failure(HTTP2_ERROR_CODE.protocol, 'trailers lack END_STREAM', id);
       checkTrailers(headers, id);
       return this.#onEnd(present);
     }
-    if (id <= this.#newest && this.#abandoned.has(id)) return this.#onFrameAfterEnd(first, isLast);
+    if (id <= this.#newest && this.#abandoned.has(toMapKey(id)))
+      return this.#onFrameAfterEnd(first, isLast);
     if (id <= this.#newest)
       throw new Http2Failure(HTTP2_ERROR_CODE.streamClosed, `stream ${id} is closed`);
     this.#newest = id;
@@ -344,7 +346,7 @@ export class Http2Connection {
     const stream = new Http2Stream(new OutgoingResponse(id), this);
     const length = request.get('content-length');
     if (length !== undefined) stream.expectedBytes = Number(length);
-    this.#streams.set(id, stream);
+    this.#streams.set(toMapKey(id), stream);
     this.#options[isTooLong ? 'refuse' : 'serve'](stream, request);
     if (isLast) this.#onEnd(stream);
     return undefined;
@@ -373,7 +375,7 @@ export class Http2Connection {
     const isAck = (flags & HTTP2_FRAME_FLAG.ack) !== 0;
     if (type === HTTP2_FRAME_TYPE.reset) {
       const stream = this.#findStream(id);
-      this.#abandoned.delete(id);
+      this.#abandoned.delete(toMapKey(id));
       if (stream !== null) this.#close(stream);
     } else if (type === HTTP2_FRAME_TYPE.settings) {
       if (!isAck) this.#onSettings(payload);

@@ -33,7 +33,7 @@ function drawDeletion(random: Random): EtcdOperation {
   return { type: 'delete', keys: random.chance(1, 4) ? singleKey(start) : range(start, end) };
 }
 
-export function drawTransaction(random: Random, depth: number): EtcdTransaction {
+function drawTransaction(random: Random, depth: number): EtcdTransaction {
   const branch = (): EtcdOperation[] =>
     times(random.below(4), () => {
       if (depth > 0 && random.chance(2, 3)) return drawTransaction(random, depth - 1);

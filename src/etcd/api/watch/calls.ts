@@ -1,4 +1,5 @@
 /** etcd's Watch service. A stream has any number of watches, whose ids the client or the server chooses. */
+import { toMapKey } from '../../../base/collections.ts';
 import { once } from 'node:events';
 import { compareBytes } from '../../../base/bytes.ts';
 import { limits } from '../../../base/limits.ts';
@@ -133,7 +134,7 @@ class WatchStream {
     const start = request.start_revision.toNumber() || revision + 1;
     const watch = new EtcdWatch(options, this.#outbox, Math.max(start, FIRST_REVISION), time.now());
     watch.onRemoved = this.#forget;
-    this.#watches.set(mapKeyOf(id), watch);
+    this.#watches.set(toMapKey(id), watch);
     this.#reply({ header, watch_id: toProtoInt64(id), created: true });
     hub.add(watch, revision);
   }
@@ -149,14 +150,14 @@ class WatchStream {
   }
 
   readonly #forget = ({ options: { id } }: EtcdWatch): void => {
-    this.#watches.delete(mapKeyOf(id));
+    this.#watches.delete(toMapKey(id));
     if (this.#watches.size === 0) this.#onLastRemoved();
     const [oldest = id] = this.#cancelledIds.add(id);
     if (this.#cancelledIds.size > CANCELLED_IDS_MAX) this.#cancelledIds.delete(oldest);
   };
 
   #isTaken(id: bigint): boolean {
-    return this.#watches.has(mapKeyOf(id)) || this.#cancelledIds.has(id);
+    return this.#watches.has(toMapKey(id)) || this.#cancelledIds.has(id);
   }
 
   #freeId(): bigint {
@@ -165,7 +166,7 @@ class WatchStream {
   }
 
   #cancel(id: bigint, revision: number): void {
-    const watch = this.#watches.get(mapKeyOf(id));
+    const watch = this.#watches.get(toMapKey(id));
     if (watch !== undefined) this.#deps.hub.remove(watch);
     if (!this.#cancelledIds.delete(id)) return;
     const header = this.#deps.headers.of(revision);
@@ -179,11 +180,6 @@ class WatchStream {
  */
 function copyKey(key: Uint8Array): Uint8Array {
   return new Uint8Array(key.subarray(0, limits.keyBytesMax + 1));
-}
-
-/** The client chooses ids, and V8 hashes bigints and decimal strings without a seed, so they could all collide. */
-function mapKeyOf(id: bigint): string {
-  return `#${id}`;
 }
 
 function isEmpty(keys: KeySelector): boolean {
