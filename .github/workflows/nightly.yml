@@ -42,6 +42,6 @@ jobs:
         run: |
           apt-get update
           apt-get install --yes --no-install-recommends chromium chromium-sandbox prometheus systemd iproute2 jq etcd-server etcd-client
-          npm install --global deno@2.9.6
+          npm install --global bun@1.5.0 deno@2.9.6
       - run: git config --global --add safe.directory "$PWD"
       - run: npm run check -- --full --part ${{ matrix.part }}

@@ -29,6 +29,7 @@ const TOOLS = {
   jq: { debianPackage: 'jq' },
   etcd: { debianPackage: 'etcd-server' },
   etcdctl: { debianPackage: 'etcd-client' },
+  bun: {},
   deno: {},
 };
 

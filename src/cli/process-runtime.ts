@@ -6,6 +6,7 @@ import process from 'node:process';
 import { addAbortSignal } from 'node:stream';
 import { isatty } from 'node:tty';
 import { shellQuote } from '../base/text.ts';
+import { setNonBlocking } from '../platform/internals.ts';
 import { CliError, isSystemError, wrapSystemError } from './cli-error.ts';
 import { displayPath } from './cluster/files.ts';
 import { chooseTextStyler } from './output/style.ts';
@@ -46,10 +47,6 @@ function standardSink(fd: 1 | 2, onError: (error: unknown) => void): OutputSink 
 /** How long a stopping server waits until its last output has been read. */
 const FLUSH_TIMEOUT_MS = 2_000;
 
-interface Handle {
-  readonly setBlocking?: (isBlocking: boolean) => void;
-}
-
 /** The current directory; null if it was deleted after this process or its parent entered it. */
 function currentDirectory(): string | null {
   try {
@@ -75,8 +72,7 @@ export function createProcessRuntime(): CliRuntime {
     isServer = true;
     // Makes the terminal non-blocking, so that a paused terminal cannot freeze the server. Node.js does the same for
     // pipes and sockets.
-    const { _handle: handle } = process.stderr as { readonly _handle?: Handle };
-    if (process.stderr.isTTY) handle?.setBlocking?.(false);
+    if (process.stderr.isTTY) setNonBlocking(process.stderr);
     stopWithNpm();
     try {
       await work();

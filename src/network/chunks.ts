@@ -1,6 +1,7 @@
 /** L2, W17: buffers received bytes in about as much memory as their length, however the sender has split them. */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
+import { unparsedChunksOf } from '../platform/internals.ts';
 
 /** A shorter chunk is joined with the next one, because each chunk costs over 100 bytes. */
 const CHUNK_BYTES_MIN = 1_024;
@@ -14,11 +15,6 @@ export function appendChunk(chunks: Buffer[], chunk: Buffer): void {
   chunks.push(joined);
 }
 
-/** The part of the internal parser of `ws` that is used here. Other runtimes may replace `ws`, and lack it. */
-interface WebSocketInternals {
-  readonly _receiver?: { readonly _buffers: Buffer[]; readonly _headIndex: number };
-}
-
 /**
  * Joins the short chunks of an incomplete frame, because `ws` keeps an object for each read. Its own option,
  * `maxBufferedChunks`, must admit the longest frame, and so does not bound the memory of a short one.
@@ -26,9 +22,7 @@ interface WebSocketInternals {
 export function joinShortReads(ws: WebSocket, socket: Socket): void {
   // `ws` registered its listener first, so only unparsed chunks are left when this one runs.
   socket.on('data', () => {
-    const { _receiver: parser } = ws as unknown as WebSocketInternals;
-    if (parser === undefined || parser._headIndex !== 0) return;
-    const chunks = parser._buffers;
+    const chunks = unparsedChunksOf(ws);
     if (isShort(chunks.at(-1)) && isShort(chunks.at(-2)))
       appendChunk(chunks, chunks.pop() as Buffer);
   });

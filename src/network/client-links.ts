@@ -208,25 +208,25 @@ export class ClientLinks {
   #limitBuffers(): void {
     this.#unmeasuredBytes = 0;
     const all = this.all();
-    const [partial, queued] = [sumOf(all, partialBytesOf), sumOf(all, queuedBytesOf)];
+    const [input, queued] = [sumOf(all, inputBytesOf), sumOf(all, queuedBytesOf)];
     const total = limits.connectionBuffersBytesMax;
-    this.#limitPartialFrames(partial, Math.max(total / 2, total - queued));
-    this.#limitAnswers(queued, Math.max(total / 2, total - partial));
+    this.#limitInput(input, Math.max(total / 2, total - queued));
+    this.#limitAnswers(queued, Math.max(total / 2, total - input));
   }
 
-  /** If incomplete frames hold too many bytes, ends the slowest connections of the clients that exceed an equal share. */
-  #limitPartialFrames(bytes: number, bytesMax: number): void {
+  /** If too much input waits, ends the slowest connections of the clients that exceed an equal share. */
+  #limitInput(bytes: number, bytesMax: number): void {
     let excess = bytes - bytesMax;
     if (excess <= 0) return;
     const groups = [...this.#byClient().values()]
-      .map((connections) => connections.filter(partialBytesOf))
+      .map((connections) => connections.filter(inputBytesOf))
       .filter(({ length }) => length > 0);
     const share = bytesMax / groups.length;
-    const holders = groups.filter((group) => sumOf(group, partialBytesOf) > share).flat();
-    holders.sort((a, b) => secondsHeld(b) - secondsHeld(a) || b.partialBytes - a.partialBytes);
+    const holders = groups.filter((group) => sumOf(group, inputBytesOf) > share).flat();
+    holders.sort((a, b) => secondsHeld(b) - secondsHeld(a) || b.inputBytes - a.inputBytes);
     for (const connection of holders) {
       if (excess <= 0) return;
-      excess -= connection.partialBytes;
+      excess -= connection.inputBytes;
       connection.terminate('too much buffered data in incomplete frames');
     }
   }
@@ -300,18 +300,15 @@ function sumOf(connections: readonly Connection[], bytesOf: (each: Connection) =
   return connections.reduce((sum, each) => sum + bytesOf(each), 0);
 }
 
-function partialBytesOf({ partialBytes }: Connection): number {
-  return partialBytes;
+function inputBytesOf({ inputBytes }: Connection): number {
+  return inputBytes;
 }
 
 function queuedBytesOf({ queuedBytes }: Connection): number {
   return queuedBytes;
 }
 
-/**
- * Measures how slowly a connection delivers a frame: the bytes of its incomplete frame, divided by the bytes that
- * arrived in the last second.
- */
-function secondsHeld({ partialBytes, progressBytes }: Connection): number {
-  return partialBytes / (progressBytes + 1);
+/** How slowly a connection delivers: its waiting input, divided by the bytes that arrived in the last second. */
+function secondsHeld({ inputBytes, progressBytes }: Connection): number {
+  return inputBytes / (progressBytes + 1);
 }

@@ -7,10 +7,17 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { RawData, WebSocket } from 'ws';
 import { equalBytes } from '../base/bytes.ts';
+import { limits } from '../base/limits.ts';
 import { errorText } from '../base/text.ts';
 import type { LinkSession } from '../consensus/model/handshake.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
 import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
+import {
+  flushedBytesOf,
+  interceptReads,
+  replaceReader,
+  unparsedBytesOf,
+} from '../platform/internals.ts';
 import { sourceAddressOf } from './address.ts';
 import { joinShortReads } from './chunks.ts';
 import { SendQueue } from './send-queue.ts';
@@ -23,6 +30,8 @@ const PONG_QUEUE_BYTES_MAX = 65_536;
  * of a frame.
  */
 const DISCARDED_BYTES_MAX = 262_144;
+/** The memory that a read takes in a paused socket, besides its bytes. */
+const READ_OVERHEAD_BYTES = 256;
 
 export interface ConnectionHandlers {
   readonly frame: (bytes: Uint8Array) => void;
@@ -57,13 +66,6 @@ const WRITE_STALL_MS = 28_000;
 
 /** F1: a frame is slow if it holds up its link for this long. A stream of quick frames never does. */
 const SLOW_FRAME_MS = 250;
-
-/** The part of Node's internal socket handle that is used here. */
-interface SocketHandle {
-  readonly bytesWritten: number;
-  readonly writeQueueSize: number;
-  readonly _parent?: SocketHandle;
-}
 
 export class Connection {
   /** `address:port` of the other end. */
@@ -100,6 +102,7 @@ export class Connection {
   /** The last check that found bytes sent since the check before. */
   #sentMs: number;
   #controlBytes = 0;
+  #waitingReads = 0;
   /** The value of `#dataRead` at the end of the last frame, and at the last check. */
   #readAtFrame = 0;
   #readAtCheck = 0;
@@ -128,6 +131,7 @@ export class Connection {
     );
     socket.on('drain', () => this.answers.flush());
     joinShortReads(ws, socket);
+    this.#countWaitingReads(socket);
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -169,6 +173,12 @@ export class Connection {
   /** About how many bytes of an incomplete frame have arrived. */
   get partialBytes(): number {
     return this.#dataRead - this.#readAtFrame;
+  }
+
+  /** L2: the memory of the input that waits in `ws` or in the paused socket. */
+  get inputBytes(): number {
+    const bytes = unparsedBytesOf(this.#ws) + this.#socket.readableLength;
+    return Math.max(this.partialBytes, bytes) + READ_OVERHEAD_BYTES * this.#waitingReads;
   }
 
   /** F1: whether a slow frame has begun to arrive. */
@@ -268,7 +278,7 @@ export class Connection {
     // Arriving data counts as an answer to the ping, because on a slow network the pong waits behind that data.
     if (this.progressBytes > 0) this.#pingedMs = null;
     if (this.#isSuspended) this.#noteActivity();
-    const flushed = this.#flushed;
+    const flushed = flushedBytesOf(this.#socket);
     if (flushed > this.#flushedBytes) this.#sentMs = now;
     if (flushed > this.#flushedBytes || this.#ws.bufferedAmount === 0) {
       this.#flushedBytes = flushed;
@@ -282,15 +292,16 @@ export class Connection {
     else if (this.#pingedMs === null && idleMs >= keepalive.pingIntervalMs) this.#ping(now);
   }
 
-  /**
-   * How many bytes the kernel has accepted. The socket's own counter advances only when a whole write completes, which
-   * may take minutes on a slow network. So this reads the counter of the socket's handle, or with TLS the handle of the
-   * underlying TCP socket.
-   */
-  get #flushed(): number {
-    const { _handle: own } = this.#socket as { readonly _handle?: SocketHandle | null };
-    const handle = own?._parent ?? own;
-    return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
+  /** L2: a paused socket reads on until it has enough bytes, however many reads that takes. */
+  #countWaitingReads(socket: Socket): void {
+    const push = interceptReads(socket, (chunk): boolean => {
+      const bytes = socket.readableLength;
+      this.#waitingReads = bytes === 0 ? 1 : this.#waitingReads + 1;
+      if (this.#waitingReads > limits.waitingReadsMax + bytes / limits.waitingReadBytesMin)
+        this.terminate('sent its data in too many short parts');
+      return push(chunk);
+    });
+    socket.on('data', () => (this.#waitingReads = Math.max(0, this.#waitingReads - 1)));
   }
 
   #ping(now: number): void {
@@ -342,8 +353,7 @@ export class Connection {
 
   #discardInput(): void {
     let bytes = 0;
-    this.#socket.removeAllListeners('data');
-    this.#socket.on('data', ({ length }: Uint8Array) => {
+    replaceReader(this.#socket, ({ length }) => {
       bytes += length;
       if (bytes > DISCARDED_BYTES_MAX) this.#ws.terminate();
     });

@@ -10,12 +10,13 @@ import type { EpochHistory, VerifiedEpochs } from '../crypto/epochs.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
 import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
+import { directRequest } from '../platform/internals.ts';
 import type { Address } from './address.ts';
 import { appendChunk } from './chunks.ts';
 import { connectTo } from './connect.ts';
 import { isHostGuessed, resolveHost, resolveHostWithoutGuess } from './lookup.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
-import { describeDialError, directRequest } from './web-socket.ts';
+import { describeDialError } from './web-socket.ts';
 
 const BYTES_MAX = 256 * 1024 * 1024;
 

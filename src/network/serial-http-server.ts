@@ -13,6 +13,7 @@ import type { Socket } from 'node:net';
 import { PassThrough, type Readable } from 'node:stream';
 import { limits } from '../base/limits.ts';
 import { SharedBudget } from '../base/shared-budget.ts';
+import { allowHalfOpen, whenFirstInPipeline } from '../platform/internals.ts';
 
 /** The memory of Node's objects for a request, a header's name or value, and a part of a body. */
 const OVERHEAD_BYTES = { request: 2_048, header: 32, chunk: 256 } as const;
@@ -59,8 +60,7 @@ export function createSerialHttpServer(
       body.resume();
     }),
   );
-  // Some clients half-close the connection once they have sent their requests.
-  return Object.assign(server, { httpAllowHalfOpen: true });
+  return allowHalfOpen(server);
 }
 
 /** The requests that wait for their turn. When they need too much memory, the connection that holds most is closed. */
@@ -95,6 +95,6 @@ class PipelinedRequests {
       begin(request.off('data', keep).pipe(body));
     };
     // One answer in each turn of the event loop, so that a long pipeline does not stall the thread.
-    response.once('socket', () => setImmediate(release));
+    whenFirstInPipeline(response, () => setImmediate(release));
   }
 }

@@ -17,6 +17,7 @@ import type { ClientId, Epoch, PublicKey } from '../consensus/model/ids.ts';
 import { createRejectFrame } from '../crypto/handshake.ts';
 import type { HandshakeAcceptorStep } from '../crypto/acceptor.ts';
 import type { Logger } from '../replica/ports.ts';
+import { replaceReader } from '../platform/internals.ts';
 import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf, type Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
@@ -269,8 +270,7 @@ export class LinkServer {
     };
     // The HTTP server would read on after an empty head, or after one that it answers itself, as with `Expect`.
     const afterHead = (): void => {
-      if (this.#pending.get(socket)?.connection === null)
-        socket.removeAllListeners('data').on('data', onEnd);
+      if (this.#pending.get(socket)?.connection === null) replaceReader(socket, onEnd);
     };
     const onEnd = (): void => void socket.destroy();
     socket.on('data', read).on('end', onEnd).resume();

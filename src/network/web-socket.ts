@@ -1,11 +1,12 @@
 /** WebSocket settings and dialing (`ws`), shared by nodes and clients. */
 import './no-addons.ts';
 import { WebSocket, type ClientOptions, type RawData } from 'ws';
-import http, { type ClientRequest, type RequestOptions } from 'node:http';
+import type { ClientRequest } from 'node:http';
 import type { connect, Socket, TcpSocketConnectOpts } from 'node:net';
 import { limits } from '../base/limits.ts';
 import { isError, errorText, describeNetworkError } from '../base/text.ts';
 import { nextTick } from '../platform/clock.ts';
+import { withDirectRequests } from '../platform/internals.ts';
 import { connectTo } from './connect.ts';
 import { isHostGuessed, resolveHostWithoutGuess } from './lookup.ts';
 import { describeTlsError, type TlsDialOptions } from './tls/channel.ts';
@@ -150,7 +151,7 @@ export function dialWebSocket(
   return ws.once('open', endDial).once('close', endDial);
 }
 
-/** Replaces the pongs of `ws`, which fill the memory if the other end pings and does not read. */
+/** Drops excess pongs. `maxPendingAutoPongs` of `ws` would end the link, even if the pings only arrive in one read. */
 function answerPings(ws: WebSocket): void {
   let unsent = 0;
   ws.on('ping', (data) => {
@@ -159,25 +160,6 @@ function answerPings(ws: WebSocket): void {
     // The payload is copied, because a view keeps its whole read buffer alive.
     ws.pong(new Uint8Array(data), true, () => unsent--);
   });
-}
-
-/**
- * A request that keeps its `createConnection`. Packages such as global-agent, msw and nock wrap `http.request` and
- * `http.ClientRequest` to supply their own agent, which would dial without TLS.
- */
-export function directRequest(options: RequestOptions): ClientRequest {
-  return new (http.ClientRequest.prototype.constructor as typeof ClientRequest)(options);
-}
-
-/** `ws` always calls `http.request`. No other code runs before it is restored. */
-function withDirectRequests<T>(work: () => T): T {
-  const { request } = http;
-  Reflect.set(http, 'request', directRequest);
-  try {
-    return work();
-  } finally {
-    Reflect.set(http, 'request', request);
-  }
 }
 
 /** Returns a message's data as a plain Uint8Array. Callers expect `slice` to copy, and `Buffer.slice` does not. */

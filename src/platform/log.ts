@@ -4,6 +4,7 @@ import { destination, pino } from 'pino';
 import { escapeControls } from '../base/text.ts';
 import type { CoreLogLevel } from '../consensus/core.ts';
 import type { Logger } from '../replica/ports.ts';
+import { setNonBlocking } from './internals.ts';
 
 const STANDARD_ERROR = 2;
 
@@ -11,18 +12,12 @@ const STANDARD_ERROR = 2;
 const BUFFER_BYTES_MAX = 1_048_576;
 const RETRY_MS = 50;
 
-interface StreamHandle {
-  readonly setBlocking?: (isBlocking: boolean) => void;
-}
-
 /**
  * Makes standard error non-blocking again, if it is a pipe or socket. All processes that inherited it share this flag,
  * and Node.js resets it when one of them exits.
  */
 function unblockStandardError(): void {
-  if (process.platform === 'win32' || process.stderr.isTTY) return;
-  const { _handle: handle } = process.stderr as { readonly _handle?: StreamHandle | null };
-  handle?.setBlocking?.(false);
+  if (process.platform !== 'win32' && !process.stderr.isTTY) setNonBlocking(process.stderr);
 }
 
 /**

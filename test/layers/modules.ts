@@ -66,7 +66,15 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
   'etcd/http2': { imports: ['base'], packages: [] },
   'etcd/api': {
-    imports: ['base', 'etcd/http2', 'client', 'etcd/machine', 'network', ...MACHINE_API],
+    imports: [
+      'base',
+      'etcd/http2',
+      'client',
+      'etcd/machine',
+      'platform/internals',
+      'network',
+      ...MACHINE_API,
+    ],
     packages: ['protobufjs', 'ws'],
   },
   platform: { imports: [...HOST, 'replica'], packages: ['pino', 'sodium-native'] },

@@ -18,7 +18,7 @@ class Fake {
     { isFull: () => this.capacity === 0, write: () => this.capacity--, ping: () => undefined },
     () => this.nowMs,
   );
-  partialBytes = 0;
+  inputBytes = 0;
   progressBytes = 0;
   ended: string | null = null;
   remote = '127.0.0.1:1';
@@ -49,7 +49,7 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
   const links = new ClientLinks({ log: () => undefined });
   const add = (name: string, bytes: number, progress: number): Fake => {
     const fake = addTo(links, name);
-    return Object.assign(fake, { partialBytes: bytes, progressBytes: progress });
+    return Object.assign(fake, { inputBytes: bytes, progressBytes: progress });
   };
   // Puts of a megabyte over slow links. The connection that has buffered most is closest to completing its frame.
   const honest = Array.from({ length: 100 }, (_, i) =>
@@ -65,7 +65,7 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
   );
   links.check();
   const gone = flood.filter(({ ended }) => ended === 'too much buffered data in incomplete frames');
-  const held = honest.reduce((sum, { partialBytes }) => sum + partialBytes, 100);
+  const held = honest.reduce((sum, { inputBytes }) => sum + inputBytes, 100);
   const kept = Math.floor((limits.connectionBuffersBytesMax - held) / limits.frameBytesMax);
   expect(gone).toHaveLength(40 - kept);
   expect(all.every(({ ended }) => ended === null)).toBe(true);
@@ -73,14 +73,14 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
 
 it('L2: unfinished frames and answers share one bound, and the keys that hold most give way', () => {
   const links = new ClientLinks({ log: () => undefined });
-  const partialBytes = limits.valueBytesMax;
-  const stalled = Object.assign(addTo(links, 'modest'), { partialBytes });
+  const inputBytes = limits.valueBytesMax;
+  const stalled = Object.assign(addTo(links, 'modest'), { inputBytes });
   const senders = fill(links, 'sender', 100);
-  for (const fake of senders) Object.assign(fake, { partialBytes, progressBytes: 10_000 });
+  for (const fake of senders) Object.assign(fake, { inputBytes, progressBytes: 10_000 });
   links.check();
   expect(countEnded(senders)).toBe(0);
   const readers = fill(links, 'reader', 100);
-  for (const { answers } of readers) answers.push(new Uint8Array(partialBytes));
+  for (const { answers } of readers) answers.push(new Uint8Array(inputBytes));
   links.check();
   expect([countEnded([stalled]), countEnded(senders), countEnded(readers)]).toEqual([0, 37, 37]);
 });

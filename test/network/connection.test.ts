@@ -111,7 +111,7 @@ function held(socket: object, ws: object, nowMs: () => number = () => 0) {
   const whole = Object.assign(emitter, ws);
   const end = new Connection(
     whole as unknown as WebSocket,
-    Object.assign(socket, { on: () => undefined }) as unknown as Socket,
+    Object.assign(socket, { on: () => undefined, push: () => true }) as unknown as Socket,
     handlers,
     nowMs,
   );

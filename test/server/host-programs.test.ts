@@ -3,14 +3,17 @@
  *
  * @module-tag long
  */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { findTool } from '../../scripts/test/tools.mjs';
+import { findFreePorts } from '../../src/network/free-ports.ts';
+import { once } from '../support/wait.ts';
 
 const LIBRARY = new URL('../library/index.js', pathToFileURL(CLI_MAIN_PATH)).href;
 
@@ -76,4 +79,46 @@ test('L1: Deno has no channel binding, and connects only to a node whose certifi
     ['deno', 'eval', '--no-lock'],
   );
   expect(out).toMatch(/^(?:.*Deno cannot .*tls\.ca\n){2}$/u);
+});
+
+test.for([
+  ['bun', [], ['--eval']],
+  ['bun', ['--encrypted'], ['--eval']],
+  ['deno', [], ['eval', '--no-lock']],
+] as const)(
+  'a client under %s writes and reads a large value: %j',
+  async ([runtime, flags, args], { skip }) => {
+    skip(findTool(runtime) === null, `needs ${runtime}`);
+    await using cluster = await RealCluster.make(1, flags);
+    await cluster.start();
+    const program = `
+    const { openClient, readCluster } = await import('${LIBRARY}');
+    const client = openClient(await readCluster(${JSON.stringify(cluster.directory)}, 'writer'));
+    await client.put('a', 'x'.repeat(300_000));
+    console.log(String((await client.get('a')).value.length));
+    await client.close();`;
+    expect(await run(program, [runtime, ...args])).toBe('300000\n');
+  },
+);
+
+test('a node under Bun serves links, and a watch over a WebSocket', async ({ skip }) => {
+  skip(findTool('bun') === null, 'needs bun');
+  await using cluster = await RealCluster.make(1, ['--service=etcd']);
+  const at = `127.0.0.1:${(await findFreePorts('127.0.0.1', 1))[0]}`;
+  const directory = cluster.dataDirectory(cluster.nodes[0] as string);
+  const node = spawn('bun', [CLI_MAIN_PATH, 'start', directory, `--etcd=${at}`]);
+  onTestFinished(() => void node.kill('SIGKILL'));
+  let log = '';
+  node.stderr.on('data', (text) => (log += String(text)));
+  await expect.poll(async () => (await fetch(`http://${at}/health`)).ok).toBe(true);
+  const watch = new WebSocket(`ws://${at}/v3/watch`);
+  await once(watch, 'open');
+  watch.send('{"create_request":{"key":"YQ=="}}');
+  await once(watch, 'message');
+  const event = once(watch, 'message');
+  await fetch(`http://${at}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
+  expect(String(await event)).toContain('"events"');
+  node.kill();
+  expect(await once(node, 'close')).toEqual([0, null]);
+  expect(log).not.toMatch(/TypeError|etcd-failed/u);
 });

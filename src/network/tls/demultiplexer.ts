@@ -4,6 +4,7 @@ import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
 import { limits } from '../../base/limits.ts';
 import type { HelloFrame, RejectFrame } from '../../consensus/model/handshake.ts';
 import { createRejectFrame } from '../../crypto/handshake.ts';
+import { setSecureContext } from '../../platform/internals.ts';
 import {
   ALPN_WITH_CERTIFICATES,
   describeCertificateError,
@@ -13,7 +14,6 @@ import {
   encryptedDialOptions,
   ALPN_WITHOUT_CERTIFICATES,
   peerCertificateOf,
-  setSecureContext,
   type TlsDialOptions,
 } from './channel.ts';
 import type { ReloadingCredentials } from './reloading-credentials.ts';

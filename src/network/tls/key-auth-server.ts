@@ -4,12 +4,8 @@
  */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { Server, type TLSSocket } from 'node:tls';
-import {
-  ALPN_WITHOUT_CERTIFICATES,
-  isTlsWithoutCertificates,
-  secureContext,
-  setSecureContext,
-} from './channel.ts';
+import { setSecureContext } from '../../platform/internals.ts';
+import { ALPN_WITHOUT_CERTIFICATES, isTlsWithoutCertificates, secureContext } from './channel.ts';
 import { derToPem } from './pem.ts';
 
 /**

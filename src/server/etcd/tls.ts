@@ -18,7 +18,7 @@ import {
   ensureEtcdNodeCert,
   findClientThatSignedCert,
 } from '../../network/certificates/self-signed.ts';
-import { secureContext, setSecureContext } from '../../network/tls/channel.ts';
+import { secureContext } from '../../network/tls/channel.ts';
 import type { TlsCredentials } from '../../network/tls/credentials.ts';
 import { ReloadingCredentials } from '../../network/tls/reloading-credentials.ts';
 import {
@@ -30,6 +30,7 @@ import {
 } from '../../network/tls/owner.ts';
 import { isLoopback } from '../../network/user-address.ts';
 import type { Logger } from '../../replica/ports.ts';
+import { setSecureContext } from '../../platform/internals.ts';
 import { WILDCARD_HOSTS } from './members.ts';
 import type { EtcdThreadOptions } from './messages.ts';
 

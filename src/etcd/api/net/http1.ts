@@ -1,29 +1,15 @@
 /** Serves HTTP/1 connections: requests and WebSockets (W15). */
-import { IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
 import { createSerialHttpServer } from '../../../network/serial-http-server.ts';
+import { WebSocketOnlyMessage } from '../../../platform/internals.ts';
 import type { AccessControl } from './access.ts';
 import type { JsonApi } from './json-api.ts';
 import type { HttpProtocolServer } from './listener.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import type { WebSocketApi } from './web-sockets.ts';
-
-/**
- * Ignores all upgrade offers except WebSocket. Node's server reads `upgrade` to decide whether to hand the connection
- * over. Java clients offer HTTP/2 with each request, but also accept a response in HTTP/1.
- */
-class Message extends IncomingMessage {
-  get upgrade(): boolean {
-    const { connection = '', upgrade = '' } = this.headers;
-    return /\bupgrade\b/iu.test(connection) && /^websocket$/iu.test(upgrade);
-  }
-
-  set upgrade(_: unknown) {
-    // Node's parser sets this property for every offer, so the setter ignores it.
-  }
-}
 
 class Http1Request implements HttpExchange {
   readonly isAlone = true;
@@ -117,7 +103,7 @@ export class Http1Server implements HttpProtocolServer {
 
   #createServer(): Server {
     const server = createSerialHttpServer(
-      { IncomingMessage: Message, maxHeaderSize: limits.http2HeadersBytesMax },
+      { IncomingMessage: WebSocketOnlyMessage, maxHeaderSize: limits.http2HeadersBytesMax },
       {
         onArrival: ({ socket }, response) => {
           this.#count(socket, 1);

@@ -6,6 +6,7 @@ import { Server as TlsServer, TLSSocket, type TlsOptions } from 'node:tls';
 import { pushAll } from '../../../base/collections.ts';
 import { limits } from '../../../base/limits.ts';
 import { StrangerConnections } from '../../../network/stranger-connections.ts';
+import { interceptReads } from '../../../platform/internals.ts';
 import type { EtcdLogger, Endpoint } from '../ports.ts';
 
 /** Every HTTP/2 connection begins with these bytes, and no request of HTTP/1 does. */
@@ -219,15 +220,13 @@ class ConnectionLimits {
 
 /** HTTP/1 needs no such limit, because it serves one request at a time. */
 function limitStrangerInput(socket: Socket): void {
-  const push = socket.push.bind(socket);
   let bytes = 0;
   socket.on('data', ({ length }: Buffer) => {
     bytes += length;
     // The connection has a deadline. Closing it now could discard the denial before the caller has read it.
     if (bytes <= limits.apiStrangerBytesMax) return;
-    socket.pause();
     // A paused socket would read on until its buffer is full, and keep an object for each TLS record, however short.
-    socket.push = (chunk: unknown): boolean => chunk === null && push(null);
+    const push = interceptReads(socket.pause(), (chunk): boolean => chunk === null && push(null));
   });
 }
 

@@ -1,0 +1,115 @@
+/** All uses of undocumented parts of Node.js and `ws`. After an update of either, run `test/platform/internals.test.ts`. */
+import http, { type ClientRequest, type RequestOptions } from 'node:http';
+import type { Socket } from 'node:net';
+import type { SecureContext, Server as TlsServer } from 'node:tls';
+
+interface StreamHandle {
+  readonly bytesWritten: number;
+  readonly writeQueueSize: number;
+  /** The TCP handle beneath a TLS handle. */
+  readonly _parent?: StreamHandle;
+  readonly setBlocking?: (isBlocking: boolean) => void;
+}
+
+function handleOf(socket: Socket): StreamHandle | null | undefined {
+  const { _handle: own } = socket as { readonly _handle?: StreamHandle | null };
+  return own?._parent ?? own;
+}
+
+/** The bytes that the kernel has accepted. The socket reports only whole writes, which may take minutes. */
+export function flushedBytesOf(socket: Socket): number {
+  const handle = handleOf(socket);
+  return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
+}
+
+export function setNonBlocking(stream: Socket): void {
+  handleOf(stream)?.setBlocking?.(false);
+}
+
+/** Takes a read, or null at the end of the input. Returns false to stop reading. */
+type ReadSink = (chunk: Buffer | null) => boolean;
+
+/** Diverts reads before the socket buffers them, for which it has no event. Returns the sink that buffers them. */
+export function interceptReads(socket: Socket, sink: ReadSink): ReadSink {
+  const push = socket.push.bind(socket);
+  socket.push = sink;
+  return push;
+}
+
+/** Takes a socket's input away from the parser of `ws` or of an HTTP server. */
+export function replaceReader(socket: Socket, read: (chunk: Buffer) => void): void {
+  socket.removeAllListeners('data').on('data', read);
+}
+
+interface WebSocketParser {
+  readonly _buffers: Buffer[];
+  readonly _headIndex: number;
+  readonly _bufferedBytes: number;
+  readonly _messageLength: number;
+  readonly _mask?: Buffer;
+}
+
+/** Bun replaces `ws`, and has no such parser. */
+function parserOf(ws: object): WebSocketParser | null {
+  return (ws as { readonly _receiver?: WebSocketParser | null })._receiver ?? null;
+}
+
+/** The reads of an incomplete frame, which the caller may join in place. */
+export function unparsedChunksOf(ws: object): Buffer[] {
+  const parser = parserOf(ws);
+  return parser?._headIndex === 0 ? parser._buffers : [];
+}
+
+/** The memory of an incomplete message. It keeps alive what was read together with its first bytes. */
+export function unparsedBytesOf(ws: object): number {
+  const parser = parserOf(ws);
+  if (parser === null) return 0;
+  const slack = (parser._mask ?? parser._buffers[0])?.byteOffset ?? 0;
+  return slack + parser._bufferedBytes + parser._messageLength;
+}
+
+/** The public method accepts neither a ready context nor `allowPartialTrustChain`. */
+export function setSecureContext(server: TlsServer, context: SecureContext): void {
+  Object.assign(server, { _sharedCreds: context });
+}
+
+/** Lets a server answer clients that half-close the connection once they have sent their requests. */
+export function allowHalfOpen(server: http.Server): http.Server {
+  return Object.assign(server, { httpAllowHalfOpen: true });
+}
+
+/** Calls back when the connection has taken the responses before this pipelined one. */
+export function whenFirstInPipeline(response: http.ServerResponse, callback: () => void): void {
+  response.once('socket', callback);
+}
+
+/** Ignores other upgrade offers. Java clients offer HTTP/2 with each request, but also accept a response in HTTP/1. */
+export class WebSocketOnlyMessage extends http.IncomingMessage {
+  get upgrade(): boolean {
+    const { connection = '', upgrade = '' } = this.headers;
+    return /\bupgrade\b/iu.test(connection) && /^websocket$/iu.test(upgrade);
+  }
+
+  set upgrade(_: unknown) {
+    // Node's parser sets this for every offer, and its server then hands the connection over.
+  }
+}
+
+/**
+ * A request that keeps its `createConnection`. Packages such as global-agent, msw and nock wrap `http.request` and
+ * `http.ClientRequest` to supply their own agent, which would dial without TLS.
+ */
+export function directRequest(options: RequestOptions): ClientRequest {
+  return new (http.ClientRequest.prototype.constructor as typeof ClientRequest)(options);
+}
+
+/** `ws` always calls `http.request`. No other code runs before it is restored. */
+export function withDirectRequests<T>(work: () => T): T {
+  const { request } = http;
+  Reflect.set(http, 'request', directRequest);
+  try {
+    return work();
+  } finally {
+    Reflect.set(http, 'request', request);
+  }
+}

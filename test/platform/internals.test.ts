@@ -1,0 +1,153 @@
+/** Each test fails if Node.js or `ws` changes the undocumented part that it uses. */
+import { execFile } from 'node:child_process';
+import http from 'node:http';
+import { text } from 'node:stream/consumers';
+import { connect, createSecureContext, createServer } from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { createRootCa } from '../../src/network/certificates/authority.ts';
+import * as internals from '../../src/platform/internals.ts';
+import { listenOnLoopback } from '../network/harness.ts';
+import { frameOf, openSocketPair, openWebSocketPair } from '../network/socket-pair.ts';
+import { once, until } from '../support/wait.ts';
+
+const get = (headers = ''): string => `GET / HTTP/1.1\r\nhost: x\r\n${headers}\r\n`;
+
+async function dial(server: http.Server): ReturnType<typeof openSocketPair> {
+  const pair = await openSocketPair();
+  server.emit('connection', pair.accepted);
+  return pair;
+}
+
+test.each([false, true])('flushedBytesOf sees a part of a write; TLS: %s', async (isSecure) => {
+  const { accepted } = await openSocketPair(isSecure);
+  accepted.write(Buffer.alloc(16_000_000));
+  await until(() => internals.flushedBytesOf(accepted) > 10_000);
+  expect(internals.flushedBytesOf(accepted)).toBeLessThan(16_000_000);
+});
+
+test('setNonBlocking lets a write return although nobody reads', async () => {
+  const program = `
+    import { setNonBlocking } from '${new URL('../../dist/platform/internals.js', import.meta.url).href}';
+    process.stderr._handle.setBlocking(true);
+    setNonBlocking(process.stderr);
+    process.stderr.write(Buffer.alloc(4_000_000));
+    process.exit(7);`;
+  const child = execFile(process.execPath, ['--input-type=module', '--eval', program]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  child.stderr?.pause();
+  expect(await once(child, 'exit')).toEqual([7, null]);
+});
+
+test.each([false, true])(
+  'interceptReads gets the reads of a paused socket; TLS: %s',
+  async (isSecure) => {
+    const { dialed, accepted } = await openSocketPair(isSecure);
+    const push = internals.interceptReads(accepted.pause(), (chunk): boolean =>
+      push(chunk && Buffer.concat([chunk, chunk])),
+    );
+    dialed.end('a');
+    await until(() => accepted.readableLength === 2);
+    expect(await text(accepted)).toBe('aa');
+  },
+);
+
+test('replaceReader takes the input from ws and from an HTTP server', async () => {
+  const parsed = vi.fn<() => void>();
+  const link = await openWebSocketPair();
+  link.ws.on('message', parsed);
+  const cases = [
+    [link, frameOf(Buffer.of(1))],
+    [await dial(http.createServer(parsed)), get()],
+  ] as const;
+  for (const [{ dialed, accepted }, input] of cases) {
+    const read = vi.fn<() => void>();
+    internals.replaceReader(accepted, read);
+    dialed.write(input);
+    await until(() => read.mock.calls.length > 0);
+  }
+  expect(parsed).not.toHaveBeenCalled();
+});
+
+test('unparsedChunksOf returns the chunks that ws will parse', async () => {
+  const { ws, dialed, accepted } = await openWebSocketPair();
+  const frame = frameOf(Buffer.from('abc'));
+  dialed.write(frame.subarray(0, -1));
+  await once(accepted, 'data');
+  internals.unparsedChunksOf(ws)[0] = frameOf(Buffer.from('xy')).subarray(-2);
+  dialed.write(frame.subarray(-1));
+  expect(String((await once(ws, 'message'))[0])).toBe('xyc');
+});
+
+const FRAME = frameOf(Buffer.alloc(1_000));
+
+test.each([
+  ['a whole message', FRAME, 0],
+  ['a part of a frame', FRAME.subarray(0, 508), 504],
+  ['a fragment', frameOf(Buffer.alloc(1_000), false), 1_000],
+  ['a byte behind a message', Buffer.concat([FRAME, FRAME], 1_009), 1_009],
+  ['a header behind a message', Buffer.concat([FRAME, FRAME], 1_016), 1_012],
+])('unparsedBytesOf %s', async (_, input, bytes) => {
+  const { ws, dialed, accepted } = await openWebSocketPair();
+  dialed.write(input);
+  await once(accepted, 'data');
+  expect(internals.unparsedBytesOf(ws)).toBe(bytes);
+});
+
+test("Bun's WebSockets have no parser", () => {
+  const ws = { _receiver: null };
+  expect([internals.unparsedChunksOf(ws), internals.unparsedBytesOf(ws)]).toEqual([[], 0]);
+});
+
+test('setSecureContext sets the certificate of a listening server', async () => {
+  const { certificate: cert, key } = await createRootCa('test');
+  await using server = createServer();
+  const address = await listenOnLoopback(server);
+  internals.setSecureContext(server, createSecureContext({ cert, key }));
+  const socket = connect({ ...address, rejectUnauthorized: false, ca: [] });
+  await once(socket, 'secureConnect');
+  const { subject } = socket.getPeerCertificate();
+  socket.destroy();
+  expect(subject.CN).toBe('Root of test');
+});
+
+test('allowHalfOpen lets a server answer after the end of its input', async () => {
+  const server = http.createServer(({ socket }, response) =>
+    socket.on('end', () => response.end('late')),
+  );
+  const { dialed } = await dial(internals.allowHalfOpen(server));
+  expect(await text(dialed.end(get()))).toContain('late');
+});
+
+test('whenFirstInPipeline waits for the previous response', async () => {
+  const responses: http.ServerResponse[] = [];
+  const { dialed } = await dial(http.createServer((_, response) => responses.push(response)));
+  dialed.write(get() + get());
+  await until(() => responses.length === 2);
+  const begun = vi.fn<() => void>();
+  internals.whenFirstInPipeline(responses[1] as http.ServerResponse, begun);
+  expect(begun).not.toHaveBeenCalled();
+  responses[0]?.end();
+  await until(() => begun.mock.calls.length === 1);
+});
+
+test.each([
+  ['h2c', 'request'],
+  ['websocket', 'upgrade'],
+])('WebSocketOnlyMessage turns an offer of %s into the event %s', async (protocol, expected) => {
+  const server = http.createServer({ IncomingMessage: internals.WebSocketOnlyMessage });
+  const events: string[] = [];
+  for (const event of ['request', 'upgrade']) server.on(event, () => events.push(event));
+  (await dial(server)).dialed.write(get(`connection: upgrade\r\nupgrade: ${protocol}\r\n`));
+  await expect.poll(() => events).toEqual([expected]);
+});
+
+test('withDirectRequests makes ws use directRequest, which bypasses wrappers', async () => {
+  const { dialed, accepted } = await openSocketPair();
+  const wrapper = vi.spyOn(http, 'request');
+  internals
+    .withDirectRequests(() => new WebSocket('ws://127.0.0.1/', { createConnection: () => dialed }))
+    .on('error', () => undefined);
+  expect(String(await once(accepted, 'data'))).toContain('Upgrade: websocket');
+  expect([wrapper.mock.calls, http.request]).toEqual([[], wrapper]);
+});
