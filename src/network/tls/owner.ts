@@ -62,7 +62,7 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
 /**
  * W14: the name of the client that a certificate identifies; null if the certificate is not a client's, or lacks
  * `uriPrefix`. A node must not impersonate clients, so the chain up to a `trusted` authority may contain no node's
- * authority. Note that a socket returns a certificate with its chain only the first time it is asked.
+ * authority.
  */
 export function findClientNameInCert(
   certificate: X509Certificate,
@@ -74,9 +74,10 @@ export function findClientNameInCert(
   if (kind !== 'client' || prefix !== uriPrefix || others.length > 0) return null;
   const sent = receivedChain(certificate);
   if (sent.some(isNodeIntermediateCa)) return null;
-  // With the built-in authorities of Node.js, the check above suffices: none of them is a node's authority, so such an
-  // authority would be in the received chain.
-  if (trusted === null) return name;
+  // With the built-in authorities of Node.js, TLS alone has verified the chain, and a decoy may hide it here. But a
+  // node's authority has a path length of 0, and so would be the direct issuer.
+  if (trusted === null)
+    return foldName(certificate.issuer).startsWith(NODE_CA_FOLDED) ? null : name;
   return chainsTo(
     trusted.filter((each) => !isNodeIntermediateCa(each)),
     certificate,
@@ -92,10 +93,10 @@ export function whyCertNamesNoClient(certificate: X509Certificate, uriPrefix: st
   const [, prefix, kind] = NAME.exec(uris[0] ?? '') ?? [];
   if (uris.length !== 1 || kind !== 'client' || prefix !== uriPrefix)
     return `must have exactly one URI, ${uriPrefix}/client/<name>`;
-  return "comes from a node's authority, which may not certify clients, or from no trusted one";
+  return "comes from a node's authority, which may not certify clients, or from no trusted one (are its intermediate authorities in order?)";
 }
 
-/** The authorities that the other end of a link has sent with its certificate, in the order that it chose. */
+/** The issuers that `peerCertificateOf` has found by their names. Their signatures are not verified. */
 function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
   return next === undefined ? [] : [next, ...receivedChain(next)];
 }
@@ -130,6 +131,12 @@ export function isCertificateIssuer(
 }
 
 export const NODE_CA_SUBJECT_PREFIX = 'Authority of node';
+const NODE_CA_FOLDED = foldName(`CN=${NODE_CA_SUBJECT_PREFIX}`);
+
+/** OpenSSL matches names whatever their case and white space, which Node.js may print as an escape. */
+function foldName(name = ''): string {
+  return name.replace(/\\0[9A-D]|[\\\s]/gu, '').toLowerCase();
+}
 
 /**
  * W14: whether this is a node's intermediate authority. All releases give it this subject, which the root chooses. Its

@@ -42,8 +42,8 @@ function withMalformedNames({ certificate, key }: CertificateAndKey): Certificat
   return { certificate: derToPem('CERTIFICATE', raw), key };
 }
 
-async function listenAs({ certificate: cert, key }: CertificateAndKey) {
-  const options = { requestCert: true, rejectUnauthorized: false, ca: [] };
+async function listenAs({ certificate: cert, key }: CertificateAndKey, ca: string[] = []) {
+  const options = { requestCert: true, rejectUnauthorized: false, ca };
   const server = createServer({ cert, key, ALPNProtocols: [ALPN_WITH_CERTIFICATES], ...options });
   server.on('secureConnection', (socket) => socket.on('error', () => undefined));
   onTestFinished(() => void server.close());
@@ -51,8 +51,11 @@ async function listenAs({ certificate: cert, key }: CertificateAndKey) {
 }
 
 /** The server's end of a connection from a stranger that presents this certificate and its issuer. */
-async function acceptFrom({ certificate, key }: CertificateAndKey): Promise<TLSSocket> {
-  const { server, address } = await listenAs(root);
+async function acceptFrom(
+  { certificate, key }: CertificateAndKey,
+  ca: string[] = [],
+): Promise<TLSSocket> {
+  const { server, address } = await listenAs(root, ca);
   const options = { ALPNProtocols: [ALPN_WITH_CERTIFICATES], rejectUnauthorized: false, ca: [] };
   const stranger = connect({ ...address, cert: certificate + root.certificate, key, ...options });
   onTestFinished(() => void stranger.destroy());
@@ -133,4 +136,35 @@ test('W14: a chain costs at most 100 signature checks', async () => {
   vi.spyOn(X509Certificate.prototype, 'checkIssued').mockReturnValue(true);
   const verified = vi.spyOn(X509Certificate.prototype, 'verify').mock;
   expect([findName(), verified.calls.length]).toEqual([null, 100]);
+});
+
+/** A connection of the client `app`, whose certificate comes from an intermediate authority with this subject. */
+async function acceptFromClientOf(subject: string): Promise<TLSSocket> {
+  const [middle, { key, publicKey }] = [generateTlsKeyPair(), generateTlsKeyPair()];
+  const fields = { subject: 'app', uri: 'spiffe://test/client/app', hosts: [], publicKey, days: 1 };
+  const issuer = await issueCertificate(
+    { ...fields, type: 'root', subject, publicKey: middle.publicKey },
+    root,
+  );
+  const own = await issueCertificate(
+    { ...fields, type: 'end' },
+    { certificate: issuer, key: middle.key },
+  );
+  return acceptFrom({ certificate: own + issuer, key }, [root.certificate]);
+}
+
+test.each([
+  ['Company', 'app'],
+  ['Authority of node n1', null],
+])('W14: a chain through "%s" names %s, and stays with its socket', async (subject, name) => {
+  const socket = await acceptFromClientOf(subject);
+  const certificate = judgedCertificate(socket);
+  for (const trusted of [[new X509Certificate(root.certificate)], null])
+    expect(findClientNameInCert(certificate, 'spiffe://test', trusted)).toBe(name);
+  expect(socket.getPeerX509Certificate()?.issuerCertificate?.subject).toBe(`CN=${subject}`);
+});
+
+test("W14: no spelling of a node's authority passes with the built-in authorities", async () => {
+  const socket = await acceptFromClientOf(' AUTHORITY\tof  node\nn1');
+  expect(findClientNameInCert(judgedCertificate(socket), 'spiffe://test', null)).toBeNull();
 });

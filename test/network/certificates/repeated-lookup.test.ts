@@ -9,6 +9,7 @@ import {
   createRootCa,
 } from '../../../src/network/certificates/authority.ts';
 import { generateTlsKeyPair } from '../../../src/network/certificates/x509.ts';
+import { peerCertificateOf } from '../../../src/network/tls/channel.ts';
 import { findClientNameInCert } from '../../../src/network/tls/owner.ts';
 import { once } from '../../support/wait.ts';
 
@@ -35,7 +36,8 @@ test.each([1, 2])('W14: the authority of a node certifies no client: lookup %i',
     key: forged.key,
   });
   const [socket] = (await once(server, 'secureConnection')) as [TLSSocket];
-  const shown = Array.from({ length: looks }, () => socket.getPeerX509Certificate()).at(-1);
+  const shown = Array.from({ length: looks }, () => peerCertificateOf(socket, true)).at(-1);
   for (const end of [program, socket]) end.destroy();
+  expect(shown?.issuerCertificate).toBeDefined();
   expect(shown && findClientNameInCert(shown, FAMILY, [new X509Certificate(ca)])).toBeNull();
 });

@@ -30,12 +30,6 @@ export interface AccessControlDeps {
 /** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
 type PeerCertificate = X509Certificate | null | undefined;
 
-/** Only a certificate that an authority has signed is read with its chain, because Node.js never frees that. */
-function certificateOf(socket: Socket): PeerCertificate {
-  if (!(socket instanceof TLSSocket)) return undefined;
-  return socket.authorized ? (socket.getPeerX509Certificate() ?? null) : peerCertificateOf(socket);
-}
-
 interface ConnectionIdentity {
   readonly certificate: PeerCertificate;
   readonly role: Role | null;
@@ -57,7 +51,8 @@ export class AccessControl {
 
   /** Registers a connection, and returns its role; null if it has none. */
   enter(socket: Socket): Role | null {
-    const certificate = certificateOf(socket);
+    const certificate =
+      socket instanceof TLSSocket ? peerCertificateOf(socket, socket.authorized) : undefined;
     const role = this.#currentRole(certificate);
     this.#identities.set(socket, { certificate, role });
     socket.once('close', () => this.#identities.delete(socket));
