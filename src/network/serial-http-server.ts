@@ -19,6 +19,7 @@ import { allowHalfOpen, whenFirstInPipeline } from '../platform/internals.ts';
 const OVERHEAD_BYTES = { request: 2_048, header: 32, chunk: 256 } as const;
 
 export interface SerialHttpHandlers {
+  readonly log: (level: 'info', code: string, text: string) => void;
   /** Called when a request arrives, which may be long before its turn. */
   readonly onArrival?: (request: IncomingMessage, response: ServerResponse) => void;
   /** Answers a request, whose content must be read from `body`. `response` always emits `close`. */
@@ -27,9 +28,9 @@ export interface SerialHttpHandlers {
 
 export function createSerialHttpServer(
   options: ServerOptions,
-  { onArrival, answer }: SerialHttpHandlers,
+  { log, onArrival, answer }: SerialHttpHandlers,
 ): Server {
-  const pipelined = new PipelinedRequests();
+  const pipelined = new PipelinedRequests(log);
   const inTurn =
     (handle: SerialHttpHandlers['answer']) =>
     (request: IncomingMessage, response: ServerResponse): void => {
@@ -65,11 +66,16 @@ export function createSerialHttpServer(
 
 /** The requests that wait for their turn. When they need too much memory, the connection that holds most is closed. */
 class PipelinedRequests {
-  readonly #budget = new SharedBudget<Socket, IncomingMessage>(
-    limits.pipelinedBytesMax,
-    ({ socket }) => this.#budget.deleteAll(socket.destroy()),
-  );
+  readonly #budget: SharedBudget<Socket, IncomingMessage>;
   readonly #observed = new WeakSet<Socket>();
+
+  constructor(log: SerialHttpHandlers['log']) {
+    this.#budget = new SharedBudget(limits.pipelinedBytesMax, ({ socket }) => {
+      const text = `closed a connection from ${socket.remoteAddress} to port ${socket.localPort}, because pipelined requests exceed ${limits.pipelinedBytesMax / 2 ** 20} MiB: let that program wait for its answers`;
+      log('info', 'pipeline-limit', text);
+      this.#budget.deleteAll(socket.destroy());
+    });
+  }
 
   hold(request: IncomingMessage, response: ServerResponse, begin: (body: Readable) => void): void {
     const { socket, rawHeaders, url = '' } = request;

@@ -101,7 +101,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   });
   const webSockets = new WebSocketApi({ services, access, guard, pools, calls, log, jsonApi });
   const grpc = new GrpcDispatcher(methods, { services, access, guard, pools, calls, log });
-  const http1 = new Http1Server(jsonApi, webSockets, access);
+  const http1 = new Http1Server(jsonApi, webSockets, access, log);
   const http2 = new Http2Server({ grpc, jsonApi, log });
   const enter = (socket: Socket): boolean => {
     const hasRole = access.enter(socket) !== null;

@@ -28,6 +28,11 @@ const LONG_BYTES = 4_194_304;
 /** The fraction of the pool that long responses may use. */
 const LONG_SHARE = 0.75;
 
+/** W23: a request of this size, such as a renewal, never waits for memory, even if it arrives in parts. */
+export const SHORT_MESSAGE_BYTES_MAX = 64;
+/** Most requests take less memory than this, and need not wait behind larger ones. */
+export const SMALL_REQUEST_BYTES = 131_072;
+
 /** A call gets memory once less than `below` bytes are in use, and waits at most `waitMs` for that. */
 interface AdmissionLimits {
   readonly below: number;
@@ -97,6 +102,24 @@ export class MemoryReservation {
     return null;
   }
 
+  /**
+   * Charges a request of unknown length that takes `bytes` so far, like `take`. Small ones may fill half of the pool.
+   * Any other reserves `bytesMax` at once, so that incomplete requests cannot wait for each other forever.
+   */
+  growTo(bytes: number, bytesMax: number, waitersMax: number = Infinity): Promise<void> | null {
+    this.awaitCaller();
+    if (this.#bytes >= Math.min(bytes, bytesMax)) return null;
+    const isHalfFull = this.#pool.smallBytes >= this.#pool.bytesMax / 2;
+    if (bytes <= (isHalfFull ? SHORT_MESSAGE_BYTES_MAX : SMALL_REQUEST_BYTES)) {
+      this.add(bytes - this.#bytes);
+      return null;
+    }
+    if (this.#pool.waiters >= waitersMax) return Promise.reject(etcdError('busy'));
+    const waiting = this.take(bytesMax - this.#bytes);
+    if (waiting !== null) this.proceed();
+    return waiting?.then(() => this.awaitCaller()) ?? null;
+  }
+
   /** Charges bytes that are already in memory, without waiting. */
   add(bytes: number): void {
     if (this.#isClosed) return;
@@ -135,7 +158,9 @@ export class MemoryReservation {
   }
 
   #change(bytes: number): void {
+    if (this.#bytes <= SMALL_REQUEST_BYTES) this.#pool.smallBytes -= this.#bytes;
     this.#bytes += bytes;
+    if (this.#bytes <= SMALL_REQUEST_BYTES) this.#pool.smallBytes += this.#bytes;
     this.#pool.reservations[this.#bytes > 0 ? 'add' : 'delete'](this);
   }
 }
@@ -146,6 +171,8 @@ export class MemoryPool {
   readonly reservations: Set<MemoryReservation> = new Set();
   /** How often the pool has checked for idle callers. It only checks while calls are waiting. */
   checks = 0;
+  /** The sum of the reservations of up to `SMALL_REQUEST_BYTES`. */
+  smallBytes = 0;
   #waiting: PendingReservation[] = [];
   #ticker: (() => void) | null = null;
   #used = 0;
@@ -157,6 +184,10 @@ export class MemoryPool {
 
   get usedBytes(): number {
     return this.#used;
+  }
+
+  get waiters(): number {
+    return this.#waiting.length;
   }
 
   get hasCapacity(): boolean {

@@ -67,7 +67,7 @@ export class AdminPort {
         requestTimeout: HEAD_MS,
         connectionsCheckingInterval: HEAD_MS,
       },
-      { answer: (request, response) => void this.#answer(request, response) },
+      { log: deps.log, answer: (request, response) => void this.#answer(request, response) },
     );
     // L2: nobody authenticates at this port.
     const strangers = new StrangerConnections(limits.adminConnectionsMax);

@@ -69,7 +69,12 @@ test.each([1, 7])('W17: JSON in chunks of %i bytes is scanned chunk by chunk', a
   for (let at = 0; at < bytes.length; at += size) chunks.push(bytes.subarray(at, at + size));
   const split = async (lengthMax: number): Promise<string[]> => {
     const found: string[] = [];
-    const values = splitJsonValues(Readable.from(chunks), lengthMax, () => new Error('too large'));
+    const values = splitJsonValues(
+      Readable.from(chunks),
+      lengthMax,
+      () => new Error('too large'),
+      () => null,
+    );
     for await (const one of values) found.push(one);
     return found;
   };

@@ -1,12 +1,14 @@
 /** W17: whatever a call of the etcd API keeps is counted, and a caller that does not read gets no further work. */
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, test, vi } from 'vitest';
+import { assert, expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 import { limits } from '../../../src/base/limits.ts';
 import { JsonApi } from '../../../src/etcd/api/net/json-api.ts';
+import { MemoryPool } from '../../../src/etcd/api/pool.ts';
 import { WatchHub } from '../../../src/etcd/api/watch/hub.ts';
 import { Http2Stream } from '../../../src/etcd/http2/stream.ts';
 import { EtcdApiFixture } from '../../etcd/api/api-fixture.ts';
@@ -14,7 +16,13 @@ import { methodOf, toWire } from '../../etcd/api/etcd-client.ts';
 import { grpcFrame } from '../../etcd/api/grpc-client.ts';
 import { once } from '../../support/wait.ts';
 import { exchange, observeHoldings, openPort } from './ports.ts';
-import { http1Request, http2Requests, times, webSocketRequests } from './requests.ts';
+import {
+  http1Request,
+  http2Requests,
+  times,
+  webSocketRequests,
+  type TestRequest,
+} from './requests.ts';
 
 test('W17: a JSON answer counts until its caller has taken it', async () => {
   const held = observeHoldings();
@@ -183,3 +191,64 @@ test.for(['Watch', 'Observe'])(
       .toBeLessThan(10 * large.length);
   },
 );
+
+test.for([http1Request, (request: TestRequest) => webSocketRequests([request])])(
+  'W17: a small JSON request counts while it is incomplete: %#',
+  async (encode) => {
+    const held = observeHoldings();
+    const { stream } = (await openPort('loopback')).dial();
+    const message = { create_request: { key: 'x'.repeat(3_000) } };
+    const request = encode({ path: '/v3/watch', message, padding: 1 });
+    stream.resume().write(request.subarray(0, -2));
+    await expect.poll(() => held().poolBytes).toBeGreaterThan(4_000);
+    stream.write(request.subarray(-2));
+    await expect.poll(held).toMatchObject({ watches: 1, poolBytes: 0 });
+  },
+);
+
+test('W17: incomplete requests beyond the pool wait, and all of them finish', async () => {
+  const pool = new MemoryPool(limits.apiRequestsBytesMax);
+  const requestMax = 4_194_304;
+  let peak = 0;
+  const requests = times(1_000, async (at) => {
+    const memory = pool.open(() => undefined);
+    for (const bytes of [60_000, 120_000, at % 2 === 0 ? 130_000 : requestMax]) {
+      await memory.growTo(bytes, requestMax);
+      assert(memory.bytes >= bytes);
+      peak = Math.max(peak, pool.usedBytes);
+    }
+    memory.close();
+  });
+  const renewal = pool.open(() => undefined);
+  expect([pool.hasCapacity, renewal.growTo(20, requestMax)]).toEqual([false, null]);
+  renewal.close();
+  await Promise.all(requests);
+  expect(peak).toBeLessThan(1.5 * pool.bytesMax + requestMax);
+  expect([pool.usedBytes, pool.smallBytes]).toEqual([0, 0]);
+});
+
+test('W17: while too many requests wait, only HTTP/2 refuses a large one', async () => {
+  await using stage = await EtcdApiFixture.open();
+  vi.spyOn(MemoryPool.prototype, 'waiters', 'get').mockReturnValue(limits.http2WaitingRequestsMax);
+  const body = JSON.stringify(toWire({ key: 'a', value: 'x'.repeat(100_000) }));
+  const call = stage.client.session.request({ ':method': 'POST', ':path': '/v3/kv/put' });
+  expect((await once(call.end(body).resume(), 'response'))[0]).toMatchObject({ ':status': 429 });
+  const { ok } = await fetch(`http://${stage.server.address}/v3/kv/put`, { method: 'POST', body });
+  expect(ok).toBe(true);
+});
+
+test('W17: large requests do not delay a small one that arrives in parts', () => {
+  const pool = new MemoryPool(limits.apiRequestsBytesMax);
+  pool.open(() => undefined).add(pool.bytesMax);
+  expect(pool.open(() => undefined).growTo(100_000, pool.bytesMax)).toBeNull();
+});
+
+test('L2: the close of a connection that pipelines too much is logged once', async () => {
+  await using stage = await EtcdApiFixture.open();
+  const tcp = connect(Number(stage.server.address.split(':').at(-1)), '127.0.0.1');
+  const put = http1Request({ path: '/v3/kv/put', message: {}, padding: 1_000_000 });
+  const watch = http1Request({ path: '/v3/watch', message: { create_request: { key: 'a' } } });
+  const stream = tcp.on('error', () => undefined);
+  await exchange({ tcp, stream }, Buffer.concat([watch, ...times(20, () => put)]), Infinity);
+  expect(stage.logged.filter((line) => /from 127.0.0.1 .* 16 MiB/u.test(line))).toHaveLength(1);
+});

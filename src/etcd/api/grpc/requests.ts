@@ -5,13 +5,11 @@
 import { appendChunk } from '../../../network/chunks.ts';
 import type { Http2Stream } from '../../http2/stream.ts';
 import { EtcdError } from '../errors.ts';
-import type { MemoryReservation } from '../pool.ts';
+import { SHORT_MESSAGE_BYTES_MAX, type MemoryReservation } from '../pool.ts';
 
 /** Etcd's limit for a request, including its overhead. */
 export const GRPC_MESSAGE_BYTES_MAX = 2_097_152;
 export const GRPC_PREFIX_BYTES = 5;
-/** W23: a message of this size, such as a renewal, never waits for memory, even if it arrives in parts. */
-const SHORT_MESSAGE_BYTES_MAX = 64;
 
 interface PendingRead {
   readonly resolve: (message: Buffer | null) => void;

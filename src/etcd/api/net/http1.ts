@@ -5,6 +5,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { limits } from '../../../base/limits.ts';
 import { createSerialHttpServer } from '../../../network/serial-http-server.ts';
 import { WebSocketOnlyMessage } from '../../../platform/internals.ts';
+import type { EtcdLogger } from '../ports.ts';
 import type { AccessControl } from './access.ts';
 import type { JsonApi } from './json-api.ts';
 import type { HttpProtocolServer } from './listener.ts';
@@ -87,24 +88,27 @@ class Http1Request implements HttpExchange {
 export class Http1Server implements HttpProtocolServer {
   readonly #jsonApi: JsonApi;
   readonly #access: AccessControl;
-  readonly #server = this.#createServer();
+  readonly #server: Server;
   /** L2: pipelined requests of callers without a role have their own budget. */
-  readonly #strangersServer = this.#createServer();
+  readonly #strangersServer: Server;
   readonly #webSockets: WebSocketApi;
   readonly #unansweredCounts = new Map<Socket, number>();
   #isLeaving = false;
   #isClosing = false;
 
-  constructor(jsonApi: JsonApi, webSockets: WebSocketApi, access: AccessControl) {
+  constructor(jsonApi: JsonApi, webSockets: WebSocketApi, access: AccessControl, log: EtcdLogger) {
     this.#jsonApi = jsonApi;
     this.#webSockets = webSockets;
     this.#access = access;
+    this.#server = this.#createServer(log);
+    this.#strangersServer = this.#createServer(log);
   }
 
-  #createServer(): Server {
+  #createServer(log: EtcdLogger): Server {
     const server = createSerialHttpServer(
       { IncomingMessage: WebSocketOnlyMessage, maxHeaderSize: limits.http2HeadersBytesMax },
       {
+        log,
         onArrival: ({ socket }, response) => {
           this.#count(socket, 1);
           response.once('close', () => this.#count(socket, -1));

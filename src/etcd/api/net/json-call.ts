@@ -24,8 +24,6 @@ const RESPONSE_CHUNK_CHARACTERS = 65_536;
 
 export interface JsonCallTransport extends JsonRequestSource {
   readonly socket: Socket;
-  /** Whether the connection carries only one call at a time. */
-  readonly isAlone: boolean;
   /** Null for a call without a deadline. */
   readonly timeoutMs: number | null;
   /** Whether the call fails when this node has no leader. */

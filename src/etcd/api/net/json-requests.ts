@@ -1,23 +1,22 @@
 /** The requests of a call in JSON: one object, or a stream of them. */
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
+import { limits } from '../../../base/limits.ts';
 import { etcdError } from '../errors.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
 import { messageFromJson } from '../messages/from-json.ts';
 import type { ProtoMessage, RpcMethod } from '../messages/schema.ts';
-import type { MemoryReservation } from '../pool.ts';
+import { SMALL_REQUEST_BYTES, type MemoryReservation } from '../pool.ts';
 
-/** Requests up to this size are not charged to the memory pool. Most requests are this small. */
-export const SMALL_REQUEST_BYTES = 65_536;
-/**
- * The memory to reserve for a large request: twice the maximum size, because it is held both as text and as a decoded
- * message.
- */
-const REQUEST_BYTES = 2 * GRPC_MESSAGE_BYTES_MAX;
+/** A character may take two bytes, and a complete request is held both as text and as a decoded message. */
+const CHARACTER_BYTES = 2;
+const REQUEST_BYTES_MAX = CHARACTER_BYTES * GRPC_MESSAGE_BYTES_MAX;
 const STOP = 'tangaroa-stop';
 
 export interface JsonRequestSource {
   readonly requests: Readable;
+  /** Whether the connection carries only one call at a time. */
+  readonly isAlone: boolean;
   /** The text to append to each chunk of `requests`: a line break for a WebSocket, and nothing for HTTP. */
   readonly separator: '' | '\n';
   /** Aborted when the call is over. */
@@ -49,7 +48,14 @@ export class JsonRequestReader {
   ): AsyncGenerator<ProtoMessage, void, undefined> {
     const tooLarge = (): Error => etcdError('too-large');
     let only: ProtoMessage | undefined;
-    for await (const text of splitJsonValues(this.#counted(), GRPC_MESSAGE_BYTES_MAX, tooLarge)) {
+    const waitersMax = this.#source.isAlone ? Infinity : limits.http2WaitingRequestsMax;
+    const charge = (length: number): Promise<void> | null =>
+      this.#memory.growTo(CHARACTER_BYTES * length, REQUEST_BYTES_MAX, waitersMax);
+    const texts = splitJsonValues(this.#chunks(), GRPC_MESSAGE_BYTES_MAX, tooLarge, charge);
+    for await (const text of texts) {
+      // A large request stays charged until the next one, because these generators keep it alive.
+      if (CHARACTER_BYTES * text.length > SMALL_REQUEST_BYTES) await charge(text.length);
+      else this.#memory.give(this.#memory.bytes);
       const request = messageFromJson(type, text);
       await check(request);
       if (!requestStream) {
@@ -58,26 +64,10 @@ export class JsonRequestReader {
       }
       yield request;
     }
-    if (only === undefined) return;
+    if (only === undefined) return this.#memory.proceed();
     // Discards what follows, because a paused socket does not notice that its connection has ended.
     this.#source.requests.resume();
     yield only;
-  }
-
-  /**
-   * Yields the chunks. Once they exceed `SMALL_REQUEST_BYTES`, it waits until it has reserved memory for the largest allowed
-   * request.
-   */
-  async *#counted(): AsyncGenerator<Buffer, void> {
-    let bytes = 0;
-    for await (const chunk of this.#chunks()) {
-      const wasSmall = bytes <= SMALL_REQUEST_BYTES;
-      bytes += chunk.length;
-      if (wasSmall && bytes > SMALL_REQUEST_BYTES) await this.#memory.take(REQUEST_BYTES);
-      this.#memory.awaitCaller();
-      yield chunk;
-    }
-    this.#memory.proceed();
   }
 
   /**
@@ -101,12 +91,14 @@ const PART_LENGTH_MIN = 1_024;
 
 /**
  * Yields the text of each JSON object as soon as it is complete, and any remaining text at the end. Invalid text is
- * yielded at once, because some clients leave the stream open and wait for the error.
+ * yielded at once, because some clients leave the stream open and wait for the error. While an object is incomplete, the
+ * next chunk waits for `charge`.
  */
 export async function* splitJsonValues(
   chunks: AsyncIterable<Buffer>,
   bytesMax: number,
   tooLarge: () => Error,
+  charge: (length: number) => Promise<void> | null,
 ): AsyncGenerator<string, void, undefined> {
   // The incomplete object. A single string would be copied whole for each chunk.
   const parts: string[] = [];
@@ -145,9 +137,11 @@ export async function* splitJsonValues(
     at -= text.length;
     length += text.length;
     if (length > bytesMax) throw tooLarge();
+    if (depth === 0 && text.trim() === '') continue;
     const isLastShort = (parts.at(-1)?.length ?? Infinity) < PART_LENGTH_MIN;
     // Unlike `+`, `join` returns a flat string, which does not keep its operands alive.
     parts.push(isLastShort ? [parts.pop(), text].join('') : text);
+    await charge(length);
   }
   const rest = parts.join('');
   if (rest.trim() !== '') yield rest;

@@ -3,22 +3,20 @@ import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { createWebSocketStream, WebSocketServer, type WebSocket } from 'ws';
 import { joinShortReads } from '../../../network/chunks.ts';
+import { unparsedBytesOf } from '../../../platform/internals.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from '../grpc/requests.ts';
 import type { RpcMethod } from '../messages/schema.ts';
-import type { MemoryPool, MemoryReservation } from '../pool.ts';
+import type { MemoryPool } from '../pool.ts';
 import type { EtcdLogger } from '../ports.ts';
 import { toCallError } from './failure.ts';
 import { jsonErrorBody, streamErrorLine, type JsonApi } from './json-api.ts';
 import { runJsonCall, type CallDeps } from './json-call.ts';
-import { SMALL_REQUEST_BYTES } from './json-requests.ts';
 
 /**
  * Limits the fragments of a message, because each one keeps its whole read buffer in memory until the message is
  * complete. Go clients send fragments of 4 KiB, so their longest message stays below the limit.
  */
 const FRAGMENTS_MAX = GRPC_MESSAGE_BYTES_MAX / 2_048;
-/** RFC 6455, section 5.2: the header and mask of a client's ping or pong. */
-const CONTROL_HEADER_BYTES = 6;
 
 export interface WebSocketDeps extends CallDeps {
   readonly jsonApi: JsonApi;
@@ -115,31 +113,22 @@ export class WebSocketApi {
   }
 }
 
-/** W17: `ws` buffers a message until it is complete. So a large one is read only once memory is reserved for it. */
+/** W17: `ws` buffers a message until it is complete. So its rest is read only once memory is reserved for it. */
 function chargeIncompleteMessages(socket: Socket, webSocket: WebSocket, pool: MemoryPool): void {
   const abort = (): void => void socket.destroy();
-  let memory: MemoryReservation | null = null;
-  let bytes = 0;
-  const release = (): void => {
-    memory?.close();
-    memory = null;
-    bytes = 0;
+  const memory = pool.open(abort);
+  let waiting: Promise<void> | undefined;
+  const charge = (): void => {
+    const bytes = unparsedBytesOf(webSocket);
+    if (bytes === 0) return memory.give(memory.bytes);
+    waiting ??= memory.growTo(bytes, GRPC_MESSAGE_BYTES_MAX)?.then(() => {
+      waiting = undefined;
+      webSocket.resume();
+      if (!socket.destroyed) charge();
+    }, abort);
+    if (waiting !== undefined) webSocket.pause();
   };
-  const discount = ({ length }: Buffer): void => void (bytes -= CONTROL_HEADER_BYTES + length);
-  webSocket.on('message', release).on('ping', discount).on('pong', discount);
-  socket.once('close', release);
-  // These listeners run before and after the parser of `ws`.
-  socket.prependListener('data', ({ length }: Buffer) => (bytes += length));
-  socket.on('data', () => {
-    if (bytes <= SMALL_REQUEST_BYTES || socket.destroyed) return;
-    if (memory === null) {
-      memory = pool.open(abort);
-      memory.take(GRPC_MESSAGE_BYTES_MAX)?.then(() => {
-        memory?.awaitCaller();
-        webSocket.resume();
-      }, abort);
-    }
-    if (memory.bytes === 0) webSocket.pause();
-    else memory.awaitCaller();
-  });
+  webSocket.on('message', () => memory.give(memory.bytes));
+  // This listener runs after the parser of `ws`.
+  socket.on('data', charge).once('close', () => memory.close());
 }
