@@ -12,12 +12,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { formatHint } from '../../src/base/hint.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { checkNodeSuspended, type NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
+import { checkOpenFiles } from '../../src/cli/doctor/system.ts';
+import { findRuntimeTlsFault } from '../../src/network/tls/node-tls.ts';
 import { ZERO_HASH, type Epoch, type NodeId } from '../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
@@ -80,11 +82,13 @@ const ANY_DISK = { disk: expect.any(String) as string };
 test.each([[[]], [['--tls']]])('a healthy node passes all checks (%j)', async (flags) => {
   await init('c', ...flags);
   await start('c/node2', 'c/node3');
+  const fault = findRuntimeTlsFault();
   const { code, found } = await doctor('c/node1');
   expect(found).toEqual({
     ...ANY_DISK,
     files: 'ok',
-    'open files': 'ok',
+    'open files': expect.any(String) as string,
+    ...(flags.length > 0 && fault !== null && { runtime: `warning: ${fault.text}` }),
     signatures: 'ok',
     certificate: 'ok',
     address: 'ok',
@@ -301,4 +305,46 @@ test('a node creates its databases private, and doctor warns of ones that are no
   expect(code).toBe(0);
   chmodSync(path.join(cwd, 'c/node1'), 0o700);
   expect((await doctor('c/node1')).found).not.toHaveProperty('permissions');
+});
+
+test('doctor warns of private ports beyond loopback', async () => {
+  await init('c', '--service=etcd', '--encrypted');
+  const warnings = async (host: string): Promise<string[]> => {
+    const { found } = await doctor('c/node1', `--admin=${host}:0`, '--etcd=0', `--etcd=${host}:0`);
+    return Object.keys(found).filter((check) => found[check]?.includes('beyond loopback'));
+  };
+  expect(await warnings('127.0.0.1')).toEqual([]);
+  expect(await warnings('0.0.0.0')).toEqual(['admin access', 'etcd access']);
+});
+
+test.each([
+  [4_096, 'warning'],
+  [10_240, 'warning'],
+  [16_384, 'ok'],
+  ['unlimited', 'ok'],
+])('a limit of %s open files: %s', (soft, verdict) => {
+  vi.spyOn(process.report, 'getReport').mockReturnValue({ userLimits: { open_files: { soft } } });
+  expect(checkOpenFiles().verdict).toBe(verdict);
+});
+
+test.each([
+  ['20.20.2', '3.0.19', 'can block this node'],
+  ['20.20.2', '3.6.5', 'none'],
+  ['26.8.2', '3.5.7', 'drops intermediate certificates'],
+  ['26.10.0', '3.6.5', 'none'],
+])('the fault of Node.js %s with OpenSSL %s: %s', (node, openssl, text) => {
+  expect(findRuntimeTlsFault({ node, openssl })?.text ?? 'none').toContain(text);
+});
+
+test('doctor and the log warn of a faulty Node.js, but only with certificates', async () => {
+  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, openssl: '3.0.1' });
+  for (const mode of ['tls', 'encrypted']) {
+    await init(mode, `--${mode}`);
+    const { found } = await doctor(`${mode}/node1`);
+    const codes: string[] = [];
+    const directory = path.join(cwd, mode, 'node1');
+    await (await startNode({ directory }, { log: (_, code) => void codes.push(code) })).stop();
+    expect('runtime' in found).toBe(mode === 'tls');
+    expect(codes.includes('runtime-fault')).toBe(mode === 'tls');
+  }
 });

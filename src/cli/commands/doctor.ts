@@ -3,6 +3,7 @@ import path from 'node:path';
 import { maxOf } from '../../base/collections.ts';
 import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
+import { findRuntimeTlsFault } from '../../network/tls/node-tls.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
 import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
@@ -74,6 +75,8 @@ async function examine(
     certificate,
     ...(await checkPorts(node, cli.flags, options, runs)),
   ];
+  const fault = tls && findRuntimeTlsFault();
+  if (fault !== null) found.push(warningFinding('runtime', fault.text, fault.advice));
   if (client !== null && client.verdict !== 'ok') found.push(client);
   if (cli.flags.etcd !== undefined && refusal !== null)
     found.push(warningFinding('etcd client', refusal, 'create a test file there'));

@@ -2,6 +2,7 @@
 import { open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
+import { limits } from '../../base/limits.ts';
 import { freeBytes, removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { describeMissingSodium } from '../../platform/native-crypto.ts';
 import { toDiskError } from '../../storage/disk-error.ts';
@@ -12,10 +13,14 @@ const SYNC_BYTES = 4_096;
 /** Above this sync latency, the disk limits the speed of the node. */
 const SYNC_MS_GOOD = 10;
 const FREE_BYTES_MIN = 1_073_741_824;
-/**
- * The number of open files that a node may need: up to 1,000 tables in each of its two databases, and its connections.
- */
-const FILES_MIN = 4_096;
+/** LevelDB opens up to 1,000 files for each of two databases. The rest is for peers, handshakes and snapshots. */
+const OWN_FILES = 3_000;
+const FILES_MIN =
+  OWN_FILES +
+  limits.clientConnectionsMax +
+  limits.apiConnectionsMax +
+  limits.apiStrangersMax +
+  limits.adminConnectionsMax;
 
 export function unwritableDiskFinding(directory: string, error: unknown): DoctorFinding {
   return faultFinding(

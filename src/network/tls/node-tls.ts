@@ -1,5 +1,6 @@
 /** Finds a node's TLS settings: from its options, or from the certificates in its data directory. */
 import { existsSync } from 'node:fs';
+import process from 'node:process';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import { csrResponsePath, installPendingCertificate } from '../certificates/install.ts';
@@ -29,6 +30,24 @@ interface TlsOwner {
   readonly known: EpochHistory;
 }
 
+/** The fault of this Node.js that affects a node with certificates; null if none is known. */
+export function findRuntimeTlsFault(
+  { node, openssl }: Record<'node' | 'openssl', string> = process.versions,
+): { readonly text: string; readonly advice: string } | null {
+  const advice = 'use Node.js 26.10 or newer (docs/tls.md)';
+  if (openssl.startsWith('3.0.'))
+    return {
+      text: `Node.js ${node} has OpenSSL ${openssl}, with which a stranger's certificates can block this node for seconds`,
+      advice,
+    };
+  if (node.startsWith('26.8.'))
+    return {
+      text: `Node.js ${node} drops intermediate certificates, so the etcd API denies clients that need one`,
+      advice,
+    };
+  return null;
+}
+
 /** Returns null if the node has no certificates. @throws TlsError */
 export async function openNodeTls(
   { path, self, known }: TlsOwner,
@@ -51,6 +70,8 @@ export async function openNodeTls(
     () => nodeCertificateOwner(known, self),
     { log, clock, renew },
   );
+  const fault = findRuntimeTlsFault();
+  if (fault !== null) log('warn', 'runtime-fault', `${fault.text}: ${fault.advice}`);
   return { credentials, plain, wantsCertificates };
 }
 
