@@ -71,7 +71,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'etcd/http2',
       'client',
       'etcd/machine',
-      'platform/internals',
+      'platform',
       'network',
       ...MACHINE_API,
     ],
