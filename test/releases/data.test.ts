@@ -78,13 +78,14 @@ test.for([
   ['5b40fdc', LATEST, true],
   ['f1905d8', LATEST, true],
   ['635fc30', LATEST, true],
+  ['109e95c', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
   expect(await readAndWrite(cluster.directory, records)).toBe(canExpire);
 });
 
-test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc', 'f1905d8', '635fc30'])(
+test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc', 'f1905d8', '635fc30', '109e95c'])(
   'the log of %s replays to its state',
   LONG,
   async (release) => {
@@ -134,6 +135,7 @@ for (const release of [
   '5b40fdc',
   'f1905d8',
   '635fc30',
+  '109e95c',
 ]) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
