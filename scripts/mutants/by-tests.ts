@@ -2,6 +2,8 @@
 import type { Mutant } from './mutant.ts';
 
 const BOUND_LINKS = 'test/client/reads/bound-links.test.ts';
+const ABANDONED_WRITES = 'test/sim/abandoned-writes/seeds.test.ts';
+const SETTLEMENT = 'test/client/writes/settlement.test.ts';
 const CRASH_STEPS = 'test/sim/crash-steps.test.ts';
 const GATEWAY_PAGES = { test: 'test/fuzz/pages.test.ts', title: 'one liar changes no list' };
 
@@ -30,6 +32,34 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     ],
     test: CRASH_STEPS,
     title: 'the rotation of its key; it has missed a term: false',
+  },
+  {
+    name: 'any-answer-settles',
+    rule: 'C6',
+    why: 'a request that was signed before a write was abandoned does not void it',
+    edits: [['request.acknowledged >= this.#abandoned', 'request.first > this.#abandoned']],
+    test: ABANDONED_WRITES,
+  },
+  {
+    name: 'one-voter-denies-sessions',
+    rule: 'C2',
+    why: 'the shared session voids nothing in the others',
+    edits: [["|| this.#isReported('no')", "|| [...this.#supportByNode.values()].includes('no')"]],
+    test: SETTLEMENT,
+  },
+  {
+    name: 'session-reopens-early',
+    rule: 'C6',
+    why: 'a new session voids only what its first request acknowledges',
+    edits: [['if (this.#mustDrain(oldest)) return false;', '']],
+    test: SETTLEMENT,
+  },
+  {
+    name: 'shared-session-left-unsettled',
+    rule: 'C6',
+    why: 'only the shared session can void its own writes',
+    edits: [["this.#abandoned === 0n && this.#isReported('yes')", "this.#isReported('yes')"]],
+    test: SETTLEMENT,
   },
   {
     name: 'plain-link-vouches',

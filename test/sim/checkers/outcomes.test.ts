@@ -17,8 +17,8 @@ function failure(outcome: ErrorOutcome): Promise<never> {
   return Promise.reject(new TangaroaError('timeout', 'no answer', { outcome, retryable: true }));
 }
 
-/** Increments a counter, and then makes `call`. Rejects with the checker's violation. */
-async function afterOneIncrement(call: Call): Promise<void> {
+/** Increments a counter, and then makes `call`, and perhaps a read. Rejects with the checker's violation. */
+async function afterOneIncrement(call: Call, readIndex?: bigint): Promise<void> {
   const world = new SimCluster({ ...faultlessPlan(), programs: 1 }, new Random(1), NODE_RUNTIME);
   for (const node of world.nodes) node.start();
   const { clients } = world.genesis.configuration;
@@ -31,6 +31,7 @@ async function afterOneIncrement(call: Call): Promise<void> {
     .then(() => outcomes.track(id, INCREMENT, call(increment)))
     .catch((error: unknown) => {
       if (!(error instanceof TangaroaError)) throw error;
+      return readIndex && outcomes.trackRead(id, Promise.resolve({ index: readIndex }));
     });
   await Promise.all([calls, world.run(1_500)]);
 }
@@ -52,4 +53,11 @@ test('a write that was applied before its call ended with not-applied is found',
 test('an unknown outcome allows the write, and not-applied is true of one that was never sent', async () => {
   await expect(afterOneIncrement(givesUp('unknown'))).resolves.toBeUndefined();
   await expect(afterOneIncrement(() => failure('not-applied'))).resolves.toBeUndefined();
+});
+
+test('C6: an abandoned write is found if it is applied after the index of a later read', async () => {
+  await expect(afterOneIncrement(givesUp('unknown'), 3n)).rejects.toThrow(
+    'was applied in entry 4, but a read at entry 3 had settled it',
+  );
+  await expect(afterOneIncrement(givesUp('unknown'), 4n)).resolves.toBeUndefined();
 });

@@ -47,7 +47,7 @@ export const CHECKER_DESCRIPTIONS = {
     "for each key, the clients' history has a linear order that agrees with real time and with every answer",
   'exactly once': 'an acknowledged increment was applied once, an unanswered one at most once',
   outcomes:
-    'a write of the client library that ends with the outcome `not-applied` is never applied',
+    'a write of the client library that ends with the outcome `not-applied` is never applied, nor is an abandoned one after a read',
   sessions: 'a reply belongs to the request that was executed under its sequence numbers',
   'local reads': 'local reads of one node are monotonic while its process runs',
   receipts: 'every receipt that a client gets proves its request to a third party (R3)',

@@ -2,6 +2,8 @@
  * C3, C6: checks that a write of the client library whose outcome is `not-applied` is never applied, neither before its
  * call ends nor later. Equal commands of one client cannot be told apart in the log, so the checker counts them: a
  * command may be applied as often as it was called, less the calls that ended with `not-applied`.
+ *
+ * C6: a read settles the writes that had ended when it began. So after its index, only the other calls may be applied.
  */
 import { toHex } from '../../../../src/base/bytes.ts';
 import { TangaroaError } from '../../../../src/client/errors.ts';
@@ -15,7 +17,11 @@ interface Calls {
   /** Names the command in a violation. */
   readonly name: string;
   begun: number;
-  applied: number;
+  ended: number;
+  /** The index of each entry that has applied it. */
+  readonly applied: number[];
+  /** For each read that has settled one of the calls: its index, and how many had ended when it began. */
+  readonly settlements: { readonly index: number; readonly ended: number }[];
   /** The messages of the calls that ended with `not-applied`. */
   readonly denials: string[];
 }
@@ -23,13 +29,22 @@ interface Calls {
 export class WriteOutcomeChecker implements InvariantChecker {
   readonly name = 'outcomes';
   readonly #calls = new Map<string, Calls>();
+  /** The commands of each client with an unknown outcome that no read has settled. */
+  readonly #unsettled = new Map<Calls, ClientId>();
   #highest = 0;
 
   /** Passes on the result of `call`, which writes `command`, and records its outcome. */
   async track<T>(client: ClientId, command: KeyValueCommand, call: Promise<T>): Promise<T> {
     const key = keyOf(client, encodeCommand(command));
     const name = `the same ${command.type} of ${client.slice(0, 8)}`;
-    const calls = this.#calls.get(key) ?? { name, begun: 0, applied: 0, denials: [] };
+    const calls = this.#calls.get(key) ?? {
+      name,
+      begun: 0,
+      ended: 0,
+      applied: [],
+      settlements: [],
+      denials: [],
+    };
     this.#calls.set(key, calls);
     calls.begun++;
     try {
@@ -39,8 +54,29 @@ export class WriteOutcomeChecker implements InvariantChecker {
         calls.denials.push(error.message);
         this.#check(calls);
       }
+      if (error instanceof TangaroaError && error.outcome === 'unknown')
+        this.#unsettled.set(calls, client);
       throw error;
+    } finally {
+      calls.ended++;
     }
+  }
+
+  /** Passes on the result of a linearizable read that has just begun. */
+  async trackRead<T extends { readonly index: bigint }>(
+    client: ClientId,
+    read: Promise<T>,
+  ): Promise<T> {
+    const earlier = [...this.#unsettled].flatMap(([calls, of]) =>
+      of === client ? [{ calls, ended: calls.ended }] : [],
+    );
+    const answer = await read;
+    for (const { calls, ended } of earlier) {
+      if (calls.ended === ended) this.#unsettled.delete(calls);
+      calls.settlements.push({ index: Number(answer.index), ended });
+      this.#check(calls);
+    }
+    return answer;
   }
 
   executed(_node: NodeId, entry: EntryToExecute, outcomes: readonly RequestOutcome[]): void {
@@ -53,17 +89,23 @@ export class WriteOutcomeChecker implements InvariantChecker {
         const calls = this.#calls.get(keyOf(client, command));
         const result = results?.[position];
         if (calls === undefined || result === undefined || readErrorCode(result) !== null) continue;
-        calls.applied++;
+        calls.applied.push(entry.index);
         this.#check(calls);
       }
     }
   }
 
-  #check({ name, begun, applied, denials }: Calls): void {
-    if (denials.length === 0 || applied <= begun - denials.length) return;
+  #check({ name, begun, applied, settlements, denials }: Calls): void {
+    for (const { index, ended } of settlements)
+      if (applied.filter((at) => at > index).length > begun - ended)
+        throw new InvariantViolation(
+          this.name,
+          `${name} was applied in entry ${applied.at(-1)}, but a read at entry ${index} had settled it`,
+        );
+    if (denials.length === 0 || applied.length <= begun - denials.length) return;
     throw new InvariantViolation(
       this.name,
-      `${name} was applied ${applied} times, but ${denials.length} of its ${begun} calls ended with not-applied: ${denials.at(-1)}`,
+      `${name} was applied ${applied.length} times, but ${denials.length} of its ${begun} calls ended with not-applied: ${denials.at(-1)}`,
     );
   }
 }

@@ -94,7 +94,7 @@ export class BurstWorkload {
       case 'counter':
         return useCounter(options);
       case 'get':
-        return check(await library.get(key, options));
+        return check(await world.checkers.outcomes.trackRead(this.#id, library.get(key, options)));
       case 'scan':
         return this.#scan(options);
       case 'put': {
@@ -123,7 +123,10 @@ export class BurstWorkload {
     const checks = new Map(
       BURST_KEYS.map((key) => [key, world.checkers.requests.shown.reads(key)]),
     );
-    const page = await library.scanPage({ prefix: BURST_PREFIX }, options);
+    const page = await world.checkers.outcomes.trackRead(
+      this.#id,
+      library.scanPage({ prefix: BURST_PREFIX }, options),
+    );
     for (const [key, check] of checks)
       check({ ...page, ...(page.items.find((item) => fromUtf8(item.key) === key) ?? MISSING) });
   }

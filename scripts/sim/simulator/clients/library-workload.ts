@@ -153,7 +153,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
     const isRead = random.chance(1, 2);
     const check = isRead ? this.#counters.reads(key) : this.#counters.increments(key);
     const answer = await (isRead
-      ? library.get(key, options)
+      ? checkers.outcomes.trackRead(this.id, library.get(key, options))
       : checkers.outcomes.track(
           this.id,
           { type: 'increment', key: utf8(key), by: 1n },
