@@ -1,10 +1,10 @@
 import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { RecoveredState } from '../../src/consensus/model/record.ts';
-import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
+import { memoryBytesOf, positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
-import { certificateOf, chainOf, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
+import { batchOf, certificateOf, chainOf, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
 import { cluster, FakeMachine, FakeStore, HostFixture, test } from './harness.ts';
 
 const indexes = (machine: FakeMachine): number[] => machine.entries.map(({ index }) => index);
@@ -86,9 +86,11 @@ describe('N6: applying', () => {
     'entries that do not fit into memory are read again from the log: readable %s',
     async (is) => {
       const rig = new HostFixture();
-      const payload = new Uint8Array(limits.batchBytesMax);
-      const fit = Math.floor(limits.applyQueueBytesMax / payload.length);
-      const entries: Entry[] = chainOf(cluster, fit + 8).map((entry) => ({ ...entry, payload }));
+      // The payloads stay short, so only the decoded requests fill the queue.
+      const content = batchOf(...Array(limits.requestsPerBatchTarget).fill(requestOf(cluster)));
+      const filled = (entry: Entry): Entry => ({ ...entry, payload: new Uint8Array(), content });
+      const fit = Math.floor(limits.applyQueueBytesMax / memoryBytesOf(filled(cluster.genesis)));
+      const entries: Entry[] = chainOf(cluster, fit + 8).map(filled);
       rig.store.entries = entries;
       let open = (): void => undefined;
       rig.machine.gate = new Promise((resolve) => (open = resolve));
