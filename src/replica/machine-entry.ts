@@ -116,27 +116,40 @@ export function toExecutedRequests(
   });
 }
 
+export interface ClassifiedRequest {
+  readonly request: ClientRequest;
+  readonly outcome: RequestOutcome;
+  /**
+   * `new` if this entry executed the request, and `skipped` if it is void or an earlier entry did (C2). A `copy` repeats
+   * a request of the same entry, and needs no answer. A faulty leader can order the last two kinds at will.
+   */
+  readonly kind: 'new' | 'skipped' | 'copy';
+}
+
+/** Pairs the requests of an entry with their outcomes. */
+export function classifyRequests(
+  entry: Entry,
+  outcomes: readonly RequestOutcome[],
+): readonly ClassifiedRequest[] {
+  const seen = new Set<string>();
+  return requestsOfEntry(entry).map((request, at) => {
+    const outcome = outcomes[at] as RequestOutcome;
+    if (seen.has(request.digest)) return { request, outcome, kind: 'copy' };
+    seen.add(request.digest);
+    return { request, outcome, kind: outcome.index === entry.header.index ? 'new' : 'skipped' };
+  });
+}
+
 export interface RequestCountAndBytes {
   readonly requests: number;
   readonly bytes: number;
 }
 
-/**
- * Counts the requests, and their bytes, that an entry executed for the first time. A faulty leader may repeat a
- * request, even within one entry.
- */
-export function countNewRequests(
-  entry: Entry,
-  outcomes: readonly RequestOutcome[],
-): RequestCountAndBytes {
-  const seen = new Set<string>();
-  let bytes = 0;
-  for (const [at, request] of requestsOfEntry(entry).entries()) {
-    if (outcomes[at]?.index !== entry.header.index || seen.has(request.digest)) continue;
-    seen.add(request.digest);
-    bytes += request.bytes.length;
-  }
-  return { requests: seen.size, bytes };
+/** Counts the requests, and their bytes, that an entry executed for the first time. */
+export function countNewRequests(all: readonly ClassifiedRequest[]): RequestCountAndBytes {
+  const fresh = all.filter(({ kind }) => kind === 'new');
+  const bytes = fresh.reduce((sum, { request }) => sum + request.bytes.length, 0);
+  return { requests: fresh.length, bytes };
 }
 
 /**

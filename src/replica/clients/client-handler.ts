@@ -10,18 +10,19 @@ import type { RefusalCode } from '../../consensus/model/message.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { Verified } from '../../consensus/model/verified.ts';
 import type { VerificationResult } from '../../crypto/verdict.ts';
-import type { RequestOutcome } from '../../machine/machine.ts';
 import { decodeClientMessage, messageIdForRefusal } from '../../wire/client.ts';
 import { decodeReadQuery, isPoll } from '../../wire/read-query.ts';
 import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
+import type { ClassifiedRequest } from '../machine-entry.ts';
 import type { ClientConnection } from '../ports.ts';
 import { ClientInbox, type ClientInboxDeps, type ReceivedFrame } from './client-inbox.ts';
 import { WAIT_RECHECK_MS } from './client-scheduler.ts';
 import type { ReceivedRead } from './client-responder.ts';
+import { ExecutionShares } from './execution-shares.ts';
 import { describeStaleEpoch, ReadDispatcher, type ReadDispatcherDeps } from './read-dispatcher.ts';
 import { ReadQueue } from './read-queue.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
-import type { QueueSizes } from '../../wire/report.ts';
+import type { ExecutionReport, QueueSizes } from '../../wire/report.ts';
 import { WORK_COST_US } from '../work.ts';
 
 export interface ClientHandlerDeps
@@ -69,6 +70,7 @@ export class ClientHandler {
   readonly #reads: ReadQueue;
   readonly #dispatcher: ReadDispatcher;
   readonly #throttleLoggedMs = new Map<ClientId, number>();
+  readonly #shares = new ExecutionShares();
   #lookups = 0;
   #refusing = false;
 
@@ -103,6 +105,10 @@ export class ClientHandler {
     const { length: clientFrames, bytes: clientBytes } = this.#inbox;
     const lookups = this.#lookups;
     return { clientFrames, clientBytes, lookups, reads: this.#reads.length - lookups };
+  }
+
+  get execution(): ExecutionReport {
+    return this.#shares.report();
   }
 
   get idle(): boolean {
@@ -142,17 +148,20 @@ export class ClientHandler {
    * Charges a client for an executed request, whichever node ordered it. A request that this entry did not newly
    * execute is free, because a faulty leader could order a client's old request any number of times.
    */
-  executed(
-    { statement, bytes }: ClientRequest,
-    { index, work }: RequestOutcome,
-    at: LogIndex,
-  ): void {
-    if (index !== at) return;
+  executed({ request, outcome, kind }: ClassifiedRequest, nowMs: number): void {
+    const { statement, bytes } = request;
+    const { work, results } = outcome;
     const us =
       WORK_COST_US.request +
       bytes.length * WORK_COST_US.byteOrdered +
       work * WORK_COST_US.operation;
-    this.#deps.scheduler.executed(statement.client, us, this.#deps.nowMs());
+    if (kind === 'new') {
+      this.#deps.scheduler.executed(statement.client, us, nowMs);
+      this.#shares.add(statement.client, us, nowMs);
+    } else {
+      const storedBytes = results?.reduce((sum, { length }) => sum + length, 0) ?? 0;
+      this.#shares.add(null, us + storedBytes * WORK_COST_US.byteAnswered, nowMs);
+    }
   }
 
   /** C8: called when this node has applied the entry `index`, and reads see it. */

@@ -8,7 +8,7 @@ import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
 import { EARLY_REPLIES_QUERY, encodeEarlyReply } from '../../wire/early-reply.ts';
 import type { ClientResponder } from './client-responder.ts';
-import { requestsOfEntry } from '../machine-entry.ts';
+import { classifyRequests, requestsOfEntry } from '../machine-entry.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 
 export interface EarlyReplySenderDeps extends Pick<
@@ -45,13 +45,12 @@ export class EarlyReplySender {
     const digests = new Set<Hash>();
     this.#answered.set(index, { hash: entry.hash, term, digests });
     const requests = requestsOfEntry(entry);
-    for (const [at, request] of requests.entries()) {
+    for (const { request, outcome, kind } of classifyRequests(entry, outcomes)) {
       const { statement, digest } = request;
       const { client, session } = statement;
-      const outcome = outcomes[at];
       // Send no early reply for a request that this entry did not newly execute. Only a committed entry can settle such
       // a request's outcome.
-      const results = outcome?.index === index ? outcome.results : null;
+      const results = kind === 'new' ? outcome.results : null;
       if (results === null || session === undefined) continue;
       if (replyModes.of(request, requests) !== 'early') continue;
       digests.add(digest);

@@ -4,7 +4,7 @@ import type { Hash } from '../../consensus/model/ids.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { RequestOutcome } from '../../machine/machine.ts';
 import type { ClientResponder, SharedReplyItem } from './client-responder.ts';
-import { requestsOfEntry } from '../machine-entry.ts';
+import { classifyRequests, requestsOfEntry } from '../machine-entry.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 import { DirectRequestTracker } from './direct-requests.ts';
 
@@ -18,7 +18,7 @@ export interface SharedReplySenderDeps extends Pick<
   ReplicaComponentDeps,
   'replyModes' | 'replyPolicy'
 > {
-  readonly responder: Pick<ClientResponder, 'shared'>;
+  readonly responder: Pick<ClientResponder, 'shared' | 'unsolicitedOutcome'>;
 }
 
 export class SharedReplySender {
@@ -38,7 +38,7 @@ export class SharedReplySender {
 
   /**
    * C10: sends an entry's results to many clients under one signature. Returns the digests of the requests that need no
-   * further reply from this node, because they got such a reply or because other voters answer them.
+   * further reply from this node, because they got one or because other voters answer them.
    */
   send(entry: Entry, outcomes: readonly RequestOutcome[]): ReadonlySet<Hash> {
     const { responder, replyModes, replyPolicy } = this.#deps;
@@ -47,15 +47,19 @@ export class SharedReplySender {
     const requests = requestsOfEntry(entry);
     const done = new Set<Hash>();
     const shared: SharedReplyItem[] = [];
-    for (const [at, request] of requests.entries()) {
+    for (const { request, outcome, kind } of classifyRequests(entry, outcomes)) {
       const { digest, statement } = request;
       const isDirect = this.#direct.repliesTo(digest);
-      const { index, results } = outcomes[at] as RequestOutcome;
-      // A request that this entry did not newly execute gets a usual reply.
-      if (index !== entry.header.index || results === null) continue;
-      const kind = replyModes.of(request, requests);
-      if (kind !== 'shared' && kind !== 'spared') continue;
-      const mustReply = kind === 'shared' || isDirect;
+      const { results } = outcome;
+      // A request that this entry did not newly execute gets a usual reply, which is free unless its client asked (L2).
+      if (kind === 'skipped' && !isDirect) {
+        responder.unsolicitedOutcome(request, outcome);
+        done.add(digest);
+      }
+      if (kind !== 'new' || results === null) continue;
+      const mode = replyModes.of(request, requests);
+      if (mode !== 'shared' && mode !== 'spared') continue;
+      const mustReply = mode === 'shared' || isDirect;
       if (mustReply && bytesOf(results) > RESULT_BYTES_MAX) continue;
       done.add(digest);
       if (mustReply) shared.push({ statement, requestDigest: digest, results });

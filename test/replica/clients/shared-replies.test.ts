@@ -149,7 +149,10 @@ test('C10: a shared reply proves its own result alone', async ({ rig }) => {
 
 test('C10: plain Raft signs nothing, so its nodes share no signature', () => {
   const replyModes = new ReplyModeRegistry();
-  const responder = { shared: vi.fn<ClientResponder['shared']>() };
+  const responder = {
+    shared: vi.fn<ClientResponder['shared']>(),
+    unsolicitedOutcome: () => undefined,
+  };
   const shared = new SharedReplySender({
     replyModes,
     responder,
