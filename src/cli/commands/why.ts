@@ -4,6 +4,7 @@ import { Argument } from 'commander';
 import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { groupDigits } from '../../base/text.ts';
 import { progressOfJoiningNodes } from '../../client/admin/joining.ts';
+import { diagnoseBacklog } from '../../monitoring/health/backlog.ts';
 import type { ClusterDiagnosis } from '../../monitoring/health/diagnosis.ts';
 import {
   confirmedCommitIndex,
@@ -72,6 +73,8 @@ function diagnose(
 ): readonly [ClusterDiagnosis | null, string] {
   const { name, cluster, flags } = session;
   const run = flags.json === true ? DEFAULT_INVOCATION : session;
+  const isChangeable = cluster.genesis.document.protocol === 'tangaroa';
+  const backlog = diagnoseBacklog(view, earlier, isChangeable ? run : null);
   switch (symptom) {
     case 'stalled': {
       const { term, leader } = confirmedLeaderAndTerm(view);
@@ -90,7 +93,9 @@ function diagnose(
       ];
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
       const healthy = `nothing is stalled: the log is committed up to index ${groupDigits(confirmedCommitIndex(view))}, and ${led} term ${groupDigits(term)}`;
-      const cause = diagnoseStall(view, earlier, run.program);
+      const stall = diagnoseStall(view, earlier, run.program);
+      // A backlog explains missing signatures, because nodes stop ordering and accepting entries during a long one.
+      const cause = stall === null || stall.code === 'not-signed' ? (backlog ?? stall) : stall;
       const lesser = diagnoseLogClockSkew(view) ?? diagnoseWaitingChange(view, run);
       const noted = lesser && { ...lesser, text: [lesser.text, ...notes].join('; ') };
       return [cause ?? noted, [healthy, ...notes].join('; ')];
@@ -101,7 +106,7 @@ function diagnose(
         executed === 0
           ? `no request was executed in ${flags.look} ms${describePending(view)}: if requests are slow, run this command while they are in flight`
           : `nothing is slow: ${pluralize(executed, 'request')} in ${flags.look} ms, each executed soon after it was ordered`;
-      const cause = diagnoseSlowness(view, earlier);
+      const cause = backlog ?? diagnoseSlowness(view, earlier);
       const replaced = cause?.code === 'slow-leader' ? null : lastSlowLeader(view);
       const note = replaced === null ? '' : `; ${replaced.text}`;
       return [cause && { ...cause, text: cause.text + note }, healthy + note];

@@ -11,6 +11,8 @@ export const DIAGNOSIS_CODES = {
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
   'change-waits':
     'writes succeed, but a change of voters waits for a node, and no other such change can begin',
+  backlog:
+    'committed entries wait for execution, and all requests wait behind them; the text names the clients whose commands take the time',
   elections: 'the leader changed while the command ran',
   'slow-leader':
     'the voters replaced a slow leader while the command ran; the text says what was slow',
