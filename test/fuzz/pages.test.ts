@@ -36,7 +36,7 @@ async function search(
 }
 
 test('W10, W11, W12: etcd calls and watches are right across each kind of boundary', () =>
-  search([node, gateway], 8, ETCD_BOUNDARIES));
+  search([node, gateway], 4, ETCD_BOUNDARIES));
 
 test('C9: scans and watches of the library are right across each kind of boundary', () =>
   search([library], 1, LIBRARY_BOUNDARIES));

@@ -161,11 +161,9 @@ class LaggingVoterPolls implements Pick<QuorumPoller, 'ask' | 'ordered'> {
     this.#lie = drawLiar(cluster);
   }
 
-  readonly ordered: QuorumPoller['ordered'] = async (query) => {
-    const { world } = this.#cluster;
-    world.crossed.add('ordered query');
-    await world.sleep(3);
-    return this.#cluster.order('query', query).finally(() => world.sleep(3));
+  readonly ordered: QuorumPoller['ordered'] = (query) => {
+    this.#cluster.world.crossed.add('ordered query');
+    return this.#cluster.send('query', query);
   };
 
   readonly ask: QuorumPoller['ask'] = async ({ query, since, judge }) => {

@@ -55,7 +55,7 @@ function drawListOptions(random: Random, min_mod_revision: number): ListOptions 
     { ...sorted, min_mod_revision },
   ];
   const plain = { limit: random.pick([0, 1, 1, 2]), keys_only: random.chance(1, 4) };
-  return random.chance(1, 2) ? plain : { ...plain, ...random.pick(special) };
+  return random.chance(3, 5) ? plain : { ...plain, ...random.pick(special) };
 }
 
 function expectedList(all: readonly EtcdModelItem[], options: ListOptions): object {
@@ -100,6 +100,7 @@ export async function checkList(server: CheckedServer): Promise<void> {
       world.crossed.add('sort beyond its limit');
     if (!more || isSorted) return;
     keys = withRangeStart(keys, utf8(`${String(kvs.at(-1)?.key)}\0`));
+    await world.sleep(30);
     if (pins) revision ||= revisionOf(response);
     else if (revision > 0 && world.oneIn(2))
       revision = Math.max(1, revision + world.random.between(0, 3) - 1);

@@ -107,9 +107,18 @@ export class ModelCluster implements ClusterClient {
     return { index, result: new Uint8Array(), ...PROVENANCE };
   }
 
-  async propose(command: Uint8Array): Promise<Answer> {
+  propose(command: Uint8Array): Promise<Answer> {
+    return this.send('command', command);
+  }
+
+  /** Like `order`, with delays in both directions. */
+  async send(type: 'command' | 'query', bytes: Uint8Array): Promise<Answer> {
     await this.world.sleep(3);
-    return this.order('command', command).finally(() => this.world.sleep(6));
+    try {
+      return await this.order(type, bytes);
+    } finally {
+      await this.world.sleep(6);
+    }
   }
 
   async order(type: 'command' | 'query', bytes: Uint8Array): Promise<Answer> {

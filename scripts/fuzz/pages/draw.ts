@@ -40,7 +40,7 @@ export function drawTransaction(
   ) as [EtcdModelOperation[], EtcdModelOperation[]];
   if (!isNested && random.chance(1, 4)) then.push(drawTransaction(cluster, isReadOnly, true));
   // This value makes the transaction longer than one piece.
-  if (!isNested && !isReadOnly && random.chance(1, 3))
+  if (!isNested && !isReadOnly && random.chance(2, 3))
     then.push(put('h', drawValue(random).padEnd(250, '.')));
   const number = BigInt(drawRecentRevision(cluster));
   const compare = {

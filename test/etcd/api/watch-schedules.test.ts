@@ -21,9 +21,7 @@ class Listener {
 
   constructor() {
     const send = (response: Parameters<WatchCallStream['send']>[0]): Promise<void> => {
-      const { events = [] } = joinMessageParts(
-        response as object,
-      ) as OutboundProto<'WatchResponse'>;
+      const { events = [] } = joinMessageParts(response as never) as OutboundProto<'WatchResponse'>;
       for (const { kv } of events) this.heard.push(Number(kv?.mod_revision));
       return new Promise(() => undefined);
     };

@@ -95,8 +95,7 @@ async function updateCount(
   earlier: KeyCount,
 ): Promise<number | null> {
   let { at: from, count } = earlier;
-  const revisions = to.revision - from.revision;
-  if (from.place > 0 || to.place > 0 || revisions < 0 || revisions > count) return null;
+  if (from.place > 0 || to.place > 0 || to.revision < from.revision) return null;
   for (let left = earlier.count; left > 0; left -= view.sizes.keysPerHistoryPage) {
     const page: EtcdAnswerOfType<'history'> = await view.ask({ type: 'history', from });
     for (const { revision, key, value, version, previous } of page.writes) {
