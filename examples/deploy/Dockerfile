@@ -13,7 +13,7 @@ RUN ln -s /opt/tangaroa/dist/cli/main.js /usr/local/bin/tangaroa \
   && install --directory --owner=1000 --group=1000 --mode=700 /data
 USER 1000:1000
 ENV NODE_ENV=production TANGAROA_LISTEN=0.0.0.0:7101 TANGAROA_ADMIN=8101
-EXPOSE 7101 8101
+EXPOSE 7101
 HEALTHCHECK --interval=30s --timeout=10s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:8101/livez').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["tangaroa"]

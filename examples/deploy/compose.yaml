@@ -11,6 +11,7 @@ x-node: &node
     init:
       condition: service_completed_successfully
   environment:
+    # For Prometheus. Publish this port only on loopback, because a hostile caller can exhaust the node.
     TANGAROA_ADMIN: 0.0.0.0:8101
     TANGAROA_CLUSTER: /data
   volumes: [cluster:/data]

@@ -14,6 +14,20 @@ spec:
     - { name: tangaroa, port: 7101 }
     - { name: admin, port: 8101 }
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: tangaroa
+spec:
+  podSelector: { matchLabels: { app: tangaroa } }
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: 7101 }]
+    # A hostile caller of the admin port can exhaust the node. Name the namespace of your Prometheus. Probes need no rule.
+    - ports: [{ port: 8101 }]
+      from:
+        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -85,12 +85,16 @@ describe.each([false, true])('with TLS: %s', (isSecure) => {
     { name: 'mixed segments', count: 100, bytes: 700, sizes: [1, 1_023, 7, 1_024, 300, 3_000] },
     { name: 'many small requests', count: 2_000, bytes: 30, sizes: [38] },
     { name: 'a slow proxy', count: 2, bytes: 1_500, sizes: [100], via: slowProxy },
-  ])('L2: a throttled link survives $name', async ({ count, bytes, sizes, via }) => {
-    const { connection, accepted, send, expectFrames } = await openLink(isSecure, via);
-    connection.handlers = { ...connection.handlers, read: (read) => Math.sign(read) };
-    const payloads = times(count, () => randomBytes(bytes));
-    await send(payloads, ...sizes);
-    await expectFrames(payloads);
-    expect([accepted.destroyed, connection.inputBytes]).toEqual([false, 0]);
-  });
+  ])(
+    'L2: a throttled link survives $name',
+    { tags: 'long' },
+    async ({ count, bytes, sizes, via }) => {
+      const { connection, accepted, send, expectFrames } = await openLink(isSecure, via);
+      connection.handlers = { ...connection.handlers, read: (read) => Math.sign(read) };
+      const payloads = times(count, () => randomBytes(bytes));
+      await send(payloads, ...sizes);
+      await expectFrames(payloads);
+      expect([accepted.destroyed, connection.inputBytes]).toEqual([false, 0]);
+    },
+  );
 });
