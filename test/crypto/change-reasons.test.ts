@@ -39,6 +39,7 @@ const refusal = (text: string): object => ({ reason: expect.stringContaining(tex
 test('G9: a standby replaces a voter that a quorum reports as silent, and nothing else changes', () => {
   expect(check(dead)).toBeNull();
   expect(check(dead, { ...next, clients: [] })).toMatchObject(refusal('does not match'));
+  expect(check(dead, { ...next, first: null })).toMatchObject(refusal('does not match'));
 });
 
 test.for<readonly [string, EpochChangeReason]>([

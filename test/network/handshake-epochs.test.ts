@@ -196,3 +196,39 @@ describe('L1: proofs that are refused', () => {
     expect(ours).toMatchObject({ by: 'initiator', code: 'signature' });
   });
 });
+
+describe('L1: a handshake fails', () => {
+  const ahead = () => ({ epochs: epochsAfter({}) });
+  const behind = () => ({ epochs: epochsAfter() });
+
+  it.each([
+    ['acceptor', ahead, behind],
+    ['initiator', behind, ahead],
+  ])('L1: if the network hides an epoch from the %s', (by, dialing, accepting) => {
+    const { ours } = runHandshake(makeInitiator(dialing()), makeAcceptor(accepting()), (frame) =>
+      frame.kind === 'epoch' ? [] : [frame],
+    );
+    expect(ours).toMatchObject({ by, reason: 'the proof of epoch 1 did not arrive' });
+  });
+
+  it('L1: if the later epochs do not list the initiator either', () => {
+    const { ours } = runHandshake(
+      makeInitiator({ id: 'delta', ...ahead() }),
+      makeAcceptor(behind()),
+    );
+    expect(ours).toMatchObject({ by: 'acceptor', code: 'unknown-id' });
+  });
+
+  it.each<[string, (challenge: HandshakeFrame) => HandshakeFrame]>([
+    ['a second challenge', (challenge) => challenge],
+    [
+      'an epoch from an acceptor that must sign first',
+      () => epochFrame(nextProof(epochsAfter({}))),
+    ],
+  ])('L1: at %s', (_, next) => {
+    const initiator = makeInitiator(ahead());
+    const [challenge] = feedFrames(makeAcceptor(behind()), [initiator.hello]);
+    initiator.receive(challenge!);
+    expect(initiator.receive(next(challenge!))).toMatchObject({ code: 'malformed' });
+  });
+});
