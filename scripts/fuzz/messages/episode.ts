@@ -78,7 +78,9 @@ async function runPhase({ world, member, random, kinds }: Episode, phase: number
   for (let i = 0; i < 200; i++) {
     // These are only shown to verifiers. Answers to fetches contain most kinds of parts.
     member.bias = drawBias(random);
-    member.generate(target(), random.pick(['entries', random.pick(PEER_KINDS)]));
+    const kind = random.pick(['entries', random.pick(PEER_KINDS)] as const);
+    // G7: an epoch in which the voters change is over within moments.
+    member.generate(target(), kind, undefined, random.pick([0, 0, 1]));
   }
   const chosen: readonly MessageKind[] = [
     'append-entries',

@@ -118,17 +118,20 @@ export class FaultyMember {
     return { self, signer, context, client, signAsClient: protocol.makeClientSigner(client) };
   }
 
-  /** Makes a message for a node, and shows it to the verifiers of two epochs. Null if no node could decode it. */
-  generate(to: SimNode, kind: MessageKind, request?: NodeMessage): Generated | null {
+  /**
+   * Makes a message for a node, and shows it to the verifiers of two epochs. Null if no node could decode it. With `age`,
+   * the message fits an epoch that many before the node's.
+   */
+  generate(to: SimNode, kind: MessageKind, request?: NodeMessage, age = 0): Generated | null {
     const { history, context } = this.#world;
     const core = coreOf(to);
     const status = core?.status();
     if (core === null || status === undefined || status.epoch > history.configuration.epoch)
       return null;
-    const { epoch } = status;
+    const epoch = Math.max(0, status.epoch - age) as Epoch;
     const configuration = history.configurationOf(epoch);
     const situation = {
-      status,
+      status: { ...status, epoch },
       configuration,
       epochStart: history.entryOf(epoch),
       wallMs: this.#world.wallMs(),

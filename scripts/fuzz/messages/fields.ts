@@ -146,19 +146,27 @@ const FIELD_TABLE: FieldTable = {
 export class Fields {
   readonly random: Random;
   readonly situation: Situation;
+  /** Such a message has no boundary values, so that only the check of a part's place can refuse it. */
+  protected readonly mayMisplace: boolean;
   readonly #bias: Bias;
   readonly #oddPercent: number;
 
   constructor(situation: Situation, random: Random, bias: Bias) {
     this.situation = situation;
     this.random = random;
-    this.#bias = new Map([...bias].filter(() => random.chance(2, 3)));
-    this.#oddPercent = this.pick(0, 0, 0, 3, 10, 25);
+    this.mayMisplace = random.chance(1, 5);
+    this.#bias = new Map([...bias].filter(() => !this.mayMisplace && random.chance(2, 3)));
+    this.#oddPercent = this.mayMisplace ? 0 : this.pick(0, 0, 0, 3, 10, 25);
   }
 
   /** Whether the next choice is one that no honest node makes. */
   isOdd(): boolean {
     return this.random.chance(this.#oddPercent, 100);
+  }
+
+  /** Whether the next part is a genuine one that belongs elsewhere. */
+  misplaces(): boolean {
+    return this.mayMisplace && this.random.chance(1, 2);
   }
 
   field<T extends FieldType>(type: T, fitting?: Value<T>): StatementFieldTypes[T] {

@@ -3,7 +3,12 @@ import { MemoryLevel } from 'memory-level';
 import { auditLog } from '../../../src/backup/audit-log.ts';
 import { readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
 import type { Certificate } from '../../../src/consensus/model/certificate.ts';
-import type { ConfigurationChange } from '../../../src/consensus/model/change.ts';
+import { hashHeaders, isOnHashChain } from '../../../src/consensus/model/chain.ts';
+import {
+  leaveJointConfiguration,
+  sameConfiguration,
+  type ConfigurationChange,
+} from '../../../src/consensus/model/change.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import {
@@ -20,6 +25,7 @@ import { quorumSize } from '../../../src/consensus/model/quorum.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
 import type { Signed, Statement } from '../../../src/consensus/model/statement.ts';
+import { applyVoterReplacement } from '../../../src/consensus/model/voter-replacement.ts';
 import { Keyring } from '../../../src/crypto/keyring.ts';
 import type { VerificationResult } from '../../../src/crypto/verdict.ts';
 import { MessageVerifier } from '../../../src/crypto/verify.ts';
@@ -82,7 +88,7 @@ export class Oracles {
   /** M1: looks at every part of a message, without shortcuts, and with no code of `src/crypto`. */
   checkGenuine(message: NodeMessage, action: string): void {
     walk(message, (part, name) => {
-      const falsehood = this.#falsehoodOf(part, name);
+      const falsehood = this.#falsehoodOf(part, name) ?? this.#misplacementIn(part);
       if (falsehood !== null)
         throw new InvariantViolation(
           'certificates',
@@ -111,6 +117,41 @@ export class Oracles {
       (part as readonly Signed[]).some(({ signer }) => signer === id),
     );
     return signers.length < Math.max(1, quorumSize(counted.length)) ? 'a short quorum' : null;
+  }
+
+  /** N5, E4, G3: genuine signatures prove only what they were made for. */
+  #misplacementIn(part: object): string | null {
+    if ('responses' in part) {
+      const { phase, headers, responses } = part as Certificate;
+      const links = hashHeaders(headers, this.#world.context.digest);
+      const counted = phase === 'commit' ? 'prepared' : 'accepted';
+      const fits = responses.every(({ statement }) => isOnHashChain(links, statement[counted]));
+      return fits ? null : 'a Response for another chain';
+    }
+    if ('signatures' in part && 'configuration' in part) {
+      const { configuration, signatures } = part as ConfigurationChange;
+      const { clients = [] } = this.#configurations[configuration.epoch - 1] ?? {};
+      const roles = signatures.map(({ client }) => clients.find(({ id }) => id === client)?.role);
+      return roles.every((role) => role === 'admin') ? null : 'a change by an ordinary client';
+    }
+    return 'payload' in part ? this.#misplacementInEntry(part as Entry) : null;
+  }
+
+  #misplacementInEntry({ header, content }: Entry): string | null {
+    if (content.kind === 'term')
+      return content.bundle.votes.every(({ statement }) => statement.base.hash === header.parent)
+        ? null
+        : 'votes for another base';
+    if (content.kind !== 'configuration') return null;
+    const { configuration, reason } = content;
+    if (!('ready' in reason)) return this.#misplacementIn({ configuration, ...reason });
+    const present = this.#world.history.configurationOf(header.epoch);
+    const first = configuration.first as NodeId;
+    const next =
+      reason.type === 'ready'
+        ? leaveJointConfiguration(present, first)
+        : applyVoterReplacement(present, reason, first);
+    return sameConfiguration(configuration, next) ? null : 'the reason of another change';
   }
 
   #holds({ signer, statement, signature }: AnySignature): boolean {

@@ -1,6 +1,6 @@
 /**
  * Builds the parts of one message: statements, quorums and entries. Later fields fit the earlier ones, so hashes and the
- * member's own signatures are right, however odd the content is. Others' signatures are genuine or plainly false.
+ * member's own signatures are right, however odd the content is. Others' signatures are genuine, misplaced or false.
  */
 import { limits } from '../../../src/base/limits.ts';
 import type { Random } from '../../../src/base/random.ts';
@@ -33,13 +33,12 @@ import type {
   EvidenceBody,
 } from '../../../src/consensus/model/equivocation.ts';
 import type { EntryHeader } from '../../../src/consensus/model/header.ts';
-import {
-  ZERO_HASH,
-  type ClientId,
-  type Hash,
-  type LogIndex,
-  type NodeId,
-  type Signature,
+import type {
+  ClientId,
+  Hash,
+  LogIndex,
+  NodeId,
+  Signature,
 } from '../../../src/consensus/model/ids.ts';
 import type { FetchEntriesBody, PeerMessageBody } from '../../../src/consensus/model/message.ts';
 import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
@@ -54,6 +53,7 @@ import type {
 } from '../../../src/consensus/model/statement.ts';
 import { applyVoterReplacement } from '../../../src/consensus/model/voter-replacement.ts';
 import type { NodeSigner } from '../../../src/crypto/sign.ts';
+import { configurationDigest } from '../../../src/wire/change.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
 import { encodeEntryContent } from '../../../src/wire/payload.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
@@ -136,10 +136,12 @@ export class Parts extends Fields {
     const { self } = this.keys;
     const all = configuration.members.map(({ id }) => id);
     const forges = this.random.chance(1, 4);
+    const misquoted = this.misplaces() ? this.random.pick(all) : null;
     const signed = (kind === 'ready' || this.isOdd() ? all : configuration.voters).flatMap((id) => {
       const genuine = knowledge
         .statements(kind)
         .findLast(({ signer, statement }) => signer === id && fit(statement));
+      if (genuine && id === misquoted) return { ...genuine, statement: this.statement(kind, own) };
       return id === self || (forges && !genuine) ? this.#signedBy(id, kind, own) : (genuine ?? []);
     });
     return this.list(signed.length > 0 ? signed.sort(compareBySigner) : [this.signed(kind, own)]);
@@ -193,10 +195,13 @@ export class Parts extends Fields {
     const hashes = new Set(chain.map((entry) => entry.hash));
     const counted = phase === 'commit' ? 'prepared' : 'accepted';
     const own = { epoch, term, accepted: end, prepared: end };
+    const isMisplaced = this.misplaces();
+    const fits = (at: Position): boolean =>
+      isMisplaced ? at.index < end.index : hashes.has(at.hash);
     const responses = this.#quorum(
       'append-entries-response',
       own,
-      (each) => each.term === term && hashes.has(each[counted].hash),
+      (each) => each.term === term && fits(each[counted]),
     );
     return { phase, hash, headers: headersOf(chain), responses };
   }
@@ -230,14 +235,16 @@ export class Parts extends Fields {
   }
 
   change(): ConfigurationChange {
-    const { configuration, knowledge } = this.situation;
-    return (
-      this.maybe(() => this.recent(knowledge.changes)) ?? {
-        configuration: { ...configuration, epoch: this.field('epoch', configuration.epoch + 1) },
-        digest: ZERO_HASH,
-        signatures: this.list([{ client: this.field('clientId'), signature: FALSE_SIGNATURE }]),
-      }
-    );
+    const { configuration: present, knowledge } = this.situation;
+    const { client, signAsClient, context } = this.keys;
+    const known = this.maybe(() => this.recent(knowledge.changes));
+    if (known && !this.misplaces()) return known;
+    const epoch = this.field('epoch', present.epoch + 1);
+    const configuration = { ...present, epoch, first: this.field('nodeId') };
+    const digest = configurationDigest(configuration, context.digest);
+    const signature = signAsClient({ kind: 'change', configurationDigest: digest });
+    const own = { client: this.field('clientId', this.pick(client, undefined)), signature };
+    return { configuration, digest, signatures: known?.signatures ?? this.list([own]) };
   }
 
   evidence(): EvidenceBody {
@@ -278,7 +285,7 @@ export class Parts extends Fields {
       restored: () => [configuration, { type: 'restored', from: this.keys.context.clusterId }],
       ready: () => [
         leaveJointConfiguration(present, first),
-        { type: 'ready', ready: this.#quorum('ready', {}, () => true) },
+        { type: 'ready', ready: this.#quorum('ready', {}, ({ epoch }) => epoch === present.epoch) },
       ],
       convicted: () => replace({ type: 'convicted', ready, evidence: this.evidence() }),
       dead: () => {
@@ -291,7 +298,11 @@ export class Parts extends Fields {
       },
     };
     const [next, reason] = this.random.pick(Object.values(byReason))();
-    return { kind: 'configuration', configuration: next, reason };
+    return {
+      kind: 'configuration',
+      configuration: this.misplaces() ? configuration : next,
+      reason,
+    };
   }
 
   #entryAfter(base: Position, only?: Content['kind']): Entry {
@@ -310,11 +321,15 @@ export class Parts extends Fields {
         requests: this.list([this.request()]),
         isMetered: this.field('flag'),
       }),
-      term: () => ({ kind: 'term', bundle: this.bundle(this.isOdd() ? undefined : vote) }),
+      term: () => ({
+        kind: 'term',
+        bundle: this.bundle(this.isOdd() || this.misplaces() ? undefined : vote),
+      }),
       checkpoint: () => ({ kind: 'checkpoint', checkpoints: this.checkpoints() }),
       configuration: () => this.#nextEpoch(),
     };
-    const usual = only ?? (parentTerm < term ? 'term' : 'batch');
+    const usual =
+      only ?? (this.misplaces() ? 'configuration' : parentTerm < term ? 'term' : 'batch');
     const isUsual = only !== undefined || this.random.chance(3, 5);
     const content = (isUsual ? byKind[usual] : this.random.pick(Object.values(byKind)))();
     const fields = {
