@@ -3,7 +3,6 @@
  * only the inputs of the steps, and must neither fail nor stop answering.
  */
 import type { Position } from '../../src/consensus/model/position.ts';
-import { MemoryLevel } from 'memory-level';
 import { Random } from '../../src/base/random.ts';
 import { limits } from '../../src/base/limits.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
@@ -12,9 +11,7 @@ import { makeClientSigner } from '../../src/crypto/sign.ts';
 import type { ReplicaHostFailure } from '../../src/replica/failure.ts';
 import { replayCommitted } from '../../src/replica/machine-entry.ts';
 import type { AnyReplica } from '../../src/replica/host.ts';
-import type { Clock, Links } from '../../src/replica/ports.ts';
-import { keyValueMachine } from '../../src/key-value/machine.ts';
-import { openExecutor } from '../../src/machine/executor.ts';
+import type { Links } from '../../src/replica/ports.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
@@ -24,6 +21,8 @@ import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/pro
 import { decodeNodeToClientMessage, encodeClientMessage } from '../../src/wire/client.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { fakeEd25519 } from '../lib/fixtures/crypto.ts';
+import { SteppedClock } from '../lib/fixtures/handshakes.ts';
+import { memoryDatabase, open } from '../lib/fixtures/machine.ts';
 import { WITHOUT_SEND_QUEUES } from '../lib/protocol/links.ts';
 import { fuzzClusterOf } from './fuzz-cluster.ts';
 import { FuzzInvariantError } from './target.ts';
@@ -35,39 +34,15 @@ export const TICK_MS = 25;
 /** L2: how long a client may have to wait, if the steps have used up its share of the node's time. */
 const THROTTLED_MS_MAX = 1_000;
 
-export type Database = MemoryLevel<Uint8Array, Uint8Array>;
-
-export function memoryDatabase(): Database {
-  return new MemoryLevel({ keyEncoding: 'view', valueEncoding: 'view', storeEncoding: 'view' });
-}
-
-class HandClock implements Clock {
-  ms = 0;
+/** Deferred tasks wait for `settle`. */
+class HandClock extends SteppedClock {
   deferred: (() => void)[] = [];
-  #ticks: (() => void)[] = [];
-
-  now(): { readonly monotonicMs: number; readonly wallMs: number } {
-    return { monotonicMs: this.ms, wallMs: START_WALL_MS + this.ms };
-  }
-
-  defer(callback: () => void): void {
-    this.deferred.push(callback);
-  }
-
-  every(_: number, callback: () => void): () => void {
-    this.#ticks.push(callback);
-    return () => (this.#ticks = this.#ticks.filter((each) => each !== callback));
-  }
-
-  pass(ms: number): void {
-    this.ms += ms;
-    for (const tick of this.#ticks) tick();
-  }
+  override defer = (callback: () => void): void => void this.deferred.push(callback);
 }
 
 export class IsolatedHost {
   readonly protocol: ProtocolName;
-  readonly clock = new HandClock();
+  readonly clock = new HandClock(START_WALL_MS);
   readonly log = memoryDatabase();
   readonly #answers: NodeToClientMessage[] = [];
   readonly #closed = new Set<string>();
@@ -93,12 +68,7 @@ export class IsolatedHost {
 
   async open(): Promise<void> {
     const { members } = fuzzClusterOf(this.protocol).genesis.configuration;
-    this.#machine = await openExecutor({
-      database: memoryDatabase(),
-      digest,
-      machine: keyValueMachine(),
-      queryLimit: undefined,
-    });
+    this.#machine = await open(memoryDatabase());
     await this.#begin();
     for (const { id } of members) if (id !== SELF) this.host.peerConnected(id);
     await this.settle();
@@ -245,7 +215,7 @@ export class IsolatedHost {
     for (let waitedMs = 0; !isServed(); waitedMs += TICK_MS) {
       if (waitedMs > THROTTLED_MS_MAX)
         throw new FuzzInvariantError('an honest client got no answer');
-      this.clock.pass(TICK_MS);
+      this.clock.jump(TICK_MS);
       await this.settle();
     }
   }

@@ -65,7 +65,7 @@ export async function runSteps(lone: IsolatedHost, steps: readonly FuzzStep[]): 
     if (lone.failure !== null) return;
     if (kind % 3 === HOST_STEP_KIND.time) {
       // Lets the host handle the earlier steps between two ticks.
-      for (let tick = 0; tick < who % 64; tick++) lone.clock.pass(TICK_MS);
+      for (let tick = 0; tick < who % 64; tick++) lone.clock.jump(TICK_MS);
       await lone.settle();
     } else if (kind % 3 === HOST_STEP_KIND.peer) {
       const peer = members[who % members.length]?.id as NodeId;

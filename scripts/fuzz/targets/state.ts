@@ -1,11 +1,8 @@
 /** The state on a node's disk, whose records have no checksums. */
 import { concatBytes } from '../../../src/base/bytes.ts';
-import { keyValueMachine } from '../../../src/key-value/machine.ts';
-import { openExecutor } from '../../../src/machine/executor.ts';
 import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
 import { DamagedState } from '../../../src/machine/raw.ts';
-import { nativeDigest as digest } from '../../../src/platform/native-crypto.ts';
-import { memoryDatabase, type Database } from '../isolated-host.ts';
+import { memoryDatabase, open } from '../../lib/fixtures/machine.ts';
 import { decodeSteps, encodeSteps } from '../steps.ts';
 import { normalizeReason, type FuzzTarget, type FuzzVerdict } from '../target.ts';
 
@@ -14,10 +11,6 @@ const PUT = Uint8Array.from([1, 0, 1, 97, 0, 0, 0, 0, 1, 120]);
 const GET = Uint8Array.from([2, 0, 1, 97]);
 const SCAN = Uint8Array.from([5, 0, 0, 0, 0, 0, 0, 9]);
 const ADD = Uint8Array.from([4, 0, 1, 97, 0, 0, 0, 0, 0, 0, 0, 1]);
-
-function opened(database: Database): Promise<ReplicatedStateMachine> {
-  return openExecutor({ database, digest, machine: keyValueMachine(), queryLimit: undefined });
-}
 
 async function apply(
   machine: ReplicatedStateMachine,
@@ -41,7 +34,7 @@ async function run(input: Uint8Array): Promise<FuzzVerdict> {
     // A database does not accept an empty key.
     if (who > 0 && bytes.length > 0) await database.put(bytes.slice(0, who), bytes.slice(who));
   try {
-    const machine = await opened(database);
+    const machine = await open(database);
     const asked = { client: CLIENT, first: 1n, count: 2, digest: 'cd'.repeat(32) };
     const known = await machine.lookup(asked);
     if (known.type === 'known') known.results();
@@ -64,7 +57,7 @@ export const stateRecordsTarget: FuzzTarget = {
   shape: 'steps',
   seeds: async () => {
     const database = memoryDatabase();
-    const machine = await opened(database);
+    const machine = await open(database);
     for (const first of [1n, 3n, 5n, 7n]) await apply(machine, first, [PUT, ADD]);
     const records = await database.iterator().all();
     const steps = records.map(([key, value]) => ({
