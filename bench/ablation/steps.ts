@@ -12,7 +12,6 @@ import {
 } from '../../src/client/trust.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
-import { Keyring } from '../../src/crypto/keyring.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
@@ -48,9 +47,8 @@ interface AblationStep {
 const digest = nativeDigest;
 
 function verifierOf({ genesis }: NodeStorage, ed25519: Ed25519 | null): MessageVerifier {
-  const { configuration, entry, clusterId } = genesis;
-  const keyring = new Keyring({ configuration, epochStart: entry });
-  return new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
+  const { entry, clusterId } = genesis;
+  return new MessageVerifier({ epochStart: entry, clusterId, digest }, { ed25519 });
 }
 
 const unsignedVerifier = (data: NodeStorage) => verifierOf(data, null);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Result } from '../base/result.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
-import { configurationOfEntry, type Entry } from '../consensus/model/entry.ts';
+import type { Entry } from '../consensus/model/entry.ts';
 import { hashHeader } from '../consensus/model/header.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
 import { samePosition, type Position } from '../consensus/model/position.ts';
@@ -11,7 +11,6 @@ import { isBlockingSet } from '../consensus/model/quorum.ts';
 import type { CompactionRecord } from '../consensus/model/record.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
 import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import type { VerificationFailure } from '../crypto/verdict.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
@@ -146,8 +145,10 @@ export function verifiersByEpoch(
   const make = (epoch: Epoch): SignatureChecker => {
     // An unknown epoch falls back to the genesis, whose keyring rejects statements of any other epoch.
     const epochStart = epochs.beginningOf(epoch);
-    const keyring = new Keyring({ configuration: configurationOfEntry(epochStart), epochStart });
-    const checker = new SignatureChecker({ keyring, pastConfiguration, ...context }, { ed25519 });
+    const checker = new SignatureChecker(
+      { epochStart, pastConfiguration, ...context },
+      { ed25519 },
+    );
     known.set(epoch, checker);
     return checker;
   };

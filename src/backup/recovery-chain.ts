@@ -29,7 +29,6 @@ import {
 import { checkCertificate } from '../crypto/certificates.ts';
 import { countAcceptableEntries } from '../crypto/entries.ts';
 import type { EpochHistory } from '../crypto/epochs.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import { selectEntryChain } from '../storage/log-entries.ts';
 import { BackupError } from './backup-error.ts';
@@ -74,14 +73,13 @@ export async function chooseRecoveryChain(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
   ) as [StoppedNodeLog];
   const { configuration, current } = epochs;
-  const keyring = new Keyring({ configuration, epochStart: current });
-  const signatures = new SignatureChecker({ keyring, ...verifier.context }, verifier);
+  const signatures = new SignatureChecker({ epochStart: current, ...verifier.context }, verifier);
   // Only logs of the newest epoch are ranked, because a log of an earlier epoch has no entries beyond that epoch's end.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
   const certificates = present.flatMap((log) => certificatesOf(log, signatures));
   const ranked: RankedChain[] = [];
   for (const chain of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
-    let { rank } = keyring.epochStart;
+    let { rank } = signatures.keyring.epochStart;
     for (const one of certificates)
       if (
         compareCertificateRanks(certificateRankOf(one), rank) > 0 &&

@@ -7,7 +7,6 @@ import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { EpochChangeReason } from '../consensus/model/change.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import {
-  configurationOfEntry,
   createEntry,
   positionOf,
   type Entry,
@@ -24,7 +23,6 @@ import type {
 } from '../consensus/model/ids.ts';
 import type { CompactionRecord } from '../consensus/model/record.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../crypto/sign.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
@@ -160,16 +158,11 @@ export function verifyRestoreSignatures(
   signed: RestoreSignatures,
 ): boolean {
   const { genesis, entry } = founding;
-  const checkerAfter = (beginning: Entry): SignatureChecker => {
-    const keyring = new Keyring({
-      configuration: configurationOfEntry(beginning),
-      epochStart: beginning,
-    });
-    return new SignatureChecker(
-      { keyring, clusterId: genesis.clusterId, digest },
+  const checkerAfter = (epochStart: Entry): SignatureChecker =>
+    new SignatureChecker(
+      { epochStart, clusterId: genesis.clusterId, digest },
       { ed25519: bestNativeEd25519() },
     );
-  };
   const { signer } = signed;
   const { response, checkpoint } = statementsOf(founding);
   return (

@@ -1,11 +1,11 @@
 /** R3: verifies receipts offline, with the voters' keys from the genesis and from later epochs. */
 import { equalBytes } from '../base/bytes.ts';
+import { failure, success, type Result } from '../base/result.ts';
 import { formatAge } from '../base/text.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { ClusterId, Epoch, NodeId } from '../consensus/model/ids.ts';
 import { isQuorum, quorumSize } from '../consensus/model/quorum.ts';
 import { EpochHistory, verifyEpochs } from '../crypto/epochs.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import { firstFailure } from '../crypto/verdict.ts';
 import { decodeCommand, type KeyValueCommand } from '../key-value/command.ts';
@@ -110,10 +110,10 @@ export function verifyReceipt(
   const fault = faultOf(receipt, clusterId, known, deps);
   if (fault !== null) return invalidProofResult(fault);
   const content = contentOf(receipt);
-  if (typeof content === 'string') return invalidProofResult(content);
-  const unmet = unmetDemand(receipt, content, demands, nowMs);
+  if (!content.ok) return invalidProofResult(content.reason);
+  const unmet = unmetDemand(receipt, content.value, demands, nowMs);
   if (unmet !== null) return invalidProofResult(unmet);
-  const opened = unsealContent(deps.sealer, content);
+  const opened = unsealContent(deps.sealer, content.value);
   return { ok: true, receipt: { ...opened, ...describe(receipt, clusterId, known) } };
 }
 
@@ -139,10 +139,7 @@ function faultOf(
     return `entry ${header.index} lies after the end of epoch ${epoch}, whose voters have signed it`;
   const configuration = epochs.configurationOf(epoch);
   const epochStart = epochs.beginningOf(epoch);
-  const signatures = new SignatureChecker(
-    { keyring: new Keyring({ configuration, epochStart }), clusterId, digest },
-    { ed25519 },
-  );
+  const signatures = new SignatureChecker({ epochStart, clusterId, digest }, { ed25519 });
   const statements = receiptStatements(receipt, digest);
   const fault = firstFailure(statements, (signed) => signatures.voter(signed));
   if (fault !== null)
@@ -154,20 +151,22 @@ function faultOf(
     : `${signers.size} of ${voters.length} voters have signed it, but ${quorumSize(voters.length)} are needed`;
 }
 
-/** Decodes the receipt's command and its result. Returns an error text if that fails. */
-function contentOf({ commands, results, header }: Receipt): ReceiptContent | string {
+/** Decodes the receipt's command and its result. */
+function contentOf({ commands, results, header }: Receipt): Result<ReceiptContent> {
   const [encoded = new Uint8Array()] = commands;
   const asKeyValue = decodeCommand(encoded);
   const decoded = asKeyValue.ok ? asKeyValue : decodeCustomMachineCommand(encoded);
-  if (!decoded.ok) return `this version cannot read the command: ${decoded.reason}`;
+  if (!decoded.ok) return failure(`this version cannot read the command: ${decoded.reason}`);
   const command = decoded.value;
   const result = decodeAnyCommandResult(results[0]);
-  if (result?.type === 'error') return `the nodes did not execute the command: ${result.code}`;
-  if (result?.type === 'rejected') return `the state machine rejected the command: ${result.code}`;
+  if (result?.type === 'error')
+    return failure(`the nodes did not execute the command: ${result.code}`);
+  if (result?.type === 'rejected')
+    return failure(`the state machine rejected the command: ${result.code}`);
   const provenance = { index: BigInt(header.index), verified: true, node: null };
   const answer = resultToAnswer(command.type, result, provenance);
-  if (answer === null) return 'this version cannot read the answer to the command';
-  return { command, answer } as ReceiptContent;
+  if (answer === null) return failure('this version cannot read the answer to the command');
+  return success({ command, answer } as ReceiptContent);
 }
 
 function unsealContent(sealer: Sealer | undefined, content: ReceiptContent): ReceiptContent {

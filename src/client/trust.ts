@@ -10,7 +10,6 @@ import type { NodeReply, ReadReply, Refusal } from '../consensus/model/message.t
 import type { FaultModel } from '../consensus/model/quorum.ts';
 import type { ReadStatement, RequestStatement } from '../consensus/model/statement.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { makeClientSigner } from '../crypto/sign.ts';
 import type { LinkKeyLookup, SignatureCheckerDeps } from '../crypto/signatures.ts';
 import type { VerificationResult } from '../crypto/verdict.ts';
@@ -62,10 +61,9 @@ export type MakeTrust = (options: TrustOptions, deps: TrustDeps) => Trust;
 function trustOf(protocol: ProtocolName): MakeTrust {
   const verifies = protocol === 'tangaroa';
   return ({ genesis, client, secretKey }, { digest, ed25519 }) => {
-    const { clusterId, configuration, entry } = genesis;
+    const { clusterId, entry } = genesis;
     const signing: SignatureCheckerDeps = { ed25519: verifies ? ed25519 : null };
-    const keyring = new Keyring({ configuration, epochStart: entry });
-    const verifier = new MessageVerifier({ keyring, clusterId, digest }, signing);
+    const verifier = new MessageVerifier({ epochStart: entry, clusterId, digest }, signing);
     return {
       sign: makeClientSigner({ self: client.id, secretKey, clusterId }, signing),
       check: (message, boundKey) => checkOf(verifier.reply(message, boundKey)),

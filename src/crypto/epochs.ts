@@ -23,7 +23,6 @@ import type {
 } from '../consensus/model/ids.ts';
 import { checkEpochProof } from './change.ts';
 import type { Ed25519 } from './ed25519.ts';
-import { Keyring } from './keyring.ts';
 import { Listings, type ClientKeyRotation } from './listings.ts';
 import {
   SignatureChecker,
@@ -77,15 +76,14 @@ export function verifyEpochs(
 function verifySuccessor(
   epochStart: Entry,
   proof: EpochProof,
-  options: Omit<SignatureCheckerOptions, 'keyring'>,
+  options: Omit<SignatureCheckerOptions, 'epochStart'>,
   deps: SignatureCheckerDeps,
 ): Result {
-  const keyring = new Keyring({ configuration: configurationOfEntry(epochStart), epochStart });
-  const fault = checkEpochProof(proof, new SignatureChecker({ ...options, keyring }, deps));
+  const fault = checkEpochProof(proof, new SignatureChecker({ ...options, epochStart }, deps));
   if (fault === null) return OK;
   const reason =
     fault.type === 'other-epoch'
-      ? `expected the proof of epoch ${keyring.epoch + 1}, but got that of epoch ${fault.epoch + 1}`
+      ? `expected the proof of epoch ${configurationOfEntry(epochStart).epoch + 1}, but got that of epoch ${fault.epoch + 1}`
       : fault.reason;
   return { ok: false, reason };
 }
@@ -137,7 +135,7 @@ export class EpochHistory {
   /** Verifies a proof and moves on to its epoch. Ignores a proof of an epoch that is known already. */
   follow(
     proof: EpochProof,
-    options: Omit<SignatureCheckerOptions, 'keyring'>,
+    options: Omit<SignatureCheckerOptions, 'epochStart'>,
     deps: SignatureCheckerDeps,
   ): Result {
     if (proof.entry.header.epoch < this.configuration.epoch) return OK;
@@ -190,7 +188,7 @@ export class EpochHistory {
   }
 
   forHandshakes(
-    options: Omit<SignatureCheckerOptions, 'keyring'>,
+    options: Omit<SignatureCheckerOptions, 'epochStart'>,
     deps: { readonly ed25519: Ed25519 },
   ): HandshakeEpochDeps {
     return {

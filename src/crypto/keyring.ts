@@ -1,14 +1,8 @@
 /** The keys of one configuration, and the entry with which its epoch starts. */
 import type { ElectionBase } from '../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration, Member } from '../consensus/model/configuration.ts';
-import type { EntryHeader } from '../consensus/model/header.ts';
-import type { ClientId, Epoch, Hash, NodeId, Term } from '../consensus/model/ids.ts';
-
-export interface KeyringOptions {
-  readonly configuration: Configuration;
-  /** The entry with the configuration, which starts its epoch. */
-  readonly epochStart: { readonly header: EntryHeader; readonly hash: Hash };
-}
+import { configurationOfEntry, type Entry } from '../consensus/model/entry.ts';
+import type { ClientId, Epoch, NodeId, Term } from '../consensus/model/ids.ts';
 
 export class Keyring {
   readonly configuration: Configuration;
@@ -21,7 +15,8 @@ export class Keyring {
   readonly #members: ReadonlyMap<string, Member>;
   readonly #clients: ReadonlyMap<string, ClientRecord>;
 
-  constructor({ configuration, epochStart }: KeyringOptions) {
+  constructor(epochStart: Entry) {
+    const configuration = configurationOfEntry(epochStart);
     const { index, term } = epochStart.header;
     this.configuration = configuration;
     this.epoch = configuration.epoch;

@@ -55,6 +55,7 @@ export interface NodeComponents {
 }
 
 export interface NodeComponentDeps extends NodeFilesDeps {
+  readonly ed25519: Ed25519;
   readonly clock: Clock;
   /** Aborts a start that waits for peers (D6). */
   readonly stop: AbortSignal;

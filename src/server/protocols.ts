@@ -17,7 +17,6 @@ import type { RaftDeps, RaftOptions, RaftState } from '../consensus/raft/state.t
 import { createTangaroa } from '../consensus/tangaroa/core.ts';
 import type { TangaroaState } from '../consensus/tangaroa/state.ts';
 import type { Ed25519 } from '../crypto/ed25519.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import { makeSigner, type SignerDeps } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import { mapClientsToOwnerNodes } from '../replica/clients/reply-mode-registry.ts';
@@ -106,7 +105,7 @@ export function createTangaroaProtocol(
   const verifier = new MessageVerifier(
     {
       ...context,
-      keyring: new Keyring({ configuration, epochStart: recovered.genesis }),
+      epochStart: recovered.genesis,
       linkKeys: (role, id) => knownEpochs.keysOf(role, id),
       pastConfiguration: (epoch) =>
         epoch < configuration.epoch ? epochs.configurationOf(epoch) : null,
@@ -148,7 +147,6 @@ export function createRaftProtocol(
   const { secretKey } = keys.present;
   const configuration = configurationOfEntry(recovered.genesis);
   const options = { self, configuration };
-  const keyring = new Keyring({ configuration, epochStart: recovered.genesis });
   const coreDeps: RaftDeps = {
     naming: context.naming,
     encodeContent: encodeEntryContent,
@@ -159,7 +157,7 @@ export function createRaftProtocol(
     options,
     core: createRaft({ ...options, ...settings }, coreDeps, recovered, clock.now()),
     wire: raftMessageCodec(deps),
-    verifier: new MessageVerifier({ keyring, ...context }, { ed25519: null }),
+    verifier: new MessageVerifier({ epochStart: recovered.genesis, ...context }, { ed25519: null }),
     signer: makeSigner({ self, secretKey, ...context }, { ed25519: null, encodeBody }),
     replyPolicy: new DirectRequestTracker(),
   };

@@ -4,7 +4,6 @@
  * of later epochs from its peers, and asks them whether the newest epoch has committed an entry.
  */
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
-import { Keyring } from '../crypto/keyring.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import { MessageVerifier } from '../crypto/verify.ts';
 import type { ReplicaHostDeps } from '../replica/host.ts';
@@ -90,8 +89,7 @@ export class RemovalDetector {
     if (message.kind === 'succession' && message.body.entry.header.epoch !== configuration.epoch)
       return;
     this.#awaited.delete(from);
-    const keyring = new Keyring({ configuration, epochStart: current });
-    const verifier = new MessageVerifier({ keyring, ...context }, { ed25519 });
+    const verifier = new MessageVerifier({ epochStart: current, ...context }, { ed25519 });
     if (verifier.peerMessage(message).type !== 'verified') return;
     if (message.kind === 'succession') links.enter(message.body);
     else if (message.body.commit !== null) this.#committed = configuration.epoch;

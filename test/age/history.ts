@@ -123,7 +123,7 @@ export class History {
     const term = (this.last.header.term + 1) as Term;
     const lock =
       this.#commit === null
-        ? new Keyring({ configuration, epochStart: this.#beginning }).epochStart
+        ? new Keyring(this.#beginning).epochStart
         : electionBaseOf(this.#commit);
     const vote = { kind: 'vote', epoch, term, baseRank: lock.rank, base: lock.position } as const;
     const bundle = { votes: this.signedByQuorum(vote) };

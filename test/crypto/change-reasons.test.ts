@@ -15,7 +15,7 @@ const cluster = makeTestCluster(5, {
   administrators: 1,
   adapt: (configuration) => ({ ...configuration, deadAfterMs: 60_000 }),
 });
-const { epoch, nodes, keyring, context } = cluster;
+const { epoch, nodes, genesis: epochStart, context } = cluster;
 const { header } = cluster.genesis;
 const { index: committed, timestamp: timeMs } = header;
 const standby = itemAt(nodes, 4);
@@ -56,7 +56,7 @@ test.for<readonly [string, EpochChangeReason]>([
 });
 
 test('G3: plain Raft, which checks no signature, accepts no change', () => {
-  const signatures = new SignatureChecker({ keyring, ...context }, { ed25519: null });
+  const signatures = new SignatureChecker({ epochStart, ...context }, { ed25519: null });
   const { id } = itemAt(cluster.clients, -1);
   expect(signatures.administrator(id, ZERO_HASH, signature)).toMatchObject(refusal('plain Raft'));
 });
@@ -64,7 +64,7 @@ test('G3: plain Raft, which checks no signature, accepts no change', () => {
 test('V1: statements of an earlier epoch convict only a voter of that epoch', () => {
   const past = { ...cluster.configuration, epoch: 0 as Epoch };
   const signatures = new SignatureChecker(
-    { keyring, ...context, pastConfiguration: () => past },
+    { epochStart, ...context, pastConfiguration: () => past },
     cluster,
   );
   const verdicts = [itemAt(nodes, 3), standby].map((id) =>

@@ -102,10 +102,10 @@ describe('C1, C2: a request', () => {
       epoch: 1,
       adapt: (configuration) => ({ ...configuration, clients: [] }),
     });
-    const { clusterId, keyring, ed25519, context } = later;
+    const { clusterId, genesis: epochStart, ed25519, context } = later;
     const linkKeys = (): readonly PublicKey[] => [alice.publicKey];
     const verifier = new MessageVerifier(
-      { keyring, clusterId, digest: context.digest, linkKeys },
+      { epochStart, clusterId, digest: context.digest, linkKeys },
       { ed25519 },
     );
     expect(verifier.request(good)).toMatchObject({ type: 'unknown' });
@@ -142,10 +142,10 @@ describe('C5: a read', () => {
   });
 
   it('belongs to no epoch: a client of a later epoch may read with its own key', () => {
-    const { keyring, clusterId, ed25519 } = cluster;
+    const { genesis: epochStart, clusterId, ed25519 } = cluster;
     const linkKeys = (_: string, id: string): readonly PublicKey[] =>
       id === nobody ? [alice.publicKey] : [];
-    const options = { keyring, clusterId, digest: portableDigest, linkKeys };
+    const options = { epochStart, clusterId, digest: portableDigest, linkKeys };
     const verifier = new MessageVerifier(options, { ed25519 });
     const later = read({ client: nobody });
     expect(verifier.read(later).type).toBe('verified');

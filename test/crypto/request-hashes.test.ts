@@ -16,8 +16,8 @@ test('M6: a node hashes a request twice, and checks its signature once', () => {
     hashes++;
     return portableDigest(data);
   };
-  const { keyring, clusterId, ed25519 } = cluster;
-  const verifier = new MessageVerifier({ keyring, clusterId, digest }, { ed25519 });
+  const { genesis: epochStart, clusterId, ed25519 } = cluster;
+  const verifier = new MessageVerifier({ epochStart, clusterId, digest }, { ed25519 });
   // The request first comes from its client, and then in an entry of the leader.
   for (const times of [1, 2]) {
     const decoded = decodeRequest(bytes, { clusterId, digest });

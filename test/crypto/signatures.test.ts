@@ -135,7 +135,7 @@ describe('M1: a signature', () => {
 
   it('is valid in one cluster only', () => {
     const message: PeerMessage = { kind: 'append-entries-response', signed };
-    const options = { keyring: cluster.keyring, digest: portableDigest };
+    const options = { epochStart: cluster.genesis, digest: portableDigest };
     const deps = { ed25519: portableEd25519 };
     const in_ = (clusterId: ClusterId): string =>
       new MessageVerifier({ ...options, clusterId }, deps).peerMessage(message).type;
@@ -150,7 +150,7 @@ describe('M1: a signature', () => {
       id === node || id === stranger ? [portableEd25519.publicKey(later)] : [];
     const body = { from: 1 as LogIndex, head: positionOf(cluster.genesis) };
     const options = {
-      keyring: cluster.keyring,
+      epochStart: cluster.genesis,
       digest: portableDigest,
       clusterId: cluster.clusterId,
     };

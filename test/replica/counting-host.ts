@@ -27,7 +27,7 @@ export const test = withRig.extend<{
   // oxlint-disable-next-line no-empty-pattern
   counting: async ({}, use) => {
     const library = new CountingEd25519();
-    const keys = { ...cluster, digest: portableDigest };
+    const keys = { ...cluster, epochStart: cluster.genesis, digest: portableDigest };
     await use({ library, rig: new HostFixture(new MessageVerifier(keys, { ed25519: library })) });
   },
 });

@@ -1,5 +1,4 @@
 /** Judges what honest nodes accept, send and store. No oracle knows a particular bug. */
-import { MemoryLevel } from 'memory-level';
 import { auditLog } from '../../../src/backup/audit-log.ts';
 import { readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
 import type { Certificate } from '../../../src/consensus/model/certificate.ts';
@@ -26,9 +25,9 @@ import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { signingBytes } from '../../../src/consensus/model/signing.ts';
 import type { Signed, Statement } from '../../../src/consensus/model/statement.ts';
 import { applyVoterReplacement } from '../../../src/consensus/model/voter-replacement.ts';
-import { Keyring } from '../../../src/crypto/keyring.ts';
 import type { VerificationResult } from '../../../src/crypto/verdict.ts';
 import { MessageVerifier } from '../../../src/crypto/verify.ts';
+import { memoryDatabase } from '../../lib/fixtures/machine.ts';
 import { fakeEd25519 } from '../../lib/protocol/fake-ed25519.ts';
 import { InvariantViolation } from '../../sim/simulator/checkers/checker.ts';
 import type { SimCluster } from '../../sim/simulator/cluster.ts';
@@ -70,10 +69,7 @@ export class Oracles {
     this.#verifiers[epoch] ??= new MessageVerifier(
       {
         ...context,
-        keyring: new Keyring({
-          configuration: history.configurationOf(epoch),
-          epochStart: history.entryOf(epoch),
-        }),
+        epochStart: history.entryOf(epoch),
         linkKeys: (_, id) => this.#keysOf(id),
         pastConfiguration: (past) => (past < epoch ? history.configurationOf(past) : null),
       },
@@ -178,11 +174,7 @@ export class Oracles {
   async audit({ id, directory }: SimNode): Promise<void> {
     const { genesis, context, history } = this.#world;
     const verifier = { genesis: genesis.entry, context, ed25519: fakeEd25519 };
-    const database = new MemoryLevel<Uint8Array, Uint8Array>({
-      keyEncoding: 'view',
-      valueEncoding: 'view',
-      storeEncoding: 'view',
-    });
+    const database = memoryDatabase();
     const records = await directory.log.image();
     if (records.length === 0) return;
     await database.batch(records.map(([key, value]) => ({ type: 'put', key, value })));

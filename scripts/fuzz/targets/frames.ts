@@ -3,7 +3,6 @@
  */
 import type { Arbitrary } from 'fast-check';
 import type { ClientMessage, PeerMessage } from '../../../src/consensus/model/message.ts';
-import { Keyring } from '../../../src/crypto/keyring.ts';
 import type { VerificationResult } from '../../../src/crypto/verdict.ts';
 import { MessageVerifier } from '../../../src/crypto/verify.ts';
 import {
@@ -64,10 +63,8 @@ function frames<T>(options: Frames<T>): FuzzTarget {
 
 function makeTargets(): readonly FuzzTarget[] {
   const { genesis, context, keys } = fuzzClusterOf('tangaroa');
-  const { configuration, entry } = genesis;
-  const { clusterId, digest } = context;
-  const keyring = new Keyring({ configuration, epochStart: entry });
-  const verifier = new MessageVerifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
+  const options = { epochStart: genesis.entry, ...context };
+  const verifier = new MessageVerifier(options, { ed25519: fakeEd25519 });
   const judgePeer = (message: PeerMessage): string => {
     const verdict = verifier.peerMessage(message);
     const text = 'reason' in verdict ? `${verdict.type} ${verdict.reason}` : verdict.type;

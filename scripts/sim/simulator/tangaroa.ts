@@ -5,7 +5,7 @@ import {
   type Configuration,
   type ProtocolParameters,
 } from '../../../src/consensus/model/configuration.ts';
-import { configurationOfEntry, type Entry } from '../../../src/consensus/model/entry.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { ClientId, Epoch, NodeId, Signature } from '../../../src/consensus/model/ids.ts';
 import type { CoreStatus } from '../../../src/consensus/core.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
@@ -16,7 +16,6 @@ import {
 } from '../../../src/consensus/model/quorum.ts';
 import type { ClientStatement } from '../../../src/consensus/model/statement.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
-import { Keyring } from '../../../src/crypto/keyring.ts';
 import { makeClientSigner, makeSigner } from '../../../src/crypto/sign.ts';
 import { Replica } from '../../../src/replica/replica.ts';
 import type { Links } from '../../../src/replica/ports.ts';
@@ -166,13 +165,8 @@ export class SimTangaroa implements SimProtocol {
     return verifier;
   }
 
-  makeVerifier(genesis: Entry): ProofVerifier {
-    const { clusterId, digest } = this.#sim.context;
-    const keyring = new Keyring({
-      configuration: configurationOfEntry(genesis),
-      epochStart: genesis,
-    });
-    return new ProofVerifier({ keyring, clusterId, digest }, { ed25519: fakeEd25519 });
+  makeVerifier(epochStart: Entry): ProofVerifier {
+    return new ProofVerifier({ epochStart, ...this.#sim.context }, { ed25519: fakeEd25519 });
   }
 
   makeClientSigner(self: ClientId): (statement: ClientStatement) => Signature {

@@ -12,7 +12,6 @@ import type { EvidenceBody, ConflictingStatement } from '../../consensus/model/e
 import type { ClusterId, HashFunction, Epoch, Hash } from '../../consensus/model/ids.ts';
 import { EpochHistory, verifyEpochs } from '../../crypto/epochs.ts';
 import { checkEvidence } from '../../crypto/evidence.ts';
-import { Keyring } from '../../crypto/keyring.ts';
 import { SignatureChecker } from '../../crypto/signatures.ts';
 import type { VerificationFailure } from '../../crypto/verdict.ts';
 import { formatEvidenceLine, parseEvidenceLine } from '../../wire/evidence-file.ts';
@@ -69,10 +68,9 @@ export class EvidenceChecker {
   ) {
     checkArguments('EvidenceChecker', arguments);
     const { digest, ed25519 } = deps;
-    const { configuration, entry, clusterId } = genesis;
+    const { entry, clusterId } = genesis;
     this.#genesis = genesis;
     this.#digest = digest;
-    const keyring = new Keyring({ configuration, epochStart: entry });
     const known = new EpochHistory(entry);
     const pastConfiguration = (epoch: Epoch): Configuration | null => {
       for (const proof of epochs().slice(known.configuration.epoch, epoch))
@@ -80,7 +78,7 @@ export class EvidenceChecker {
       return epoch <= known.configuration.epoch ? known.configurationOf(epoch) : null;
     };
     this.#signatures = new SignatureChecker(
-      { keyring, clusterId, digest, pastConfiguration },
+      { epochStart: entry, clusterId, digest, pastConfiguration },
       { ed25519 },
     );
   }

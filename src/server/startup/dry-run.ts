@@ -10,7 +10,6 @@ import { copyDatabase } from '../../backup/stopped-node.ts';
 import { errorText } from '../../base/text.ts';
 import { PathError } from '../../platform/error-code.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
-import { bestNativeEd25519 } from '../../platform/native-crypto.ts';
 import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
 import {
   readStateMachineName,
@@ -95,7 +94,7 @@ async function openCopy(copy: string, identity: NodeKeysAndGenesis): Promise<Sta
   await using data = await openDataDirectory(copy, own, identity);
   const log = (): void => undefined;
   const machine = createNodeStateMachine(undefined, identity.genesis.document, { log });
-  const files = await openNodeFiles(data, machine, { log, ed25519: bestNativeEd25519() });
+  const files = await openNodeFiles(data, machine, { log });
   let damage = data.damage.log ?? data.damage.state;
   let timeMs = 0;
   try {

@@ -4,7 +4,6 @@
  */
 import path from 'node:path';
 import { configurationKeyProblem } from '../../crypto/key.ts';
-import type { Ed25519 } from '../../crypto/ed25519.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import { openExecutor, type EntryExecutor } from '../../machine/executor.ts';
 import type { RawMachine } from '../../machine/raw.ts';
@@ -35,7 +34,6 @@ export interface OpenedNodeFiles {
 
 export interface NodeFilesDeps {
   readonly log: Logger;
-  readonly ed25519: Ed25519;
   readonly clock?: Clock;
 }
 

@@ -18,7 +18,7 @@ import { fakeEd25519 } from '../../../lib/protocol/fake-ed25519.ts';
 export class ConfigurationHistory {
   readonly #epochs: EpochHistory;
   readonly #genesis: Entry;
-  readonly #options: Omit<SignatureCheckerOptions, 'keyring'>;
+  readonly #options: Omit<SignatureCheckerOptions, 'epochStart'>;
   readonly #clients = new Map<ClientId, ClientRecord>();
   /** Called for every epoch after the first, when it begins. */
   readonly #listeners: ((configuration: Configuration) => void)[] = [];

@@ -1,6 +1,7 @@
 /** Plain Raft in the simulator: messages are unsigned, clients trust the node that they ask, and a majority decides. */
 import { limits } from '../../../../src/base/limits.ts';
 import type { ProtocolParameters } from '../../../../src/consensus/model/configuration.ts';
+import type { Entry } from '../../../../src/consensus/model/entry.ts';
 import type { Signature } from '../../../../src/consensus/model/ids.ts';
 import {
   blockingSetSize,
@@ -9,7 +10,6 @@ import {
 } from '../../../../src/consensus/model/quorum.ts';
 import type { RaftMessage } from '../../../../src/consensus/raft/message.ts';
 import type { RaftState } from '../../../../src/consensus/raft/state.ts';
-import { Keyring } from '../../../../src/crypto/keyring.ts';
 import { EMPTY_SIGNATURE } from '../../../../src/crypto/sign.ts';
 import { MessageVerifier } from '../../../../src/crypto/verify.ts';
 import type { Links } from '../../../../src/replica/ports.ts';
@@ -122,11 +122,8 @@ export class SimRaft implements SimProtocol {
     return blockingSetSize(voters, crashOnlyFaultModel);
   }
 
-  makeVerifier(): MessageVerifier {
-    const { configuration, entry } = this.#sim.genesis;
-    const { clusterId, digest } = this.#sim.context;
-    const keyring = new Keyring({ configuration, epochStart: entry });
-    return new MessageVerifier({ keyring, clusterId, digest }, { ed25519: null });
+  makeVerifier(epochStart: Entry): MessageVerifier {
+    return new MessageVerifier({ epochStart, ...this.#sim.context }, { ed25519: null });
   }
 
   makeClientSigner(): () => Signature {
