@@ -147,7 +147,7 @@ export class Fields {
   readonly random: Random;
   readonly situation: Situation;
   /** Such a message has no boundary values, so that only the check of a part's place can refuse it. */
-  protected readonly mayMisplace: boolean;
+  readonly mayMisplace: boolean;
   readonly #bias: Bias;
   readonly #oddPercent: number;
 

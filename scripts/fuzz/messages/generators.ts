@@ -83,6 +83,10 @@ const PEER_GENERATORS: Generators<PeerMessage> = {
       body: { from: p.field('position').index, head: p.field('position') },
     }),
   entries: (p, request) => {
+    if (p.mayMisplace && request === undefined) {
+      const body = { entries: [p.quotingEntry()], headers: [], leader: null, commit: null };
+      return p.withBody({ kind: 'entries', body });
+    }
     const chain = p.chain(request?.kind === 'fetch-entries' ? request.body : undefined);
     const count = p.pick(chain.length, p.random.between(0, chain.length));
     const signed = p.pick(chain, chain.slice(0, count || 1));

@@ -297,7 +297,8 @@ export class Parts extends Fields {
         });
       },
     };
-    const [next, reason] = this.random.pick(Object.values(byReason))();
+    const possible = present.target === null ? byReason.convicted : byReason.ready;
+    const [next, reason] = this.pick(possible, this.random.pick(Object.values(byReason)))();
     return {
       kind: 'configuration',
       configuration: this.misplaces() ? configuration : next,
@@ -328,8 +329,7 @@ export class Parts extends Fields {
       checkpoint: () => ({ kind: 'checkpoint', checkpoints: this.checkpoints() }),
       configuration: () => this.#nextEpoch(),
     };
-    const usual =
-      only ?? (this.misplaces() ? 'configuration' : parentTerm < term ? 'term' : 'batch');
+    const usual = only ?? (parentTerm < term ? 'term' : 'batch');
     const isUsual = only !== undefined || this.random.chance(3, 5);
     const content = (isUsual ? byKind[usual] : this.random.pick(Object.values(byKind)))();
     const fields = {
@@ -352,6 +352,11 @@ export class Parts extends Fields {
     const longer = [...chain];
     for (let i = 0; i < count; i++) longer.push(this.#entryAfter(positionOf(lastOf(longer)), only));
     return longer;
+  }
+
+  /** An entry whose content quotes the signatures of others. */
+  quotingEntry(): Entry {
+    return this.#entryAfter(this.field('position'), this.pick('term', 'configuration'));
   }
 
   knownChain(last: Entry = this.knownEntry()): Chain {
