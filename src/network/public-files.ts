@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { utf8 } from '../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
+import { failure, success, type Result } from '../base/result.ts';
 import { formatEpochs, parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
@@ -67,7 +68,7 @@ export async function fetchPublicFiles(
   address: Address,
   fingerprint: string,
   signal: AbortSignal,
-): Promise<PublicClusterFiles | string> {
+): Promise<Result<PublicClusterFiles>> {
   await resolveHost(address.host, signal);
   if (!isHostGuessed(address.host)) return download(address, fingerprint, signal);
   // L6: a guessed address may serve the files, but only one from the system's resolver can fail the download.
@@ -77,7 +78,7 @@ export async function fetchPublicFiles(
     download(address, fingerprint, shared),
   );
   const guessed = download(address, fingerprint, shared).then(
-    (files) => (typeof files === 'string' ? confirmed : files),
+    (files) => (files.ok ? files : confirmed),
     () => confirmed,
   );
   return Promise.race([guessed, confirmed]).finally(() => ended.abort());
@@ -88,7 +89,7 @@ async function download(
   address: Address,
   fingerprint: string,
   signal: AbortSignal,
-): Promise<PublicClusterFiles | string> {
+): Promise<Result<PublicClusterFiles>> {
   const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
   const secure = await request(socket, address, fingerprint, signal).catch((error: Error) => error);
   if (!(secure instanceof Error)) return readFiles(secure, fingerprint);
@@ -134,21 +135,23 @@ function request(
 async function readFiles(
   response: IncomingMessage,
   fingerprint: string,
-): Promise<PublicClusterFiles | string> {
+): Promise<Result<PublicClusterFiles>> {
   if (response.statusCode !== 200) {
     response.destroy();
-    return 'does not know this fingerprint: it is mistyped, or belongs to another cluster, or this node is behind';
+    return failure(
+      'does not know this fingerprint: it is mistyped, or belongs to another cluster, or this node is behind',
+    );
   }
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > BYTES_MAX) return `sends more than ${BYTES_MAX} bytes`;
+    if (bytes > BYTES_MAX) return failure(`sends more than ${BYTES_MAX} bytes`);
     appendChunk(chunks, chunk);
   }
   const files = parseFiles(Buffer.concat(chunks).toString());
   const isMatch = files !== null && clusterFingerprint(files.genesis, files.epochs) === fingerprint;
-  return isMatch ? files : 'sent files that do not match the fingerprint';
+  return isMatch ? success(files) : failure('sent files that do not match the fingerprint');
 }
 
 function parseFiles(text: string): PublicClusterFiles | null {

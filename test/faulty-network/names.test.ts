@@ -159,7 +159,7 @@ test(
     network.zone.set('alias.test', '127.0.0.1');
     const alias = { host: 'alias.test', port: cluster.proxy('node1').port };
     const files = await fetchPublicFiles(alias, fingerprint, AbortSignal.timeout(60_000));
-    expect([typeof files, isHostGuessed(alias.host)]).toEqual(['object', true]);
+    expect([files.ok, isHostGuessed(alias.host)]).toEqual([true, true]);
   }),
 );
 

@@ -162,6 +162,9 @@ test('G5: a download joins short chunks', async () => {
   }
   const joined = vi.spyOn(Buffer, 'concat').mock;
   response.end();
-  expect(await files).toBe('sent files that do not match the fingerprint');
+  expect(await files).toEqual({
+    ok: false,
+    reason: 'sent files that do not match the fingerprint',
+  });
   expect(joined.calls.map(([chunks]) => chunks.map(String))).toContainEqual(['~~~~~']);
 });

@@ -125,8 +125,8 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
       cause: error,
     });
   });
-  if (typeof files === 'string') throw new CliError('refused', `${address} ${files}`, { hint });
-  const { genesis, epochs } = files;
+  if (!files.ok) throw new CliError('refused', `${address} ${files.reason}`, { hint });
+  const { genesis, epochs } = files.value;
   const former = await saveGenesisAndEpochs(home, genesis, epochs);
   await runtime.out.write(describeCluster(home, genesis, epochs, runtime.out.style).text);
   const unlisted = keysNotInConfiguration(
