@@ -11,9 +11,18 @@ import {
   type SettingName,
 } from '../../scripts/fuzz/messages/settings.ts';
 import { coreOf } from '../../scripts/fuzz/messages/faulty-member.ts';
-import { batchOf, entryOn, makeTestCluster, requestOf } from '../../scripts/lib/fixtures/crypto.ts';
+import {
+  batchOf,
+  entryOn,
+  makeTestCluster,
+  requestOf,
+  termEntryOn,
+} from '../../scripts/lib/fixtures/crypto.ts';
 import { Random } from '../../src/base/random.ts';
+import type { Entry } from '../../src/consensus/model/entry.ts';
+import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { encodeLogRecord } from '../../src/storage/log-records.ts';
+import { nextConfiguration, signedChange, signedContent, signedReady } from '../support/changes.ts';
 
 test('M1, B3: generated messages do no harm in a restored cluster', async () => {
   const reached = await runEpisode({ seed: 7, setting: 'restored' });
@@ -75,4 +84,30 @@ test('negative control: the oracles notice a short quorum that a node sends, and
   const [key, value] = encodeLogRecord({ type: 'entry', entry }, world.context.digest);
   await node.directory.log.level.put(key, value!);
   await expect(oracles.audit(node)).rejects.toThrow(`entry ${entry.header.index}`);
+});
+
+test('negative control: the oracles notice genuine signatures in the wrong place', async () => {
+  const { world } = await makeCluster({}, 3, new Random(1));
+  await startCluster(world, {});
+  const oracles = new Oracles(world, []);
+  const { deps, newestCommit } = coreOf(world.nodes[0]!)!.state;
+  const { entry: genesis, configuration: present } = world.genesis;
+  const check =
+    (entries: readonly Entry[], commit = newestCommit) =>
+    () => {
+      const body = { entries, headers: [], leader: null, commit };
+      oracles.checkGenuine(deps.signBody({ kind: 'entries', body }), 'n1 accepts');
+    };
+  expect(check([])).not.toThrow();
+  expect(check([], { ...newestCommit!, headers: [genesis.header] })).toThrow('another chain');
+
+  const other = makeTestCluster();
+  expect(check([termEntryOn(other, genesis, 1)])).toThrow('votes for another base');
+  const configuration = { ...present, epoch: 1 as Epoch, clients: [] };
+  const change = signedContent(signedChange(other, nextConfiguration(other), ['alice']));
+  expect(check([entryOn(genesis, change)])).toThrow('an ordinary client');
+  const reason = { type: 'ready', ready: [signedReady(other, other.nodes[0]!)] } as const;
+  expect(check([entryOn(genesis, { kind: 'configuration', configuration, reason })])).toThrow(
+    'the reason of another change',
+  );
 });
