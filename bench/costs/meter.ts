@@ -69,7 +69,12 @@ export class CostMeter {
         return batch;
       },
     };
-    this.#executor = new EntryExecutor({ database, digest: sha256, machine });
+    this.#executor = new EntryExecutor({
+      database,
+      digest: sha256,
+      machine,
+      queryLimit: undefined,
+    });
   }
 
   /** Executes an entry with these requests, and returns the result of its first command. */

@@ -51,9 +51,9 @@ export class ClientLinks {
   #unmeasuredBytes = 0;
   connections = 0;
 
-  constructor(deps: { readonly log: Logger } & Partial<UploadSchedulerDeps>) {
+  constructor(deps: { readonly log: Logger } & UploadSchedulerDeps) {
     this.#log = deps.log;
-    this.#uploads = new UploadScheduler({ acceptsUpload: () => true, ...deps });
+    this.#uploads = new UploadScheduler(deps);
   }
 
   has(client: ClientId, among?: readonly ConnectionId[]): boolean {

@@ -46,7 +46,7 @@ function addTo(links: ClientLinks, client: string, fake = new Fake()): Fake {
 }
 
 it('L2: unfinished frames of all clients are bounded, and the slowest connection is closed', () => {
-  const links = new ClientLinks({ log: () => undefined });
+  const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
   const add = (name: string, bytes: number, progress: number): Fake => {
     const fake = addTo(links, name);
     return Object.assign(fake, { inputBytes: bytes, progressBytes: progress });
@@ -72,7 +72,7 @@ it('L2: unfinished frames of all clients are bounded, and the slowest connection
 });
 
 it('L2: unfinished frames and answers share one bound, and the keys that hold most give way', () => {
-  const links = new ClientLinks({ log: () => undefined });
+  const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
   const inputBytes = limits.valueBytesMax;
   const stalled = Object.assign(addTo(links, 'modest'), { inputBytes });
   const senders = fill(links, 'sender', 100);
@@ -107,6 +107,7 @@ describe('L2: at a limit on connections', () => {
   it('a newcomer is refused instead of replacing an equal, and the log says so once', () => {
     const lines: string[] = [];
     const links = new ClientLinks({
+      acceptsUpload: () => true,
       log: (level, _, text) => level === 'warn' && lines.push(text),
     });
     const held = fill(links, 'page');
@@ -118,7 +119,7 @@ describe('L2: at a limit on connections', () => {
   });
 
   it('each stale connection gives way to one newcomer', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const now = { lastHeardMs: 25_000 };
     const held = fill(links, 'page');
     for (const fake of held.slice(2)) Object.assign(fake, now);
@@ -128,7 +129,7 @@ describe('L2: at a limit on connections', () => {
   });
 
   it('an address that has copied a public key keeps only its share, and then the evictions end', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const held = fill(links, 'page');
     for (const _ of held) connect(links, 'page', { origin: '198.51.100.1' });
     expect(countEnded(held)).toBe(held.length / 2);
@@ -136,7 +137,7 @@ describe('L2: at a limit on connections', () => {
   });
 
   it('of the whole node, a key with few connections still gets in', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const held = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((i) =>
       fill(links, `page${i}`, limits.clientConnectionsMax / 8),
     );
@@ -150,7 +151,7 @@ describe('L2: send queues', () => {
   const answer = new Uint8Array(limits.valueBytesMax);
 
   it('of idle connections take nothing from a busy one', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     fill(links, 'page');
     const busy = addTo(links, 'busy');
     while (links.send(idOf('busy'), answer) > 0);
@@ -158,7 +159,7 @@ describe('L2: send queues', () => {
   });
 
   it('are bounded between two checks, at the cost of the client that holds most', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const deaf = fill(links, 'deaf');
     const slow = addTo(links, 'slow');
     while (links.send(idOf('slow'), answer) > 0);
@@ -170,7 +171,7 @@ describe('L2: send queues', () => {
   });
 
   it('lose the answers that have not begun, before any connection is closed', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const slow = fill(links, 'page', 100);
     for (let copies = 0; copies < 7; copies++) links.send(idOf('page'), answer);
     links.check();
@@ -181,7 +182,7 @@ describe('L2: send queues', () => {
   });
 
   it('of a fast connection, and of one that has nearly finished, outlast those of stalled ones', () => {
-    const links = new ClientLinks({ log: () => undefined });
+    const links = new ClientLinks({ acceptsUpload: () => true, log: () => undefined });
     const [fast, advanced, ...stalled] = fill(links, 'page', 140) as [Fake, Fake, ...Fake[]];
     advanced.capacity = 12;
     for (const { answers } of [fast, advanced, ...stalled]) answers.push(answer);

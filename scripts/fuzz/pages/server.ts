@@ -69,6 +69,7 @@ export class CheckedServer {
     this.cluster = cluster;
     this.#node = node;
     this.inner = openEtcdServices({
+      sealer: null,
       node,
       client: cluster,
       ownRole: () => 'writer',

@@ -34,7 +34,7 @@ export interface EtcdServiceOptions {
   readonly log: EtcdLogger;
   readonly time: ServerClock;
   /** W21: seals the values that callers write. Without a sealer, values are stored unchanged. */
-  readonly sealer?: Sealer | null | undefined;
+  readonly sealer: Sealer | null | undefined;
   readonly sizes?: EtcdServerSizes;
 }
 

@@ -62,6 +62,7 @@ export class EtcdServicesFixture implements Disposable {
   constructor(node: MemoryNode, client: ClusterClient = node.client) {
     this.node = node;
     this.inner = openEtcdServices({
+      sealer: null,
       node,
       client,
       ownRole: () => node.role,

@@ -28,7 +28,12 @@ export async function traceDrawnLog(
     counters = readRevisionCounters(context);
     return result;
   };
-  const executor = await open({ database: memoryDatabase(), digest: sha256, machine: etcd });
+  const executor = await open({
+    database: memoryDatabase(),
+    digest: sha256,
+    machine: etcd,
+    queryLimit: undefined,
+  });
   const limits = seed % 2 === 0 ? [] : [{ prefix: 'a', bytes: 1_500 }];
   for (let index = 1; index <= 60; index++) {
     const commands = times(1 + random.below(4), () => drawCommands(random, counters)).flat();
