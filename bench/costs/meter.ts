@@ -106,25 +106,34 @@ export class CostMeter {
     return result;
   }
 
-  /** The fastest run counts, because noise only adds time. One more run measures the memory. */
+  /** The fastest run counts, because noise only adds time. Two more runs measure the memory. */
   async measure(work: () => Promise<unknown>): Promise<Cost> {
     this.#insteadOfWrite = () => undefined;
     let cpuUs = Infinity;
     for (let run = 0; run < RUNS; run++) {
+      this.#reset();
       const began = process.cpuUsage();
       await work();
       const { user, system } = process.cpuUsage(began);
       cpuUs = Math.min(cpuUs, user + system);
-      this.#executor.reopen();
     }
-    // The last run's promises keep its writes until the next turn.
+    // V8 sometimes frees an earlier run's writes only during a sample, which is then too low.
+    const heldBytes = Math.max(0, await this.#sampleMemory(work), await this.#sampleMemory(work));
+    return { cpuUs, heldBytes, chargedUs: this.#chargedUs };
+  }
+
+  async #sampleMemory(work: () => Promise<unknown>): Promise<number> {
+    this.#reset();
     await setImmediate();
     const before = liveBytes();
     let atWrite: number | undefined;
     this.#insteadOfWrite = () => (atWrite = liveBytes());
-    this.#chargedUs = 0;
     await work();
-    const heldBytes = Math.max(0, (atWrite ?? liveBytes()) - before);
-    return { cpuUs, heldBytes, chargedUs: this.#chargedUs };
+    return (atWrite ?? liveBytes()) - before;
+  }
+
+  #reset(): void {
+    this.#executor.reopen();
+    this.#chargedUs = 0;
   }
 }

@@ -14,6 +14,8 @@ const BYTES_PER_OPERATION = 16_384;
 const DECODED_BYTES_PER_OPERATION = 128;
 /** L2: so do this many bytes of a key that is looked up or written, because pending writes are indexed by key. */
 const KEY_BYTES_PER_OPERATION = 512;
+/** The cost of an operation includes a key of this size. */
+const SHORT_KEY_BYTES = 64;
 
 /** What is left of each resource. A figure below zero is an overdraft. */
 type Resources = Record<'reads' | 'readBytes' | 'resultBytes', number>;
@@ -131,7 +133,7 @@ export class RequestBudget implements InternalBudget {
 
   /** L2: counts the work for a long key, which a short command may find in the state. This changes no result. */
   countKey({ length }: Uint8Array): void {
-    this.#work += Math.floor(length / KEY_BYTES_PER_OPERATION);
+    this.#work += Math.max(0, length - SHORT_KEY_BYTES) / KEY_BYTES_PER_OPERATION;
   }
 
   /** Counts another read of a scan. Returns false if the entry has none left. */
