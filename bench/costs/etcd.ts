@@ -82,15 +82,19 @@ function onRecords(work: (meter: CostMeter, keys: number) => () => Promise<unkno
   );
 }
 
+/** The first half of the ranges is empty, and the second half deletes all puts. */
+function putAndDelete(
+  { puts: count = 896, ranges = 2, depth = 0, keyBytes = 64 },
+  meter: CostMeter,
+) {
+  meter.entry = { ...meter.entry, sealed: ['sealed/'] };
+  const half = (from: number) => largeTxn(deletions(ranges / 2, from, keyBytes));
+  const parts = [half(count), largeTxn(puts(count, keyBytes)), half(0)];
+  return Promise.resolve(entry(meter, [largeTxn(parts, depth)]));
+}
+
 const COMMANDS: Record<EtcdCommand['type'], CostOperation> = {
-  transaction: operation({ puts: 896, ranges: 48, depth: 30, keyBytes: 64 }, (sizes, meter) => {
-    const { ranges, keyBytes } = sizes;
-    meter.entry = { ...meter.entry, sealed: ['sealed/'] };
-    // The first half of the ranges is empty, and the second half deletes all puts.
-    const [before, after] = [sizes.puts, 0].map((from) => deletions(ranges / 2, from, keyBytes));
-    const parts = [before, puts(sizes.puts, keyBytes), after].map((part = []) => largeTxn(part));
-    return Promise.resolve(entry(meter, [largeTxn(parts, sizes.depth)]));
-  }),
+  transaction: operation({ puts: 896, depth: 30, keyBytes: 64 }, putAndDelete),
   'delete-some': onRecords((meter) => entry(meter, [{ type: 'delete-some', keys: ALL }])),
   grant: operation(LEASES, ({ leases, prefixBytes }, meter) =>
     Promise.resolve(entry(meter, grants(leases, prefixBytes))),
@@ -175,6 +179,9 @@ function leaseExpirer(meter: CostMeter): LeaseExpirer {
 }
 
 const COMBINATIONS: Record<string, CostOperation> = {
+  // Ranges have rows of their own, because their high charge would hide the growth of that for puts.
+  'range deletions': operation({ puts: 896, ranges: 48 }, putAndDelete),
+  'nested range deletions': operation({ ranges: 48, depth: 30, keyBytes: 64 }, putAndDelete),
   'compare of ranges': operation(COMPARES, async (sizes, meter) => {
     await fill(meter, sizes);
     return entry(meter, [txn([], comparing(sizes.compares, sizes.valueBytes))]);

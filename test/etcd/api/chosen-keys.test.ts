@@ -1,5 +1,5 @@
 /** W22: a number that a program chooses is no key of a `Map` or `Set`, because V8 hashes it without a seed. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 import { keysAndLeasesOfCall } from '../../../src/etcd/api/net/call-resources.ts';
@@ -36,7 +36,7 @@ test('W22: ids of leases, names of locks and keys of transactions', async () => 
     state,
     cluster: new CommandProposer(server.node.client, state),
     time: REAL_SERVER_CLOCK,
-    log: vi.fn(),
+    log: () => undefined,
     own: 'n1',
     ownRole: () => 'writer',
   });

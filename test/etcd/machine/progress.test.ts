@@ -12,6 +12,8 @@ import {
 } from '../../../src/etcd/machine/query.ts';
 import { ETCD_MACHINE_SIZES } from '../../../src/etcd/machine/sizes.ts';
 import type { EtcdFormatVersion } from '../../../src/etcd/machine/transaction-layout.ts';
+import type { MachineDatabase } from '../../../src/machine/database.ts';
+import { nextTurn } from '../../../src/machine/scan-sequencer.ts';
 import {
   EtcdMachineFixture,
   largeTxn,
@@ -20,6 +22,7 @@ import {
   singleKey,
   txn,
 } from '../../../scripts/lib/fixtures/etcd-machine.ts';
+import { memoryDatabase } from '../../../scripts/lib/fixtures/machine.ts';
 import { sized } from '../../support/size.ts';
 import { drawCommands, times } from './drawn-commands.ts';
 
@@ -74,6 +77,15 @@ async function expectAllFreed(etcd: EtcdMachineFixture): Promise<number> {
 function putAndDelete(folder: string, count: number): EtcdCommand {
   const puts = largeTxn(times(count, (at) => put(`${folder}/${at}`, '')));
   return txn([puts, txn([{ type: 'delete', keys: range(`${folder}/`, `${folder}0`) }])]);
+}
+
+/** Lets each read of a scan wait for the next turn, as on a disk. Otherwise a search ends before the next one begins. */
+function delayScans(database: MachineDatabase): void {
+  const open = database.iterator.bind(database);
+  database.iterator = (keys) => {
+    const rows = open(keys);
+    return { nextv: (size) => nextTurn().then(() => rows.nextv(size)), close: () => rows.close() };
+  };
 }
 
 const upTo = (max: number, min = 1) => fc.integer({ min, max });
@@ -205,10 +217,12 @@ test(
   'W26: concurrent searches that find large old values fit their query',
   { tags: 'long' },
   async () => {
-    const etcd = await EtcdMachineFixture.openUnchecked(3);
-    const keys = times(ETCD_MACHINE_SIZES.searchesMax, (at) => `k${at}`);
+    const database = memoryDatabase();
+    const etcd = await EtcdMachineFixture.open(3, database);
+    const keys = times(ETCD_MACHINE_SIZES.searchesMax - 1, (at) => `k${at}`);
     const small = txn(keys.map((key) => put(key, '')));
-    await etcd.run(small);
+    // The second key of the range needs no search, so the page reads its value after all searches.
+    await etcd.run(txn([small, put('k0+', MIB)]));
     // A copy of the state shows which writes enter the sparse index. Only those get a large value.
     const scout = await EtcdMachineFixture.openUnchecked(3);
     await scout.run(small);
@@ -220,6 +234,7 @@ test(
         await etcd.run(txn([put(key, isMarked ? MIB : '')]));
       }
     await etcd.runAll(times(6, () => small));
-    expect(await etcd.read(ALL, 2)).toHaveLength(keys.length);
+    delayScans(database);
+    expect(await etcd.read(ALL, 2)).toHaveLength(keys.length + 1);
   },
 );
