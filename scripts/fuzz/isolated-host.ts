@@ -14,7 +14,6 @@ import type { AnyReplica } from '../../src/replica/host.ts';
 import type { Links } from '../../src/replica/ports.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { openLevelLog } from '../../src/storage/level-log.ts';
-import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import { ReplyModeRegistry } from '../../src/replica/clients/reply-mode-registry.ts';
 import { NodeMetrics } from '../../src/replica/node-metrics.ts';
 import { raftReplicaFactory, tangaroaReplicaFactory } from '../../src/server/protocols.ts';

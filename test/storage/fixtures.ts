@@ -109,7 +109,7 @@ export async function openWhole(
   options: LevelLogOptions,
 ): Promise<WholeLog> {
   const log = await openLevelLog(database, options);
-  const { applied, damage = null } = options;
+  const { applied, damage } = options;
   return { ...log, recovered: await log.recover(applied as Position, damage) };
 }
 
