@@ -154,7 +154,7 @@ export class Fields {
   constructor(situation: Situation, random: Random, bias: Bias) {
     this.situation = situation;
     this.random = random;
-    this.mayMisplace = random.chance(1, 5);
+    this.mayMisplace = bias !== NEW_NAMES && random.chance(1, 5);
     this.#bias = new Map([...bias].filter(() => !this.mayMisplace && random.chance(2, 3)));
     this.#oddPercent = this.mayMisplace ? 0 : this.pick(0, 0, 0, 3, 10, 25);
   }
