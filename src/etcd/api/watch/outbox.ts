@@ -38,10 +38,6 @@ export class WatchOutbox {
     this.#bytesMax = bytesMax;
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get isFull(): boolean {
     return this.#bytes >= this.#bytesMax;
   }
