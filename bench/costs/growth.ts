@@ -16,7 +16,7 @@ export interface CostOperation<D extends string = string> {
 
 export function operation<D extends string>(
   sizes: CostOperation<D>['sizes'],
-  prepare: CostOperation<D>['prepare'],
+  prepare: CostOperation<NoInfer<D>>['prepare'],
 ): CostOperation {
   return { sizes, prepare };
 }
