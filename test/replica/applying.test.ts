@@ -87,7 +87,9 @@ describe('N6: applying', () => {
     async (is) => {
       const rig = new HostFixture();
       // The payloads stay short, so only the decoded requests fill the queue.
-      const content = batchOf(...Array(limits.requestsPerBatchTarget).fill(requestOf(cluster)));
+      const content = batchOf(
+        ...Array.from({ length: limits.requestsPerBatchTarget }, () => requestOf(cluster)),
+      );
       const filled = (entry: Entry): Entry => ({ ...entry, payload: new Uint8Array(), content });
       const fit = Math.floor(limits.applyQueueBytesMax / memoryBytesOf(filled(cluster.genesis)));
       const entries: Entry[] = chainOf(cluster, fit + 8).map(filled);

@@ -28,7 +28,7 @@ function batch(requests: number, commands: number): Entry {
     { session: 'ab'.repeat(8) },
     Array(commands).fill(new Uint8Array()),
   );
-  return entryOn(cluster.genesis, batchOf(...Array(requests).fill(request)));
+  return entryOn(cluster.genesis, batchOf(...Array.from({ length: requests }, () => request)));
 }
 
 test.each([

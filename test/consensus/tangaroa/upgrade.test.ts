@@ -62,7 +62,7 @@ const aboutTerm2 = ({ rank, position }: ElectionBase) =>
   ({ epoch: cluster.epoch, term: 2 as Term, baseRank: rank, base: position }) as const;
 
 const opening = termEntryOn(cluster, cluster.genesis, 1);
-const tooMany = Array(limits.requestsPerBatchTarget + 1).fill(requestOf(cluster));
+const tooMany = Array.from({ length: limits.requestsPerBatchTarget + 1 }, () => requestOf(cluster));
 
 class Upgraded extends SigningCoreHarness {
   readonly self: TestNode;

@@ -21,7 +21,10 @@ async function replay(rig: HostFixture, mode: ReplyMode = 'usual') {
   await sendRead(encodeReplyModeQuery(mode), rig, nonceOfSession(session));
   rig.links.toClients.length = 0;
   const charge = vi.spyOn(ClientFairScheduler.prototype, 'charge');
-  const entries = [opening, entryOn(opening, batchOf(...Array(400).fill(request)))];
+  const entries = [
+    opening,
+    entryOn(opening, batchOf(...Array.from({ length: 400 }, () => request))),
+  ];
   await rig.wants({ type: 'prepared', term: 1 as Term, entries });
   await rig.wants({ type: 'apply', entries });
   return { replies: rig.links.toClients.length, charges: charge.mock.calls.length };
