@@ -11,6 +11,8 @@ import type { ClusterDiagnosis } from './diagnosis.ts';
 
 /** Under ordinary load, nodes execute their waiting entries much sooner than this. */
 const WAIT_MS_MIN = 1_000;
+/** A client with a larger share is named even if most work is void, because it may send void requests to hide. */
+const BYSTANDER_PERCENT_MAX = 10;
 /** A change waits behind the backlog several times. */
 const LONG_TIMEOUT = '--timeout 1h';
 
@@ -37,10 +39,12 @@ export function diagnoseBacklog(
     ({ execution }) => execution?.skippedPercent ?? 0,
   );
   const isSkipped = skippedPercent >= 50;
-  const clients = isSkipped ? [] : busiestClients(view);
-  const cause = isSkipped
-    ? describeSkipped(view, skippedPercent, run)
-    : describeClients(clients, run);
+  const clients = busiestClients(view).filter(
+    ({ percent }) => !isSkipped || percent > BYSTANDER_PERCENT_MAX,
+  );
+  const lead = clients.length > 0 ? '. Also, ' : ': ';
+  const skipped = isSkipped ? lead + describeSkipped(view, skippedPercent, run) : '';
+  const cause = describeClients(clients, run) + skipped;
   const backlog = `${groupDigits(entries)} committed ${entries === 1 ? 'entry' : 'entries'}`;
   const text = `requests wait about ${groupDigits(Math.round(waitMs / 1_000))} s for the execution of ${backlog}${cause}`;
   return { code: 'backlog', text, detail: { entries, waitMs, clients, skippedPercent } };
@@ -85,7 +89,7 @@ function describeClients(clients: readonly ClientShare[], run: Invocation | null
 
 function describeSkipped(view: ClusterView, percent: number, run: Invocation | null): string {
   const { leader } = confirmedLeaderAndTerm(view);
-  const cause = `: repeated or void requests cause ${percent} % of the work`;
+  const cause = `repeated or void requests cause ${percent} % of the work`;
   if (leader === null || run === null) return cause;
   return `${cause}. Leader ${leader} may be replaying them, so try another: ${run.asAdmin(`leader transfer ${LONG_TIMEOUT}`)}`;
 }

@@ -87,3 +87,14 @@ test('a fast cluster, one slow node and hanging disks are no backlog, but a long
   expect(why({ executed: 0, busyMs: 20 })).toBeUndefined();
   expect(why({ executed: 0, backlog: 1 })).toMatch(/1 committed entry$/u);
 });
+
+test('a client cannot hide its work behind void requests', () => {
+  expect(
+    why({
+      charges: [
+        [reader, 40, 0],
+        [null, 60, 0],
+      ],
+    }),
+  ).toMatch(/client reader causes 40 % of the work.*client remove reader.*leader transfer/u);
+});
