@@ -230,7 +230,8 @@ test.each(['writes', 'hangs'])(
     p.shows(4, p.certificate('commit', certified.slice(-1)));
     if (disk === 'writes') expect(p.self.disk.entries.size).toBeLessThan(3 * length);
     p.serves({ entries: certified });
-    expect(p.self.core.state.chain.sizes.held).toBeLessThan(4 * length);
+    const { state } = p.self.core as unknown as { state: { chain: EntryTree } };
+    expect(state.chain.sizes.held).toBeLessThan(4 * length);
     p.sync(2);
     expect(p.status.committed).toEqual(positionOf(certified.at(-1)!));
   },
