@@ -61,30 +61,17 @@ export function spiffePrefixOf(certificate: X509Certificate): string | null {
 
 /**
  * W14: the name of the client that a certificate identifies; null if the certificate is not a client's, or lacks
- * `uriPrefix`. A node must not impersonate clients, so the chain up to a `trusted` authority may contain no node's
- * authority.
+ * `uriPrefix`. TLS must have verified its chain. A node must not impersonate clients. Its authority has a path length
+ * of 0, and so can be in a valid chain only if the certificate names it as its issuer.
  */
 export function findClientNameInCert(
   certificate: X509Certificate,
   uriPrefix: string | null,
-  trusted: readonly X509Certificate[] | null = [],
 ): string | null {
   const [uri = '', ...others] = subjectAltNamesOf(certificate).uris;
   const [, prefix = null, kind, name = null] = NAME.exec(uri) ?? [];
   if (kind !== 'client' || prefix !== uriPrefix || others.length > 0) return null;
-  const sent = receivedChain(certificate);
-  if (sent.some(isNodeIntermediateCa)) return null;
-  // With the built-in authorities of Node.js, TLS alone has verified the chain, and a decoy may hide it here. But a
-  // node's authority has a path length of 0, and so would be the direct issuer.
-  if (trusted === null)
-    return foldName(certificate.issuer).startsWith(NODE_CA_FOLDED) ? null : name;
-  return chainsTo(
-    trusted.filter((each) => !isNodeIntermediateCa(each)),
-    certificate,
-    sent,
-  )
-    ? name
-    : null;
+  return isNodeCaName(certificate.issuer) ? null : name;
 }
 
 /** Explains why `findClientNameInCert` has returned null, as the end of a sentence about the certificate. */
@@ -93,34 +80,7 @@ export function whyCertNamesNoClient(certificate: X509Certificate, uriPrefix: st
   const [, prefix, kind] = NAME.exec(uris[0] ?? '') ?? [];
   if (uris.length !== 1 || kind !== 'client' || prefix !== uriPrefix)
     return `must have exactly one URI, ${uriPrefix}/client/<name>`;
-  return "comes from a node's authority, which may not certify clients, or from no trusted one (are its intermediate authorities in order?)";
-}
-
-/** The issuers that `peerCertificateOf` has found by their names. Their signatures are not verified. */
-function receivedChain({ issuerCertificate: next }: X509Certificate): readonly X509Certificate[] {
-  return next === undefined ? [] : [next, ...receivedChain(next)];
-}
-
-/** Authorities of one name could otherwise cost a quadratic number of checks. Go, and so etcd, has the same limit. */
-const SIGNATURE_CHECKS_MAX = 100;
-
-function chainsTo(
-  trusted: readonly X509Certificate[],
-  certificate: X509Certificate,
-  sent: readonly X509Certificate[],
-): boolean {
-  let checks = 0;
-  const isTrusted = (subject: X509Certificate, unused: readonly X509Certificate[]): boolean => {
-    const isIssuer = (each: X509Certificate): boolean =>
-      subject.checkIssued(each) &&
-      ++checks <= SIGNATURE_CHECKS_MAX &&
-      subject.verify(each.publicKey);
-    if (trusted.some(isIssuer)) return true;
-    const issuer = unused.find((each) => each.ca && isIssuer(each));
-    const rest = unused.filter((each) => each !== issuer);
-    return issuer !== undefined && isTrusted(issuer, rest);
-  };
-  return isTrusted(certificate, sent);
+  return "comes from a node's authority, which may not certify clients";
 }
 
 export function isCertificateIssuer(
@@ -131,11 +91,14 @@ export function isCertificateIssuer(
 }
 
 export const NODE_CA_SUBJECT_PREFIX = 'Authority of node';
-const NODE_CA_FOLDED = foldName(`CN=${NODE_CA_SUBJECT_PREFIX}`);
 
-/** OpenSSL matches names whatever their case and white space, which Node.js may print as an escape. */
-function foldName(name = ''): string {
-  return name.replace(/\\0[9A-D]|[\\\s]/gu, '').toLowerCase();
+/**
+ * OpenSSL matches names whatever their case and spacing, and Node.js prints some white space as an escape. It has no
+ * text for an empty name, although its types say so.
+ */
+function isNodeCaName(name = ''): boolean {
+  const spaced = name.replace(/(?:\\0[9A-D]|\\? )+/gu, ' ').replace('= ', '=');
+  return spaced.toLowerCase().startsWith(`cn=${NODE_CA_SUBJECT_PREFIX.toLowerCase()} `);
 }
 
 /**
@@ -143,9 +106,7 @@ function foldName(name = ''): string {
  * hosts prove nothing, because the authorities of companies often name one, too.
  */
 export function isNodeIntermediateCa(authority: X509Certificate): boolean {
-  // Node.js has no text for an empty subject, although its types say so.
-  const { subject = '' } = authority as { readonly subject?: string };
-  return subject.startsWith(`CN=${NODE_CA_SUBJECT_PREFIX} `);
+  return isNodeCaName(authority.subject);
 }
 
 /** W14: the subject of a client's certificate. It includes a prefix of the client's key, in hexadecimal. */

@@ -77,7 +77,7 @@ function byAuthority(
   credentials: ReloadingCredentials,
   log: Logger,
 ): Omit<EtcdServerTlsOptions, 'secure'> {
-  // Caches the owner of each certificate, because every call needs its role, and finding the owner verifies signatures.
+  // Caches the owner of each certificate, because every call needs its role.
   const owners = new WeakMap<X509Certificate, string | null>();
   // Each connection has its own certificate object, so a refusal is logged once per connection.
   const refused = new WeakSet<X509Certificate>();
@@ -95,12 +95,14 @@ function byAuthority(
     return null;
   };
   return {
+    // The listener then ends each connection whose chain TLS cannot verify.
+    hasAuthority: true,
     roleOf: (certificate) => {
-      const { uriPrefix, authorities } = credentials.current;
+      const { uriPrefix } = credentials.current;
       if (uriPrefix === null)
         return refuse(certificate, "cannot be checked, because this node's own has no URI");
       if (!owners.has(certificate))
-        owners.set(certificate, findClientNameInCert(certificate, uriPrefix, authorities));
+        owners.set(certificate, findClientNameInCert(certificate, uriPrefix));
       const shown = owners.get(certificate);
       if (shown === null) return refuse(certificate, whyCertNamesNoClient(certificate, uriPrefix));
       const client = current.known.clients.find((each) => each.name === shown);

@@ -86,7 +86,7 @@ test('W14: the authority of a node certifies no client, also after the node has 
 });
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-  'W14: %s: no session is resumed, because it would have the certificate without its authorities',
+  'W14: %s: no session is resumed, because TLS would not verify its certificate again',
   async (version) => {
     const { certificates, stage } = await openOverTls(clientsOf());
     await using _ = certificates;

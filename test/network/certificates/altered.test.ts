@@ -40,7 +40,6 @@ const TIMEOUT_MS = 60_000;
 const BETA = { kind: 'node', name: 'beta', host: 'beta.test' } as const;
 const CLIENT = { name: 'beta', publicKey: new Uint8Array(32) } as unknown as ClientRecord;
 const root = await createRootCa('test');
-const trusted = new X509Certificate(root.certificate);
 const credentials = { context: secureContext({ ca: root.certificate }), uriPrefix: PREFIX };
 const { key, publicKey } = generateTlsKeyPair();
 const directory = mkdtempSync(join(tmpdir(), 'tangaroa-altered-'));
@@ -116,7 +115,7 @@ test(
     const leaf = new X509Certificate(honest);
     await expectNoCrash([...leaves, ...roots, ...others.flatMap(altered)], async (certificate) => {
       owner.spiffePrefixOf(certificate);
-      owner.findClientNameInCert(certificate, PREFIX, [trusted]);
+      owner.findClientNameInCert(certificate, PREFIX);
       owner.whyCertNamesNoClient(certificate, PREFIX);
       owner.isCertificateIssuer(certificate, leaf);
       owner.isNodeIntermediateCa(certificate);

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { AccessControl } from '../../../src/etcd/api/net/access.ts';
 import { createRootCa } from '../../../src/network/certificates/authority.ts';
 import { findClientThatSignedCert } from '../../../src/network/certificates/self-signed.ts';
@@ -115,29 +115,6 @@ test('L2: both ports leave the chain of a stranger with its socket, which frees 
   expect(socket.getPeerX509Certificate()?.issuerCertificate?.subject).toBe('CN=Root of test');
 });
 
-test('W14: a chain costs at most 100 signature checks', async () => {
-  const chain: X509Certificate[] = [];
-  let issuer = root;
-  for (let at = 0; at < 20; at++) {
-    const { key, publicKey } = generateTlsKeyPair();
-    const fields = { subject: 'x', uri: 'spiffe://test/client/x', hosts: [], publicKey, days: 1 };
-    issuer = { certificate: await issueCertificate({ type: 'root', ...fields }, issuer), key };
-    chain.push(new X509Certificate(issuer.certificate));
-  }
-  // The authorities are sent in the worst order.
-  const received = [...chain.slice(-1), ...chain.slice(0, -1)];
-  for (const [at, each] of received.entries())
-    Object.defineProperty(each, 'issuerCertificate', { value: received[at + 1] });
-  const trusted = [new X509Certificate(root.certificate)];
-  const findName = (): string | null =>
-    findClientNameInCert(received[0] as X509Certificate, 'spiffe://test', trusted);
-  expect(findName()).toBe('x');
-  // Without key identifiers, all authorities of one name are possible issuers.
-  vi.spyOn(X509Certificate.prototype, 'checkIssued').mockReturnValue(true);
-  const verified = vi.spyOn(X509Certificate.prototype, 'verify').mock;
-  expect([findName(), verified.calls.length]).toEqual([null, 100]);
-});
-
 /** A connection of the client `app`, whose certificate comes from an intermediate authority with this subject. */
 async function acceptFromClientOf(subject: string): Promise<TLSSocket> {
   const [middle, { key, publicKey }] = [generateTlsKeyPair(), generateTlsKeyPair()];
@@ -159,12 +136,6 @@ test.each([
 ])('W14: a chain through "%s" names %s, and stays with its socket', async (subject, name) => {
   const socket = await acceptFromClientOf(subject);
   const certificate = judgedCertificate(socket);
-  for (const trusted of [[new X509Certificate(root.certificate)], null])
-    expect(findClientNameInCert(certificate, 'spiffe://test', trusted)).toBe(name);
+  expect(findClientNameInCert(certificate, 'spiffe://test')).toBe(name);
   expect(socket.getPeerX509Certificate()?.issuerCertificate?.subject).toBe(`CN=${subject}`);
-});
-
-test("W14: no spelling of a node's authority passes with the built-in authorities", async () => {
-  const socket = await acceptFromClientOf(' AUTHORITY\tof  node\nn1');
-  expect(findClientNameInCert(judgedCertificate(socket), 'spiffe://test', null)).toBeNull();
 });

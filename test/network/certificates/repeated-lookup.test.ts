@@ -36,8 +36,8 @@ test.each([1, 2])('W14: the authority of a node certifies no client: lookup %i',
     key: forged.key,
   });
   const [socket] = (await once(server, 'secureConnection')) as [TLSSocket];
-  const shown = Array.from({ length: looks }, () => peerCertificateOf(socket, true)).at(-1);
+  const shown = Array.from({ length: looks }, () => peerCertificateOf(socket)).at(-1);
   for (const end of [program, socket]) end.destroy();
-  expect(shown?.issuerCertificate).toBeDefined();
-  expect(shown && findClientNameInCert(shown, FAMILY, [new X509Certificate(ca)])).toBeNull();
+  expect(shown).toBeInstanceOf(X509Certificate);
+  expect(shown && findClientNameInCert(shown, FAMILY)).toBeNull();
 });

@@ -51,8 +51,7 @@ export class AccessControl {
 
   /** Registers a connection, and returns its role; null if it has none. */
   enter(socket: Socket): Role | null {
-    const certificate =
-      socket instanceof TLSSocket ? peerCertificateOf(socket, socket.authorized) : undefined;
+    const certificate = socket instanceof TLSSocket ? peerCertificateOf(socket) : undefined;
     const role = this.#currentRole(certificate);
     this.#identities.set(socket, { certificate, role });
     socket.once('close', () => this.#identities.delete(socket));
