@@ -6,6 +6,7 @@ import { PageCountCache } from '../../../src/etcd/api/kv/page-counts.ts';
 import { RangeReader } from '../../../src/etcd/api/kv/range.ts';
 import { loadRpcMethods } from '../../../src/etcd/api/messages/schema.ts';
 import { MemoryPool } from '../../../src/etcd/api/pool.ts';
+import { ETCD_SERVER_SIZES } from '../../../src/etcd/api/sizes.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { EtcdStateReader } from '../../../src/etcd/api/state/state-reader.ts';
 import { encodeEtcdCommand, type EtcdCommand } from '../../../src/etcd/machine/command.ts';
@@ -23,6 +24,9 @@ async function openLists(epoch: () => number = () => 0) {
     node,
     new CommitIndexReader(node.client),
     new MemoryPool(20_600),
+    undefined,
+    undefined,
+    { ...ETCD_SERVER_SIZES, keysPerHistoryPage: 256 },
   );
   const counts = new PageCountCache(8, epoch);
   const list = async (from: string, options: object = {}) => {
@@ -62,6 +66,15 @@ test('W22: a page without a revision does not count again, also after writes', a
   expect(ask.mock.calls.filter(([query]) => query.type === 'range' && query.isCounting)).toEqual(
     [],
   );
+});
+
+test('W22: a page of a short list does not read what others have written', async () => {
+  const { node, run, list } = await openLists();
+  await list('191');
+  await run(txn([put('0', '')]));
+  const ask = vi.spyOn(node, 'ask');
+  expect(await list('191\0')).toEqual({ keys: ['192'], count: 9 });
+  expect(new Set(ask.mock.calls.map(([{ type }]) => type))).toEqual(new Set(['range']));
 });
 
 test('W4: a count does not rest on a revision from which a sweep has deleted a write', async () => {

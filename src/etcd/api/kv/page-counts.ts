@@ -15,6 +15,9 @@ import { isEtcdError } from '../errors.ts';
 import type { RevisionView } from '../state/view.ts';
 import { readRange } from './history.ts';
 
+/** Even an empty page of the history costs a query, which takes about this share of a full page's time. */
+const EMPTY_PAGE_SHARE = 1 / 16;
+
 /** The number of keys in a range, just before the write `at`. */
 export interface KeyCount {
   readonly at: WriteId;
@@ -57,11 +60,16 @@ export class PageCountCache {
     }
   }
 
-  /** Returns the range's count at `at`, or else its last one, or null. The caller reads its page afterwards. */
+  /**
+   * Returns the range's count at `at`, or else its last one if that is worth correcting, or null. The caller reads its
+   * page afterwards.
+   */
   find(view: RevisionView, keys: KeySelector, at: WriteId | null): CachedKeyCount | null {
     if (!keys.isRange) return null;
-    const found =
-      this.#counts.get(cacheKey(view, keys, at)) ?? this.#counts.get(cacheKey(view, keys, null));
+    const last = this.#counts.get(cacheKey(view, keys, null));
+    const isLong = (last?.count ?? 0) >= EMPTY_PAGE_SHARE * view.sizes.keysPerHistoryPage;
+    const exact = at === null ? undefined : this.#counts.get(cacheKey(view, keys, at));
+    const found = exact ?? (isLong ? last : undefined);
     return found === undefined ? null : { ...found, epoch: this.#epoch() };
   }
 
