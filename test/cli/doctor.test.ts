@@ -330,7 +330,7 @@ test.each([
 test.each([
   ['20.20.2', '3.0.19', 'can block this node'],
   ['20.20.2', '3.6.5', 'none'],
-  ['26.8.2', '3.5.7', 'drops intermediate certificates'],
+  ['26.8.2', '3.5.7', 'none'],
   ['26.10.0', '3.6.5', 'none'],
 ])('the fault of Node.js %s with OpenSSL %s: %s', (node, openssl, text) => {
   expect(findRuntimeTlsFault({ node, openssl })?.text ?? 'none').toContain(text);

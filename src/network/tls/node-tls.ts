@@ -34,18 +34,11 @@ interface TlsOwner {
 export function findRuntimeTlsFault(
   { node, openssl }: Record<'node' | 'openssl', string> = process.versions,
 ): { readonly text: string; readonly advice: string } | null {
-  const advice = 'use Node.js 26.10 or newer (docs/tls.md)';
-  if (openssl.startsWith('3.0.'))
-    return {
-      text: `Node.js ${node} has OpenSSL ${openssl}, with which a stranger's certificates can block this node for seconds`,
-      advice,
-    };
-  if (node.startsWith('26.8.'))
-    return {
-      text: `Node.js ${node} drops intermediate certificates, so the etcd API denies clients that need one`,
-      advice,
-    };
-  return null;
+  if (!openssl.startsWith('3.0.')) return null;
+  return {
+    text: `Node.js ${node} has OpenSSL ${openssl}, with which a stranger's certificates can block this node for seconds`,
+    advice: 'use Node.js 26.10 or newer (docs/tls.md)',
+  };
 }
 
 /** Returns null if the node has no certificates. @throws TlsError */
