@@ -3,6 +3,7 @@
  * sleeps, so that the backlog does not depend on the computer. The node in `TRAITOR` has that client's key, and orders
  * its scans as fast as the voters accept them. With `CENSORS`, it orders nothing else.
  */
+import assert from 'node:assert';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -18,12 +19,13 @@ import { encodeCommands, makeRequest } from '../../dist/wire/request.js';
 
 const ENTRY_MS = 80;
 // The removal waits for several backlogs, which would take minutes at their full length.
-limits.applyLagMax = 80;
+Object.assign(limits, { applyLagMax: 80 });
 
-const { dir: directory, base: self } = path.parse(process.argv[3]);
+const { dir: directory, base: self } = path.parse(process.argv[3] ?? '');
 const { genesis, secretKey } = await readCluster(directory, 'shop');
 const { clusterId, configuration } = genesis;
-const client = configuration.clients.find(({ name }) => name === 'shop').id;
+const client =
+  configuration.clients.find(({ name }) => name === 'shop')?.id ?? assert.fail('no client shop');
 
 function executeSlowly() {
   const { apply } = EntryExecutor.prototype;
@@ -40,7 +42,7 @@ function orderScans() {
   );
   const commands = [encodeCommand({ type: 'scan', start: new Uint8Array(), end: null, limit: 9 })];
   const fields = {
-    kind: 'client-request',
+    kind: /** @type {const} */ ('client-request'),
     client,
     count: 1,
     commandsDigest: digest(encodeCommands(commands)),

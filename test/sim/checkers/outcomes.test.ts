@@ -29,9 +29,9 @@ async function afterOneIncrement(call: Call, readIndex?: bigint): Promise<void> 
   const calls = outcomes
     .track(id, INCREMENT, increment())
     .then(() => outcomes.track(id, INCREMENT, call(increment)))
-    .catch((error: unknown) => {
+    .catch(async (error: unknown) => {
       if (!(error instanceof TangaroaError)) throw error;
-      return readIndex && outcomes.trackRead(id, Promise.resolve({ index: readIndex }));
+      if (readIndex) await outcomes.trackRead(id, Promise.resolve({ index: readIndex }));
     });
   await Promise.all([calls, world.run(1_500)]);
 }
