@@ -47,7 +47,7 @@ async function outcomeOf(
   const own = await issue('end', 'app', issuer);
   const holder = () => Promise.resolve({ ...own, certificate: pemOf([own, ...sent]) });
   const answer = await (await server.as('', { holder })).put('a', '1').catch(() => ({}));
-  if ('header' in answer) return 'accepted';
+  if ('header' in (answer as object)) return 'accepted';
   const logged = (): string => [...server.log, ...stage.logged].join();
   await expect.poll(logged).toContain('its certificate');
   return logged();
