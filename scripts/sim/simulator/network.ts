@@ -50,6 +50,8 @@ export interface FrameInFlight {
 export interface LatencyModel {
   /** Returns the delay of a frame. `delayMs` is the random delay that the frame would have without this model. */
   delayMs(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, delayMs: number): number;
+  /** Lets a frame wait for bandwidth before its delay begins. */
+  enqueue?(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, onSent: () => void): void;
   /** S5: the round-trip time to `to`, as `from` would measure it. */
   roundTripMs(from: ProcessAddress, to: ProcessAddress): number | undefined;
 }
@@ -189,7 +191,10 @@ export class SimNetwork {
     const delayMs = this.shaper?.delayMs(frame, drawnMs) ?? drawnMs;
     const { nowMs: sentMs } = scheduler;
     this.watch?.({ ...frame, sentMs, arrivesMs: sentMs + delayMs });
-    scheduler.after(delayMs, () => tamperer.pass(frame, frame.frame, arrive));
+    const travel = (): void =>
+      scheduler.after(delayMs, () => tamperer.pass(frame, frame.frame, arrive));
+    if (this.shaper?.enqueue === undefined) travel();
+    else this.shaper.enqueue(frame, travel);
   }
 
   /**

@@ -119,6 +119,8 @@ export interface SimCatchUpPlan {
   readonly linkBytesPerMs: number;
   readonly distanceMs: number;
   readonly loadPercent: number;
+  /** Whether each peer gets an equal share of a full link, as with TCP. Otherwise all frames wait in one queue. */
+  readonly isFair: boolean;
   readonly valueBytes: number;
   /** Writes overwrite earlier values once the state has this size. */
   readonly stateBytes: number;

@@ -37,6 +37,7 @@ export function onAppendEntries(
   if (sequence > s.leader.sequence) {
     s.leader.sequence = sequence;
     if (s.leader.proven) s.leader.freshAtMs = s.now.monotonicMs;
+    paceFetches(s, message);
     // If the leader knows a lower commit index than this node, it may have missed Responses.
     const known = commit === null ? 0 : certifiedPosition(commit).index;
     if (entries.length === 0) answerHeartbeat(s, s.chain.committed.index > known);
@@ -46,6 +47,12 @@ export function onAppendEntries(
   // F7: a peer that relays the message could attach a large certificate, and so displace other messages.
   if (from === signed.signer && entries.length > 0 && isEarly(s, message))
     s.leader.early.add(message);
+}
+
+function paceFetches(s: TangaroaState, message: AppendEntries): void {
+  const { pacer } = s.fetching;
+  if (isEarly(s, message)) pacer.onGap();
+  else if (message.entries.length > 0) pacer.onStreamed(s.now.monotonicMs);
 }
 
 function storeLeaderEntries(s: TangaroaState, { signed, entries }: Verified<AppendEntries>): void {

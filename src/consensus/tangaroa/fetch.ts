@@ -7,7 +7,7 @@ import { limits } from '../../base/limits.ts';
 import { PeerTurns } from '../../base/peer-turns.ts';
 import { emitSendEffect } from '../core-state.ts';
 import { certifiedPosition, type CommitCertificate } from '../model/certificate.ts';
-import { positionOf, parentPosition, type Entry } from '../model/entry.ts';
+import { measureEntries, positionOf, parentPosition, type Entry } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
@@ -125,7 +125,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
     setNextStart(s, peer, start === 'commit index' ? start : 'own head');
     f.turns.fail();
   }
-  if (nowMs < f.notBeforeMs) return;
+  if (nowMs < f.notBeforeMs || f.pacer.isPaused(nowMs)) return;
   const targets = fetchTargets(s);
   if (targets.length === 0) {
     f.starts.clear();
@@ -145,6 +145,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
   f.asked.set(peer, keyOf(target, peer));
   const body = { from: firstMissing(s, target, nextStart(s, peer)), head: target.head };
   f.turns.onRequest(peer, body.from, nowMs);
+  f.pacer.onRequest(peer, nowMs);
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
@@ -270,6 +271,7 @@ export function onFetchedEntries(
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
+  f.pacer.onAnswer(from, measureEntries(body.entries).bytes, s.now.monotonicMs);
   const isAnswer = f.turns?.awaited === from;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);

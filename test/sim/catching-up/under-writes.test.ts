@@ -24,6 +24,7 @@ const USUAL: SimCatchUpPlan = {
   absenceMs: 3_000,
   backupEveryMs: null,
   incident: null,
+  isFair: true,
 };
 
 function catchUp(
@@ -43,11 +44,13 @@ function catchUp(
 test('F7: at 60 % of its link, a restarted voter receives most entries once', async () => {
   const { healedMs, amplification } = await catchUp({});
   expect(healedMs).toBeGreaterThan(USUAL.absenceMs);
-  expect(healedMs).toBeLessThan(15_000);
+  expect(healedMs).toBeLessThan(20_000);
   expect(amplification).toBeLessThan(1.5);
 });
 
 test.for<Partial<SimCatchUpPlan>>([
+  { isFair: false },
+  { absenceMs: 8_000 },
   { distanceMs: 100 },
   { absence: 'new learner' },
   { absence: 'new standby' },

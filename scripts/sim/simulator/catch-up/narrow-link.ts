@@ -1,17 +1,29 @@
-/** One node's link, on which the frames of all its peers queue. Its own frames, and those of clients, do not. */
+/** One node's link, on which the frames of its peers queue. Its own frames, and those of clients, do not. */
+import { minOf } from '../../../../src/base/collections.ts';
 import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { FrameInFlight, LatencyModel } from '../network.ts';
 import type { SimCatchUpPlan } from '../plan.ts';
 
-type LinkSettings = Pick<SimCatchUpPlan, 'linkBytesPerMs' | 'distanceMs'>;
+type LinkSettings = Pick<SimCatchUpPlan, 'linkBytesPerMs' | 'distanceMs' | 'isFair'>;
+type Frame = Pick<FrameInFlight, 'from' | 'to' | 'frame'>;
+
+interface QueuedFrame {
+  /** The frame has arrived when each queue has been served this many bytes. */
+  readonly end: number;
+  readonly arrive: () => void;
+}
 
 export class NarrowLink implements LatencyModel {
   carriedBytes = 0;
   readonly #world: SimCluster;
   readonly #node: NodeId;
   readonly #settings: LinkSettings;
-  #freeAtMs = 0;
+  /** The queues that are not empty. They share the bandwidth equally. */
+  readonly #queues = new Map<string, QueuedFrame[]>();
+  #servedBytes = 0;
+  #servedAtMs = 0;
+  #wakeAtMs = Infinity;
 
   constructor(world: SimCluster, node: NodeId, settings: LinkSettings) {
     this.#world = world;
@@ -19,17 +31,50 @@ export class NarrowLink implements LatencyModel {
     this.#settings = settings;
   }
 
-  delayMs({ from, to, frame }: Pick<FrameInFlight, 'from' | 'to' | 'frame'>): number {
-    const { scheduler, nodeIds } = this.#world;
-    const distanceMs = this.roundTripMs(from, to) / 2;
-    if (to !== this.#node || !nodeIds.includes(from as NodeId)) return distanceMs;
-    this.carriedBytes += frame.length;
-    const startMs = Math.max(this.#freeAtMs, scheduler.nowMs);
-    this.#freeAtMs = startMs + frame.length / this.#settings.linkBytesPerMs;
-    return Math.ceil(this.#freeAtMs - scheduler.nowMs) + distanceMs;
+  delayMs({ from, to }: Frame): number {
+    return this.roundTripMs(from, to) / 2;
   }
 
   roundTripMs(from: string, to: string): number {
     return 2 * (from === this.#node || to === this.#node ? this.#settings.distanceMs : 1);
+  }
+
+  enqueue({ from, to, frame }: Frame, arrive: () => void): void {
+    if (to !== this.#node || !this.#world.nodeIds.includes(from as NodeId)) return arrive();
+    this.carriedBytes += frame.length;
+    this.#serve();
+    const name = this.#settings.isFair ? from : '';
+    const queue = this.#queues.get(name) ?? [];
+    queue.push({ end: (queue.at(-1)?.end ?? this.#servedBytes) + frame.length, arrive });
+    this.#queues.set(name, queue);
+    this.#serve();
+  }
+
+  /** Delivers the frames that have crossed the link by now, and sets a timer for the next one. */
+  #serve(): void {
+    const { nowMs } = this.#world.scheduler;
+    while (this.#queues.size > 0) {
+      const rate = this.#settings.linkBytesPerMs / this.#queues.size;
+      const end = minOf([...this.#queues.values()].map(([first]) => first?.end ?? Infinity));
+      const endMs = this.#servedAtMs + (end - this.#servedBytes) / rate;
+      if (endMs > nowMs) {
+        this.#servedBytes += rate * (nowMs - this.#servedAtMs);
+        this.#wakeAt(Math.ceil(endMs));
+        break;
+      }
+      [this.#servedBytes, this.#servedAtMs] = [end, endMs];
+      for (const [name, queue] of this.#queues) {
+        if (queue[0]?.end === end) queue.shift()?.arrive();
+        if (queue.length === 0) this.#queues.delete(name);
+      }
+    }
+    this.#servedAtMs = nowMs;
+  }
+
+  #wakeAt(atMs: number): void {
+    const { scheduler } = this.#world;
+    if (this.#wakeAtMs > scheduler.nowMs && this.#wakeAtMs <= atMs) return;
+    this.#wakeAtMs = atMs;
+    scheduler.after(atMs - scheduler.nowMs, () => this.#serve());
   }
 }

@@ -22,6 +22,7 @@ export function toCatchUpPlan(plan: SimPlan, random: Random): SimPlan {
       attack === null
         ? random.pick([null, 'silent peer', 'election', 'crash of another voter'])
         : null,
+    isFair: random.chance(2, 3),
   };
   return withCatchUp(plan, catchUp, attack);
 }

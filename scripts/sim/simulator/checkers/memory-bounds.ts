@@ -58,6 +58,7 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     'history.highestBySigner': voters,
     'history.linkedAtMs': voters,
     'fetching.asked': voters,
+    'fetching.pacer.peers': voters,
     'fetching.counts': voters,
     'fetching.turns.peers': voters,
     'fetching.turns.unanswered': UNANSWERED_REQUESTS_MAX,

@@ -1,0 +1,53 @@
+/**
+ * F7: paces the fetches of a node whose leader's entries arrive without a gap, but late. The leader may be withholding
+ * them (F6). But if the node's link is full, fetches only bring copies, which slow the leader's entries down further.
+ */
+import { minOf } from '../../base/collections.ts';
+import type { NodeId } from '../model/ids.ts';
+
+/** A pause lasts this many times as long as an answer took. F6 allows no more. */
+const PAUSE_FACTOR = 2;
+/** Bounds the pause that a faulty peer can cause before an honest one has answered. */
+const PAUSE_MS_MAX = 10_000;
+/** Without the leader's entries for this long, the node depends on its fetches. */
+const STREAM_TIMEOUT_MS = 3_000;
+/** The time of a smaller answer shows the distance, not a full link. */
+const ANSWER_BYTES_MIN = 32_768;
+
+export class FetchPacer {
+  readonly #askedAtMs = new Map<NodeId, number>();
+  readonly #answerMs = new Map<NodeId, number>();
+  #pausedUntilMs = -Infinity;
+  #streamsUntilMs = -Infinity;
+
+  get sizes(): Readonly<Record<'peers', number>> {
+    return { peers: Math.max(this.#askedAtMs.size, this.#answerMs.size) };
+  }
+
+  isPaused(nowMs: number): boolean {
+    return nowMs < Math.min(this.#pausedUntilMs, this.#streamsUntilMs);
+  }
+
+  /** Entries of the leader have arrived without a gap. */
+  onStreamed(nowMs: number): void {
+    this.#streamsUntilMs = nowMs + STREAM_TIMEOUT_MS;
+  }
+
+  onGap(): void {
+    this.#streamsUntilMs = -Infinity;
+  }
+
+  onRequest(peer: NodeId, nowMs: number): void {
+    this.#askedAtMs.set(peer, nowMs);
+  }
+
+  /** The fastest peer sets the pause, so that no faulty one can lengthen it. */
+  onAnswer(peer: NodeId, bytes: number, nowMs: number): void {
+    const askedAtMs = this.#askedAtMs.get(peer);
+    this.#askedAtMs.delete(peer);
+    if (askedAtMs === undefined || bytes < ANSWER_BYTES_MIN) return;
+    this.#answerMs.set(peer, nowMs - askedAtMs);
+    const pauseMs = PAUSE_FACTOR * minOf([...this.#answerMs.values()]);
+    this.#pausedUntilMs = nowMs + Math.min(pauseMs, PAUSE_MS_MAX);
+  }
+}
