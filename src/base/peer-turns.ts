@@ -107,10 +107,16 @@ export class PeerTurns<Peer> {
     this.#failures++;
   }
 
-  /** The fastest peer sets the timeout, so that no faulty one can lengthen it. */
+  /**
+   * The fastest peer sets the timeout, so that no faulty one can lengthen it. Peers that have never answered count as
+   * the fastest only in their own turns, once most peers have answered. Otherwise one silent peer would make each slow
+   * answer overdue, and fill the link with copies.
+   */
   #timeoutMs(connected: readonly Peer[]): number {
     const transits = connected.map((peer) => this.#of(peer).timer.transitMs);
-    const fastestMs = transits.length === 0 ? 0 : minOf(transits);
+    const measured = transits.filter((ms) => ms > 0);
+    const isMeasured = this.#turn !== null && this.#of(this.#turn.peer).timer.transitMs > 0;
+    const fastestMs = isMeasured && 2 * measured.length > transits.length ? minOf(measured) : 0;
     return Math.max(backoffMs(this.#timeout, this.#failures), fastestMs);
   }
 

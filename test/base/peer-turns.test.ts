@@ -83,3 +83,18 @@ test('F1: a request is overdue as soon as its link is gone', () => {
   turns.onRequest('a', 1, 0);
   expect([turns.isOverdue(['a', 'b'], 1), turns.isOverdue(['b'], 1)]).toEqual([false, true]);
 });
+
+test.for([
+  { answered: ['a'], asked: 'a', isOverdue: true },
+  { answered: ['a', 'b'], asked: 'a', isOverdue: false },
+  { answered: ['a', 'b'], asked: 'c', isOverdue: true },
+])(
+  'F1: one peer neither lengthens the timeout, nor keeps it short by silence: %o',
+  ({ answered, asked, isOverdue }) => {
+    const turns = new PeerTurns<string>({ minMs: 200, maxMs: 1_600 });
+    for (const peer of answered) turns.onRequest(peer, 1, 0);
+    for (const peer of answered) turns.onAnswer(peer, 1, true, 2_000);
+    turns.onRequest(asked, 2, 2_000);
+    expect(turns.isOverdue(['a', 'b', 'c'], 4_000)).toBe(isOverdue);
+  },
+);

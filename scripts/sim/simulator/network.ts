@@ -52,6 +52,8 @@ export interface LatencyModel {
   delayMs(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, delayMs: number): number;
   /** Lets a frame wait for bandwidth before its delay begins. */
   enqueue?(frame: Pick<FrameInFlight, 'from' | 'to' | 'frame'>, onSent: () => void): void;
+  /** F1: whether a slow frame has begun to arrive. */
+  isReceiving?(from: NodeId, to: ProcessAddress): boolean;
   /** S5: the round-trip time to `to`, as `from` would measure it. */
   roundTripMs(from: ProcessAddress, to: ProcessAddress): number | undefined;
 }
@@ -130,7 +132,9 @@ export class SimNetwork {
         );
         const lastMs = Math.max(...linkedMs);
         const roundTripMs = connected ? this.#roundTripMs(address, id) : undefined;
-        return [id, { connected, lastHeardMs: lastMs === -Infinity ? null : lastMs, roundTripMs }];
+        const lastHeardMs = lastMs === -Infinity ? null : lastMs;
+        const isReceiving = this.shaper?.isReceiving?.(id, address) ?? false;
+        return [id, { connected, lastHeardMs, roundTripMs, isReceiving }];
       }),
     );
   }

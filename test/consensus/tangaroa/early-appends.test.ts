@@ -3,9 +3,11 @@ import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { memoryBytesOf, positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
 import { makeRequest } from '../../../scripts/lib/cores/cluster.ts';
+import type { createTangaroa } from '../../../src/consensus/tangaroa/core.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
-const keptOf = (p: ScriptedPeers) => p.self.core.state.leader.early;
+const keptOf = (p: ScriptedPeers) =>
+  (p.self.core as ReturnType<typeof createTangaroa>).state.leader.early;
 
 function stream(p: ScriptedPeers, entries: readonly Entry[]): void {
   for (const entry of entries) p.appends([entry]);

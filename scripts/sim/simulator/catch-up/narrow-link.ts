@@ -8,6 +8,9 @@ import type { SimCatchUpPlan } from '../plan.ts';
 type LinkSettings = Pick<SimCatchUpPlan, 'linkBytesPerMs' | 'distanceMs' | 'isFair'>;
 type Frame = Pick<FrameInFlight, 'from' | 'to' | 'frame'>;
 
+/** A real connection reports a frame that has been arriving for this long. */
+const SLOW_FRAME_MS = 250;
+
 interface QueuedFrame {
   /** The frame has arrived when each queue has been served this many bytes. */
   readonly end: number;
@@ -21,6 +24,8 @@ export class NarrowLink implements LatencyModel {
   readonly #settings: LinkSettings;
   /** The queues that are not empty. They share the bandwidth equally. */
   readonly #queues = new Map<string, QueuedFrame[]>();
+  /** When the first frame of each queue began to arrive. */
+  readonly #beganAtMs = new Map<string, number>();
   #servedBytes = 0;
   #servedAtMs = 0;
   #wakeAtMs = Infinity;
@@ -39,12 +44,18 @@ export class NarrowLink implements LatencyModel {
     return 2 * (from === this.#node || to === this.#node ? this.#settings.distanceMs : 1);
   }
 
+  isReceiving(from: NodeId, to: string): boolean {
+    const forMs = this.#world.scheduler.nowMs - (this.#beganAtMs.get(from) ?? Infinity);
+    return to === this.#node && this.#queues.has(from) && forMs >= SLOW_FRAME_MS;
+  }
+
   enqueue({ from, to, frame }: Frame, arrive: () => void): void {
     if (to !== this.#node || !this.#world.nodeIds.includes(from as NodeId)) return arrive();
     this.carriedBytes += frame.length;
     this.#serve();
     const name = this.#settings.isFair ? from : '';
     const queue = this.#queues.get(name) ?? [];
+    if (queue.length === 0) this.#beganAtMs.set(name, this.#servedAtMs);
     queue.push({ end: (queue.at(-1)?.end ?? this.#servedBytes) + frame.length, arrive });
     this.#queues.set(name, queue);
     this.#serve();
@@ -64,7 +75,9 @@ export class NarrowLink implements LatencyModel {
       }
       [this.#servedBytes, this.#servedAtMs] = [end, endMs];
       for (const [name, queue] of this.#queues) {
-        if (queue[0]?.end === end) queue.shift()?.arrive();
+        if (queue[0]?.end !== end) continue;
+        queue.shift()?.arrive();
+        this.#beganAtMs.set(name, endMs);
         if (queue.length === 0) this.#queues.delete(name);
       }
     }

@@ -33,6 +33,7 @@ export async function runCatchUp(world: SimCluster, plan: SimCatchUpPlan): Promi
   const node = world.nodes[world.plan.nodes - (isNew ? 0 : 1)] as SimNode;
   const link = new NarrowLink(world, node.id, plan);
   world.network.shaper = link;
+  if (world.clients.administrator) world.clients.administrator.isPatient = true;
   for (const each of world.nodes) each.start();
   await runFor(world, SETTLE_MS);
   if (plan.incident === null || plan.incident === 'silent peer') forbidElections(world);

@@ -52,6 +52,8 @@ export class SimAdministrator {
   #sinceMs = 0;
   /** How many epochs began with this administrator's changes. */
   changed = 0;
+  /** Whether it waits for new voters however long they take, and so never names another leader meanwhile. */
+  isPatient = false;
 
   constructor(deps: SimAdministratorDeps) {
     this.#deps = deps;
@@ -78,7 +80,7 @@ export class SimAdministrator {
   }
 
   get #finalChange(): ReturnType<typeof nextFinalReconfiguration> {
-    const sinceMs = this.#deps.scheduler.nowMs - this.#sinceMs;
+    const sinceMs = this.isPatient ? 0 : this.#deps.scheduler.nowMs - this.#sinceMs;
     return nextFinalReconfiguration(this.#configuration, { sinceMs, last: this.#last }, this.#deps);
   }
 
