@@ -125,9 +125,10 @@ export function emitSendEffect<M>(
   to: NodeId | 'all',
   message: M,
   after: DiskWriteTicket | null = null,
+  except?: readonly NodeId[],
 ): void {
   const wait = after !== null && after > s.durable ? after : null;
-  s.effects.push({ type: 'send', to, message, after: wait });
+  s.effects.push({ type: 'send', to, except, message, after: wait });
 }
 
 export function emitLogEffect<M>(

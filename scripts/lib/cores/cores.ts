@@ -125,11 +125,11 @@ export abstract class CoreHarness<
 
   // Messages.
 
-  post(from: NodeId, to: NodeId | 'all', message: M): void {
+  post(from: NodeId, to: NodeId | 'all', message: M, except: readonly NodeId[] = []): void {
     const { ids } = this;
     if (to !== 'all' && !ids.includes(to)) throw new Error(`${from} sends to ${to}`);
     for (const id of to === 'all' ? ids : [to]) {
-      if (id === from) continue;
+      if (id === from || except.includes(id)) continue;
       const sent = { from, to: id, message };
       this.history.push(sent);
       if (this.passes(sent) && !this.#isCut(from, id)) this.queue.push(sent);

@@ -144,7 +144,7 @@ export class TestNode<
       const { ticket } = stored.at(-1) as Of<'store'>;
       const ready = this.#held.filter(({ after }) => (after ?? 0) <= ticket);
       this.#held = this.#held.filter(({ after }) => (after ?? 0) > ticket);
-      for (const { to, message } of ready) this.#cluster.post(this.id, to, message);
+      for (const { to, message, except } of ready) this.#cluster.post(this.id, to, message, except);
       if (this.#successor !== null) {
         const recovered = this.#successor;
         this.#successor = null;
@@ -174,7 +174,7 @@ export class TestNode<
         return void this.#pending.push(effect);
       case 'send':
         if (effect.after !== null) return void this.#held.push(effect);
-        return this.#cluster.post(this.id, effect.to, effect.message);
+        return this.#cluster.post(this.id, effect.to, effect.message, effect.except);
       case 'apply':
         return this.#apply(effect.entries);
       case 'answer':

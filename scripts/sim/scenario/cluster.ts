@@ -159,11 +159,16 @@ export class ScenarioCluster extends SigningCoreHarness {
     if (this.#isHonest(node.id)) this.#invariants.applied(node.id, entry);
   }
 
-  override post(from: NodeId, to: NodeId | 'all', message: PeerMessage): void {
+  override post(
+    from: NodeId,
+    to: NodeId | 'all',
+    message: PeerMessage,
+    except?: readonly NodeId[],
+  ): void {
     this.book.see(message);
     if (this.#isHonest(from)) this.#invariants.sent(from, message);
     if (this.loud) this.events.push({ who: from, to, what: describeMessage(message, this.book) });
-    super.post(from, to, message);
+    super.post(from, to, message, except);
   }
 
   faulty(to: NodeId, { from, message }: SentMessage, reason: string): void {

@@ -109,6 +109,8 @@ export function onAppendResponse(
 ): void {
   if (isResponseTooFarAhead(s, signed.statement)) chargePeerRateLimit(s, 'hint', signed.signer);
   if (provesLeaderProgress(s, signed)) s.timing.leaderAccepted = signed.statement.accepted.index;
+  if (s.role.type === 'leader')
+    s.role.farPeers.onProgress(signed.signer, signed.statement.accepted.index);
   s.tally.record(signed, s.chain);
 }
 

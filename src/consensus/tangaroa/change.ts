@@ -142,6 +142,7 @@ export function isRelevantReadyToVote(s: TangaroaState, signer: NodeId): boolean
 
 export function onReadyToVote(s: TangaroaState, { signed }: Verified<ReadyToVoteMessage>): void {
   const { committed } = signed.statement;
+  if (s.role.type === 'leader') s.role.farPeers.onProgress(signed.signer, committed);
   // G7: a node that keeps up still lacks the entries of the last round trip. One that stands still may be cut off.
   const isAdvancing =
     committed > (s.readies.get(signed.signer)?.signed.statement.committed ?? Infinity);

@@ -8,12 +8,12 @@ import type { AppendEntries } from '../model/message.ts';
 import type { Verified } from '../model/verified.ts';
 
 /** What a decoded AppendEntries takes beside its entries and its certificate. */
-const DECODED_APPEND_BYTES = 4_096;
+export const DECODED_APPEND_BYTES = 4_096;
 /** What a header or a Response of a decoded certificate takes. */
 const DECODED_CERTIFICATE_PART_BYTES = 1_536;
 
 /** D5: an upper estimate of the memory that a decoded AppendEntries takes. */
-function appendMemoryBytes({ entries, commit }: AppendEntries): number {
+export function appendMemoryBytes({ entries, commit }: AppendEntries): number {
   const parts = commit === null ? 0 : commit.headers.length + commit.responses.length;
   const envelopeBytes = DECODED_APPEND_BYTES + parts * DECODED_CERTIFICATE_PART_BYTES;
   return entries.reduce((sum, entry) => sum + memoryBytesOf(entry), envelopeBytes);

@@ -15,6 +15,7 @@ export function onFetchEntries(
   from: NodeId,
   { body }: Verified<FetchEntries>,
 ): void {
+  if (s.role.type === 'leader') s.role.farPeers.onFetch(from, body.from);
   // G5: entries of an earlier epoch are proven by the certificate that ended that epoch.
   if (body.from <= s.genesis.position.index)
     return void s.effects.push({ type: 'serve', to: from, from: body.from, proof: null });

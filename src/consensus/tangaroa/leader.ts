@@ -17,6 +17,8 @@ import { answerHeartbeat } from './append.ts';
 import { nextConfigurationEntryContent } from './change.ts';
 import { takePendingCheckpoint } from './checkpoint.ts';
 import { haltOnFork } from './commit.ts';
+import { appendMemoryBytes } from './early-appends.ts';
+import { FarPeers } from './far-peers.ts';
 import { storeEntries } from './accept.ts';
 import { provenCommitIndex, type LeadershipState, type TangaroaState } from './state.ts';
 import { isPastEpochEnd } from './epoch-end.ts';
@@ -48,6 +50,7 @@ export function becomeLeader(s: TangaroaState, base: Position, bundle: VoteBundl
     lastAppendMs: s.now.monotonicMs,
     isEnding: isPastEpochEnd(s) || carried.some(endsEpoch),
     checkpointed: 0,
+    farPeers: new FarPeers(base.index),
   };
   s.role = role;
   role.termAppend = propose(s, role, { kind: 'term', bundle });
@@ -87,8 +90,11 @@ function append(s: TangaroaState, role: LeadershipState, entries: readonly Entry
     commit: withCommit ? s.newestCommit : null,
   };
   role.lastAppend = message;
-  role.lastAppendMs = s.now.monotonicMs;
-  emitSendEffect(s, 'all', message, s.termTicket);
+  const skipped = entries.length === 0 ? [] : role.farPeers.onProposed(appendMemoryBytes(message));
+  // F8: the message replaces a heartbeat only if all linked peers get it.
+  if (skipped.every((peer) => s.activity.get(peer)?.connected === false))
+    role.lastAppendMs = s.now.monotonicMs;
+  emitSendEffect(s, 'all', message, s.termTicket, skipped);
   return message;
 }
 

@@ -128,9 +128,9 @@ function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {
 }
 
 /**
- * A Response is worth verifying in three cases. It may advance the prepared or commit index, and names more than its
+ * A Response is worth verifying in four cases. It may advance the prepared or commit index, and names more than its
  * signer did before. Or it is the leader's, whose latency this voter measures (S5). Or it contradicts this node's log
- * or an earlier statement of its signer (V1).
+ * or an earlier statement of its signer (V1). Or it shows the leader that a far peer is near again (F8).
  */
 function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): boolean {
   const { signer, statement } = message.signed;
@@ -141,6 +141,7 @@ function isRelevantResponse(s: TangaroaState, message: AppendEntriesResponse): b
   return (
     (isAbove && isTimely && !s.tally.covers(message.signed)) ||
     provesLeaderProgress(s, message.signed) ||
+    (s.role.type === 'leader' && s.role.farPeers.wouldResume(signer, accepted.index)) ||
     ((isOffChain(s, accepted) || isOffChain(s, prepared)) && !hasEnoughEvidence(s, signer)) ||
     revealsEquivocation(s, message)
   );

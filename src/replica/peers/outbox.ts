@@ -71,11 +71,12 @@ export class PeerOutbox<M> {
     this.#held = [];
   }
 
-  #transmit({ to, message }: Send<M>): void {
+  #transmit({ to, except, message }: Send<M>): void {
     if (!this.#isOpen) return;
     const { links, counters, wire } = this.#deps;
     const frame = wire.encode(message);
     const peers = to === 'all' ? this.#broadcastPeers : [to];
-    for (const peer of peers) if (links.sendToPeer(peer, frame)) counters.framesOut++;
+    for (const peer of peers)
+      if (except?.includes(peer) !== true && links.sendToPeer(peer, frame)) counters.framesOut++;
   }
 }

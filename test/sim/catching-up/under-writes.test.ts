@@ -1,5 +1,5 @@
 /**
- * F7, K4, K6: a node catches up while writes continue. `runCatchUp` fails if it does not, or causes an election.
+ * F7, F8, K4, K6: a node catches up while writes continue. `runCatchUp` fails if it does not, or causes an election.
  * @module-tag long
  */
 import { expect, test } from 'vitest';
@@ -11,6 +11,7 @@ import { runCatchUp, type CatchUpOutcome } from '../../../scripts/sim/simulator/
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
 import type { SimCatchUpPlan } from '../../../scripts/sim/simulator/plan.ts';
 import { simulatedClientClock } from '../../../scripts/sim/simulator/clients/library.ts';
+import { sampled } from '../../support/size.ts';
 import { faultlessPlan, FREQUENT_SNAPSHOTS } from '../faultless-cluster.ts';
 import { LaggingCluster, NO_TRAITORS, type Traitors } from './lagging-cluster.ts';
 
@@ -60,6 +61,20 @@ test.for<Partial<SimCatchUpPlan>>([
   { backupEveryMs: 2_000, absenceMs: 8_000 },
 ])('F7, K4: a node catches up at 60 percent of its link: %o', async (changes) => {
   await expect(catchUp({ linkBytesPerMs: 1_000, ...changes })).resolves.toBeDefined();
+});
+
+test.for<Partial<SimCatchUpPlan>>([
+  { loadPercent: 80, isFair: false },
+  ...sampled<Partial<SimCatchUpPlan>>(1, [
+    { distanceMs: 50 },
+    { absence: 'new learner' },
+    { absence: 'new standby' },
+    { incident: 'election' },
+    { incident: 'crash of another voter' },
+  ]),
+])('F8: a node catches up that has missed more than it could keep: %o', async (changes) => {
+  const far = { absenceMs: 12_000, stateBytes: 10_000_000, valueBytes: 250_000 };
+  await expect(catchUp({ ...far, ...changes })).resolves.toBeDefined();
 });
 
 test('a catch-up seed fails if the node stays behind, or at an election', async () => {

@@ -12,11 +12,11 @@ export function toCatchUpPlan(plan: SimPlan, random: Random): SimPlan {
   const catchUp: SimCatchUpPlan = {
     linkBytesPerMs: random.pick([1_000, 2_500]),
     distanceMs: random.pick([1, 1, 25]),
-    loadPercent: random.between(10, 60),
+    loadPercent: random.between(30, 60),
     valueBytes: random.pick([50_000, 100_000, 400_000]),
     stateBytes: random.pick([1, 4]) * 1_000_000,
     absence: random.pick(['crash', 'crash', 'partition', 'new learner', 'new standby']),
-    absenceMs: random.between(1_000, 4_000),
+    absenceMs: random.between(1_000, random.pick([4_000, 15_000])),
     backupEveryMs: random.pick([null, null, 2_000]),
     incident:
       attack === null

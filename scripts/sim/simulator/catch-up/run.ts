@@ -1,5 +1,5 @@
 /**
- * Catch-up seeds (F7, K4). Writes use a steady share of one node's link, and never stop. The node misses some of them,
+ * Catch-up seeds (F7, F8, K4). Writes use a steady share of one node's link, and never stop. The node misses some of them,
  * and must catch up with the rest of its link, without causing an election.
  */
 import type { ClientId } from '../../../../src/consensus/model/ids.ts';

@@ -1,6 +1,7 @@
 /** The bounds for everything that Tangaroa's core and any host keep in memory. */
 import { UNANSWERED_REQUESTS_MAX } from '../../../../src/base/answer-timer.ts';
 import { limits } from '../../../../src/base/limits.ts';
+import { DECODED_APPEND_BYTES } from '../../../../src/consensus/tangaroa/early-appends.ts';
 import { ROUND_TIME_SAMPLES } from '../../../../src/consensus/tangaroa/slow-leader.ts';
 import type { QueueSizes } from '../../../../src/wire/report.ts';
 import type { ContainerSizeBounds, MemoryBounds } from './memory.ts';
@@ -70,6 +71,8 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     'role.votes': voters + 1,
     'role.votes[]': voters,
     'role.refusals': voters,
+    'role.farPeers.peers': voters,
+    'role.farPeers.offsets': limits.peerQueueBytesMax / DECODED_APPEND_BYTES,
     'role.termAppend.entries': 1,
     'role.lastAppend.entries': 1,
     votes: voters + 1,
