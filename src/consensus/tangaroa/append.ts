@@ -36,6 +36,7 @@ export function onAppendEntries(
   const { sequence } = signed.statement;
   if (sequence > s.leader.sequence) {
     s.leader.sequence = sequence;
+    s.leader.freshIndex = signed.statement.head.index;
     if (s.leader.proven) s.leader.freshAtMs = s.now.monotonicMs;
     paceFetches(s, message);
     // If the leader knows a lower commit index than this node, it may have missed Responses.

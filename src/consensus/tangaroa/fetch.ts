@@ -137,7 +137,8 @@ export function fetchMissingEntries(s: TangaroaState): void {
     minMs: TIMEOUT_HEARTBEATS.min * heartbeatIntervalMs,
     maxMs: TIMEOUT_HEARTBEATS.max * heartbeatIntervalMs,
   });
-  const isReceiving = (peer: NodeId): boolean => s.activity.get(peer)?.isReceiving === true;
+  const isReceiving = (peer: NodeId): boolean =>
+    s.activity.get(peer)?.isReceiving === true || isBackloggedLeader(s, peer);
   const chosen = chooseFetch(s, targets, f.turns.candidates(connectedPeers(s), nowMs, isReceiving));
   if (chosen === null) return;
   const [peer, target] = chosen;
@@ -147,6 +148,11 @@ export function fetchMissingEntries(s: TangaroaState): void {
   f.turns.onRequest(peer, body.from, nowMs);
   f.pacer.onRequest(peer, nowMs);
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+}
+
+/** F1: whether the peer leads, and committed entries still queue on its link. An answer then queues behind them. */
+function isBackloggedLeader(s: TangaroaState, peer: NodeId): boolean {
+  return peer === designatedLeader(s, s.term) && s.leader.freshIndex < knownCommitIndex(s);
 }
 
 function connectedPeers({ peers, activity }: TangaroaState): readonly NodeId[] {

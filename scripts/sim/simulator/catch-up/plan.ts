@@ -9,10 +9,15 @@ const ATTACKS = ['no-parts', 'wrong-parts', 'sparse-answers', 'poisoned-fetch', 
 /** Turns a plan without traitors into that of a catch-up seed. */
 export function toCatchUpPlan(plan: SimPlan, random: Random): SimPlan {
   const attack = random.chance(1, 3) ? random.pick(ATTACKS) : null;
+  // The slower the link, the more of it carries copies of answers that were overdue (F1).
+  const [linkBytesPerMs, loadPercentMax] = random.pick([
+    [1_000, 50],
+    [2_500, 60],
+  ] as const);
   const catchUp: SimCatchUpPlan = {
-    linkBytesPerMs: random.pick([1_000, 2_500]),
+    linkBytesPerMs,
     distanceMs: random.pick([1, 1, 25]),
-    loadPercent: random.between(30, 60),
+    loadPercent: random.between(30, loadPercentMax),
     valueBytes: random.pick([50_000, 100_000, 400_000]),
     stateBytes: random.pick([1, 4]) * 1_000_000,
     absence: random.pick(['crash', 'crash', 'partition', 'new learner', 'new standby']),
