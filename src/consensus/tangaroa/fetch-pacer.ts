@@ -4,6 +4,7 @@
  */
 import { minOf } from '../../base/collections.ts';
 import type { NodeId } from '../model/ids.ts';
+import { isBlockingSet } from '../model/quorum.ts';
 
 /** A pause lasts this many times as long as an answer took. F6 allows no more. */
 const PAUSE_FACTOR = 2;
@@ -24,8 +25,10 @@ export class FetchPacer {
     return { peers: Math.max(this.#askedAtMs.size, this.#answerMs.size) };
   }
 
-  isPaused(nowMs: number): boolean {
-    return nowMs < Math.min(this.#pausedUntilMs, this.#streamsUntilMs);
+  /** F6: either the leader must be honest, so that it withholds nothing, or one of the timed peers. */
+  isPaused(nowMs: number, leader: NodeId, voters: readonly NodeId[]): boolean {
+    if (nowMs >= Math.min(this.#pausedUntilMs, this.#streamsUntilMs)) return false;
+    return isBlockingSet(voters, new Set([leader, ...this.#answerMs.keys()]));
   }
 
   /** Entries of the leader have arrived without a gap. */

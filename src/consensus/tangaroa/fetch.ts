@@ -125,7 +125,8 @@ export function fetchMissingEntries(s: TangaroaState): void {
     setNextStart(s, peer, start === 'commit index' ? start : 'own head');
     f.turns.fail();
   }
-  if (nowMs < f.notBeforeMs || f.pacer.isPaused(nowMs)) return;
+  if (nowMs < f.notBeforeMs) return;
+  if (f.pacer.isPaused(nowMs, designatedLeader(s, s.term), s.configuration.voters)) return;
   const targets = fetchTargets(s);
   if (targets.length === 0) {
     f.starts.clear();
