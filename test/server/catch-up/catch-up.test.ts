@@ -38,6 +38,7 @@ async function writtenWith(known: DownloadedSnapshot, other: DownloadedSnapshot)
     clock: { every: () => () => undefined },
     log: () => undefined,
     entries: null,
+    onInstalled: () => undefined,
     states: { kept, snapshots: { resume } },
   };
   const catchUp = new NodeCatchUp(deps as unknown as NodeCatchUpDeps);

@@ -10,10 +10,7 @@ async function playSeeds(first: number, last: number): Promise<readonly string[]
   const events = new Set<string>();
   for (let seed = first; seed <= last; seed++) {
     const run = new AbandonedWritesRun(new Random(seed));
-    await run.play().catch((error: Error) => {
-      console.error(`seed ${seed} fails`);
-      throw error;
-    });
+    expect(await run.play().catch(String), `seed ${seed}`).toBeUndefined();
     for (const event of run.events) events.add(event);
   }
   return [...events].sort();
