@@ -27,7 +27,7 @@ test('G4: after a rotation, a node that catches up signs with its new key', () =
     return decoded.ok ? sent.push(decoded.value.signed) : 0;
   };
   const deps = { context, ed25519, knownEpochs, links: { sendToClient } };
-  const respond = createCatchUpResponder({ self, keys } as never, deps as never);
+  const respond = createCatchUpResponder({ self, keys }, deps as never);
 
   const { publicKey } = keys.next;
   const members = cluster.configuration.members.map((member) =>
