@@ -199,7 +199,7 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
     rule: 'W25',
     why: 'a program that has given up or unlocked keeps its lease, so the others would wait for ever',
     edits: [['modified: revision, isRemovable: true', 'modified: revision, isRemovable: false']],
-    seeds: 20,
+    seeds: 40,
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
   {
