@@ -37,6 +37,8 @@ import { sized, TEST_SEED } from '../support/size.ts';
 const JOINING = 'm1' as NodeId;
 const BOUND_MS = 120_000;
 const DOWN_MS = 300;
+/** K4: peers truncate no log this long after a download. Under writes, that would take thousands of snapshots. */
+const LOG_HOLD_MS = 61_000;
 
 const CHANGES = reconfigurationPlanWith(JOINING);
 
@@ -310,7 +312,9 @@ for (const [task, line, prepare] of TASKS)
         });
         node.start();
         await converges(world);
-        if (await finish(world, hasCrashed)) continue;
+        const isInTime = hasCrashed;
+        if (line === 'fetching-state') await world.run(world.scheduler.nowMs + LOG_HOLD_MS);
+        if (await finish(world, isInTime)) continue;
         expect(
           world.trace.lines.filter((each) => each.includes(` ${node.id} `)).join('\n'),
         ).toContain(line);

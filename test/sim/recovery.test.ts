@@ -113,9 +113,7 @@ test(
   { tags: 'long' },
   async () => {
     let [judged, cut] = [0, 0];
-    // In the first seed, a log begins above a state that was signed by voters of an epoch which that log has not
-    // reached.
-    for (const seed of [521, 502, 503, 506, 507, 509]) {
+    for (const seed of [521, 502, 503, 506, 507, 509, 510, 511, 512]) {
       const random = new Random(seed);
       const fixed = {
         ...NO_PLAN_OVERRIDES,
