@@ -144,3 +144,5 @@ for (const release of [
     useEtcdData(release),
   );
 }
+
+test('keys, history and leases in etcd format version 4', LONG, () => useEtcdData('0.11.0'));
