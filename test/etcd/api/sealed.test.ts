@@ -12,6 +12,14 @@ const openSealed = (
   change: (client: ClusterClient) => Partial<ClusterClient> = () => ({}),
 ): Promise<EtcdApiFixture> => EtcdApiFixture.open(null, change, undefined, sealer);
 
+const openRecording = (sent: Uint8Array[]): Promise<EtcdApiFixture> =>
+  openSealed(({ propose }) => ({
+    propose: (command, options) => {
+      sent.push(command);
+      return propose(command, options);
+    },
+  }));
+
 type Request = readonly [method: string, request: object];
 
 /** Requests for keys of which those that begin with `a` are sealed. */
@@ -97,12 +105,7 @@ test.each(kinds)(
 
 test('W21: only values below the prefix are sealed', async () => {
   const sent: Uint8Array[] = [];
-  await using stage = await openSealed(({ propose }) => ({
-    propose: (command, options) => {
-      sent.push(command);
-      return propose(command, options);
-    },
-  }));
+  await using stage = await openRecording(sent);
   for (const key of ['a1', 'b1']) await stage.put(key, `secret of ${key}`);
   await stage.call('Txn', {
     compare: [{ key: 'a1', target: 'VALUE', value: 'secret of a1' }],
@@ -114,6 +117,19 @@ test('W21: only values below the prefix are sealed', async () => {
   const texts = sent.map((command) => Buffer.from(command).toString('latin1'));
   expect(texts.some((text) => text.includes('secret of b1'))).toBe(true);
   expect(texts.some((text) => text.includes('secret of a'))).toBe(false);
+});
+
+test('W21: a value that looks sealed is sealed, too', async () => {
+  const sent: Uint8Array[] = [];
+  await using stage = await openRecording(sent);
+  // It has the header of a sealed value, and its length: a nonce, one block and an authenticator.
+  const value = `sealed1:0123abcd:${'secret'.padEnd(24 + 32 + 16, '.')}`;
+  await stage.put('a1', value);
+  await stage.call('Txn', { success: [{ request_put: { key: 'a2', value } }] });
+  expect(await stage.call('Range', { key: 'a', range_end: 'b' })).toMatchObject({
+    kvs: [{ value }, { value }],
+  });
+  expect(Buffer.concat(sent).includes('secret')).toBe(false);
 });
 
 test('W21: compares of values stay exact while others write the same value again', async () => {
